@@ -25,6 +25,8 @@ class CloseTrace final : public io::Trace {
   void event(io::Level level, std::string_view name,
              std::initializer_list<io::Field> fields) override;
   void count(std::string_view name, std::uint64_t by) override { below_.count(name, by); }
+  void took(std::string_view name, Duration span) override { below_.took(name, span); }
+  bool rarely(std::string_view site) override { return below_.rarely(site); }
 
  private:
   Universe& universe_;
