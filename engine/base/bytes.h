@@ -5,9 +5,11 @@
 // wire headers) are big-endian; put_be and get_be are the only places that know.
 #pragma once
 
+#include <bit>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <span>
 #include <string>
 #include <string_view>
@@ -16,12 +18,24 @@
 
 namespace perdure {
 
+// From the machine's order of bytes to big-endian, or back.
+template <std::unsigned_integral Int>
+constexpr Int big_endian(Int value) {
+  return std::endian::native == std::endian::big ? value : std::byteswap(value);
+}
+
+// Into sizeof(Int) bytes that are there; returns their end.
+template <std::unsigned_integral Int>
+char* put_be(char* at, Int value) {
+  value = big_endian(value);
+  std::memcpy(at, &value, sizeof(Int));
+  return at + sizeof(Int);
+}
+
 template <std::unsigned_integral Int>
 void put_be(std::string& out, Int value) {
   char bytes[sizeof(Int)];
-  for (std::size_t i = 0; i < sizeof(Int); ++i) {
-    bytes[i] = static_cast<char>(static_cast<unsigned char>(value >> (sizeof(Int) - 1 - i) * 8));
-  }
+  put_be(bytes, value);
   out.append(bytes, sizeof(Int));
 }
 
@@ -29,11 +43,9 @@ void put_be(std::string& out, Int value) {
 template <std::unsigned_integral Int>
 Int get_be(std::string_view bytes) {
   CHECK(bytes.size() >= sizeof(Int));
-  Int value = 0;
-  for (std::size_t i = 0; i < sizeof(Int); ++i) {
-    value = static_cast<Int>((value << 7 << 1) | static_cast<unsigned char>(bytes[i]));
-  }
-  return value;
+  Int value;
+  std::memcpy(&value, bytes.data(), sizeof(Int));
+  return big_endian(value);
 }
 
 inline std::span<const std::byte> as_bytes(std::string_view text) {

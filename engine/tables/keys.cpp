@@ -33,6 +33,13 @@ wire::InvocationId id_at(std::string_view key, std::size_t at) {
 
 }  // namespace
 
+Key& Key::append_elsewhere(std::string_view bytes) {
+  if (size_ <= room) elsewhere_.assign(here_.data(), size_);
+  elsewhere_.append(bytes);
+  size_ += bytes.size();
+  return *this;
+}
+
 Bucket bucket_of(WallTime kept_until) {
   const std::int64_t hour = kept_until.time_since_epoch().count() / bucket_ms;
   return static_cast<Bucket>(std::clamp<std::int64_t>(hour, 0, UINT32_MAX - 1));

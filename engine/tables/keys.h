@@ -36,6 +36,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/base/bytes.h"
 #include "engine/base/ids.h"
 #include "engine/base/time.h"
 #include "engine/tables/ranges.h"
@@ -59,21 +60,15 @@ class Key {
   std::string str() const { return std::string(std::string_view(*this)); }
 
   Key& append(std::string_view bytes) {
-    if (size_ + bytes.size() <= room) {
-      if (!bytes.empty()) std::memcpy(here_.data() + size_, bytes.data(), bytes.size());
-    } else {
-      if (size_ <= room) elsewhere_.assign(here_.data(), size_);
-      elsewhere_.append(bytes);
-    }
+    if (size_ + bytes.size() > room) return append_elsewhere(bytes);
+    if (!bytes.empty()) std::memcpy(here_.data() + size_, bytes.data(), bytes.size());
     size_ += bytes.size();
     return *this;
   }
   template <std::unsigned_integral Int>
   Key& be(Int value) {
     std::array<char, sizeof(Int)> bytes;
-    for (std::size_t i = sizeof(Int); i-- > 0; value = static_cast<Int>(value >> 7 >> 1)) {
-      bytes[i] = static_cast<char>(static_cast<unsigned char>(value & 0xFF));
-    }
+    put_be(bytes.data(), value);
     return append({bytes.data(), bytes.size()});
   }
   Key& text(std::string_view text) {
@@ -84,6 +79,8 @@ class Key {
   }
 
  private:
+  Key& append_elsewhere(std::string_view bytes);
+
   static constexpr std::size_t room = 80;
   std::size_t size_ = 0;
   std::array<char, room> here_;

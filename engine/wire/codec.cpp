@@ -4,6 +4,40 @@
 
 namespace perdure::wire::detail {
 
+std::uint64_t Reader::long_varint() {
+  std::uint64_t value = 0;
+  for (std::size_t i = 0; i < 10; ++i) {
+    if (i == rest.size()) return broken("varint is cut off");
+    const auto byte = static_cast<unsigned char>(rest[i]);
+    value |= std::uint64_t{byte & 0x7Fu} << (7 * i);
+    if (byte >= 0x80) continue;
+    rest.remove_prefix(i + 1);
+    return value;
+  }
+  return broken("varint is longer than 10 bytes");
+}
+
+void Reader::skip(WireType type) {
+  switch (type) {
+    case WireType::varint: varint(); return;
+    case WireType::bytes: bytes(); return;
+    case WireType::fixed64: drop(8); return;
+    case WireType::fixed32: drop(4); return;
+  }
+  broken("unknown wire type");
+}
+
+void Reader::drop(std::size_t size) {
+  if (size > rest.size()) return void(broken("fixed field is cut off"));
+  rest.remove_prefix(size);
+}
+
+std::uint64_t Reader::broken(const char* why) {
+  if (!wrong) wrong = why;
+  rest = {};
+  return 0;
+}
+
 void show_bytes(std::string& out, std::string_view bytes) {
   const bool printable = std::ranges::all_of(bytes, [](char c) { return c >= ' ' && c <= '~'; });
   if (printable) {

@@ -36,9 +36,11 @@
 // than depth_max, never allocates more than they are long (times a small factor).
 #pragma once
 
+#include <bit>
 #include <chrono>
 #include <concepts>
 #include <cstdint>
+#include <cstring>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -46,6 +48,7 @@
 #include <variant>
 #include <vector>
 
+#include "engine/base/check.h"
 #include "engine/base/ids.h"
 #include "engine/base/interval_set.h"
 #include "engine/base/result.h"
@@ -86,7 +89,7 @@ constexpr OneOf<Owner, Member, sizeof...(Numbers)> one_of(std::string_view name,
 // A closure, as every file pays for each list it includes, and five times as much for a tuple.
 template <class... Fields>
 constexpr auto list(Fields... fields) {
-  return [=](const auto& use) { return use(fields...); };
+  return [=](const auto& use) __attribute__((always_inline)) { return use(fields...); };
 }
 
 template <class T>
@@ -94,9 +97,9 @@ concept Message = requires { T::fields; };
 
 // A type that travels as so many raw bytes.
 template <class T>
-concept RawBytes = requires(const T& value, std::string& out, std::string_view bytes) {
+concept RawBytes = requires(const T& value, char* at, std::string_view bytes) {
   { T::bytes_size } -> std::convertible_to<std::size_t>;
-  value.append_bytes(out);
+  { value.put_bytes(at) } -> std::same_as<char*>;  // their end
   { value.text() } -> std::convertible_to<std::string>;
   { T::from_bytes(bytes) } -> std::same_as<Result<T>>;
 };
@@ -119,7 +122,7 @@ std::string show(const T& message);
 // decodes one compiles all that is nested in it, which was most of the build's time.
 #define WIRE_CODEC(LINKAGE, T)                                                                \
   LINKAGE template std::size_t perdure::wire::detail::size_of(const T&);                      \
-  LINKAGE template void perdure::wire::detail::write(std::string&, const T&);                 \
+  LINKAGE template char* perdure::wire::detail::write(char*, const T&);                       \
   LINKAGE template void perdure::wire::detail::read(perdure::wire::detail::Reader&, T&, int); \
   LINKAGE template void perdure::wire::detail::show_value(std::string&, const T&)
 #define WIRE_CODEC_ELSEWHERE(T) WIRE_CODEC(extern, T)

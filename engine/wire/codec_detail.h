@@ -6,21 +6,23 @@ namespace perdure::wire::detail {
 enum class WireType : std::uint8_t { varint = 0, fixed64 = 1, bytes = 2, fixed32 = 5 };
 
 inline std::size_t varint_size(std::uint64_t value) {
-  std::size_t size = 1;
-  while (value >= 0x80) value >>= 7, ++size;
-  return size;
+  return (static_cast<std::size_t>(std::bit_width(value | 1)) + 6) / 7;
 }
 
-inline void put_varint(std::string& out, std::uint64_t value) {
-  while (value >= 0x80) {
-    out.push_back(static_cast<char>(value | 0x80));
-    value >>= 7;
-  }
-  out.push_back(static_cast<char>(value));
+// Whatever writes is given a place with room for it, as size_of() has said, and returns its end.
+inline char* put_varint(char* at, std::uint64_t value) {
+  for (; value >= 0x80; value >>= 7) *at++ = static_cast<char>(value | 0x80);
+  *at = static_cast<char>(value);
+  return at + 1;
 }
 
-inline void put_tag(std::string& out, std::uint32_t number, WireType type) {
-  put_varint(out, (std::uint64_t{number} << 3) | static_cast<std::uint8_t>(type));
+inline char* put_tag(char* at, std::uint32_t number, WireType type) {
+  return put_varint(at, (std::uint64_t{number} << 3) | static_cast<std::uint8_t>(type));
+}
+
+// What stands before so many bytes.
+inline char* put_length(char* at, std::uint32_t number, std::size_t size) {
+  return put_varint(put_tag(at, number, WireType::bytes), size);
 }
 
 // Walks the bytes of one message.  `wrong` stays empty while they make sense.
@@ -29,48 +31,26 @@ struct Reader {
   const char* wrong = nullptr;
 
   std::uint64_t varint() {
-    std::uint64_t value = 0;
-    for (int shift = 0; shift < 64; shift += 7) {
-      if (rest.empty()) return broken("varint is cut off");
-      const auto byte = static_cast<unsigned char>(rest.front());
-      rest.remove_prefix(1);
-      value |= std::uint64_t{byte & 0x7Fu} << shift;
-      if (byte < 0x80) return value;
-    }
-    return broken("varint is longer than 10 bytes");
+    if (rest.empty() || static_cast<unsigned char>(rest.front()) >= 0x80) return long_varint();
+    const auto value = static_cast<unsigned char>(rest.front());
+    rest.remove_prefix(1);
+    return value;
   }
 
   std::string_view bytes() {
     const std::uint64_t size = varint();
     if (size > rest.size()) return broken("length is beyond the end"), std::string_view();
-    const std::string_view found = rest.substr(0, size);
+    const std::string_view found(rest.data(), size);
     rest.remove_prefix(size);
     return found;
   }
 
-  void skip(WireType type) {
-    switch (type) {
-      case WireType::varint: varint(); return;
-      case WireType::bytes: bytes(); return;
-      case WireType::fixed64: drop(8); return;
-      case WireType::fixed32: drop(4); return;
-    }
-    broken("unknown wire type");
-  }
+  void skip(WireType type);
 
  private:
-  void drop(std::size_t size) {
-    if (size > rest.size()) {
-      broken("fixed field is cut off");
-    } else {
-      rest.remove_prefix(size);
-    }
-  }
-  std::uint64_t broken(const char* why) {
-    if (!wrong) wrong = why;
-    rest = {};
-    return 0;
-  }
+  std::uint64_t long_varint();
+  void drop(std::size_t size);
+  std::uint64_t broken(const char* why);
 };
 
 template <class T>
@@ -121,7 +101,7 @@ T from_varint(std::uint64_t raw) {
 template <Message T>
 std::size_t size_of(const T& message);
 template <Message T>
-void write(std::string& out, const T& message);
+char* write(char* at, const T& message);
 template <Message T>
 void read(Reader& in, T& message, int depth);
 
@@ -154,83 +134,74 @@ void make_zero(T& value) {
   }
 }
 
+template <ScalarVector T>
+std::size_t packed_size(const T& numbers) {
+  std::size_t size = 0;
+  for (const auto& item : numbers) size += varint_size(to_varint(item));
+  return size;
+}
+inline std::size_t packed_size(const IntervalSet& set) {
+  std::size_t size = 0;
+  for (const auto& i : set.intervals()) size += varint_size(i.first) + varint_size(i.last);
+  return size;
+}
+
 // One value under one number; `always` writes defaults too (inside optionals, vectors).
 template <class T>
 std::size_t size_of_value(std::uint32_t number, const T& value, bool always) {
   const std::size_t tag = varint_size(std::uint64_t{number} << 3);
+  const auto with_length = [tag](std::size_t size) { return tag + varint_size(size) + size; };
   if constexpr (Scalar<T>) {
     const std::uint64_t raw = to_varint(value);
     return raw == 0 && !always ? 0 : tag + varint_size(raw);
   } else if constexpr (is_optional<T>::value) {
     return value ? size_of_value(number, *value, true) : 0;
+  } else if constexpr (ScalarVector<T> || std::is_same_v<T, IntervalSet>) {
+    return value.empty() ? 0 : with_length(packed_size(value));
   } else if constexpr (is_vector<T>::value) {
-    if constexpr (ScalarVector<T>) {
-      if (value.empty()) return 0;
-      std::size_t size = 0;
-      for (const auto& item : value) size += varint_size(to_varint(item));
-      return tag + varint_size(size) + size;
-    } else {
-      std::size_t size = 0;
-      for (const auto& item : value) size += size_of_value(number, item, true);
-      return size;
-    }
-  } else if constexpr (std::is_same_v<T, IntervalSet>) {
-    if (value.empty()) return 0;
     std::size_t size = 0;
-    for (const auto& i : value.intervals()) size += varint_size(i.first) + varint_size(i.last);
-    return tag + varint_size(size) + size;
+    for (const auto& item : value) size += size_of_value(number, item, true);
+    return size;
   } else if constexpr (std::is_same_v<T, std::string>) {
-    return value.empty() && !always ? 0 : tag + varint_size(value.size()) + value.size();
+    return value.empty() && !always ? 0 : with_length(value.size());
   } else if constexpr (RawBytes<T>) {
-    return tag + varint_size(T::bytes_size) + T::bytes_size;
+    return with_length(T::bytes_size);
   } else {
     const std::size_t size = size_of(value);
-    return size == 0 && !always ? 0 : tag + varint_size(size) + size;
+    return size == 0 && !always ? 0 : with_length(size);
   }
 }
 
 template <class T>
-void write_value(std::string& out, std::uint32_t number, const T& value, bool always) {
+char* write_value(char* at, std::uint32_t number, const T& value, bool always) {
   if constexpr (Scalar<T>) {
     const std::uint64_t raw = to_varint(value);
-    if (raw == 0 && !always) return;
-    put_tag(out, number, WireType::varint);
-    put_varint(out, raw);
+    return raw == 0 && !always ? at : put_varint(put_tag(at, number, WireType::varint), raw);
   } else if constexpr (is_optional<T>::value) {
-    if (value) write_value(out, number, *value, true);
+    return value ? write_value(at, number, *value, true) : at;
+  } else if constexpr (ScalarVector<T>) {
+    if (value.empty()) return at;
+    at = put_length(at, number, packed_size(value));
+    for (const auto& item : value) at = put_varint(at, to_varint(item));
+    return at;
   } else if constexpr (is_vector<T>::value) {
-    if constexpr (ScalarVector<T>) {
-      if (value.empty()) return;
-      std::size_t size = 0;
-      for (const auto& item : value) size += varint_size(to_varint(item));
-      put_tag(out, number, WireType::bytes);
-      put_varint(out, size);
-      for (const auto& item : value) put_varint(out, to_varint(item));
-    } else {
-      for (const auto& item : value) write_value(out, number, item, true);
-    }
+    for (const auto& item : value) at = write_value(at, number, item, true);
+    return at;
   } else if constexpr (std::is_same_v<T, IntervalSet>) {
-    if (value.empty()) return;
-    std::size_t size = 0;
-    for (const auto& i : value.intervals()) size += varint_size(i.first) + varint_size(i.last);
-    put_tag(out, number, WireType::bytes);
-    put_varint(out, size);
-    for (const auto& i : value.intervals()) put_varint(out, i.first), put_varint(out, i.last);
+    if (value.empty()) return at;
+    at = put_length(at, number, packed_size(value));
+    for (const auto& i : value.intervals()) at = put_varint(put_varint(at, i.first), i.last);
+    return at;
   } else if constexpr (std::is_same_v<T, std::string>) {
-    if (value.empty() && !always) return;
-    put_tag(out, number, WireType::bytes);
-    put_varint(out, value.size());
-    out.append(value);
+    if (value.empty() && !always) return at;
+    at = put_length(at, number, value.size());
+    std::memcpy(at, value.data(), value.size());
+    return at + value.size();
   } else if constexpr (RawBytes<T>) {
-    put_tag(out, number, WireType::bytes);
-    put_varint(out, T::bytes_size);
-    value.append_bytes(out);
+    return value.put_bytes(put_length(at, number, T::bytes_size));
   } else {
     const std::size_t size = size_of(value);
-    if (size == 0 && !always) return;
-    put_tag(out, number, WireType::bytes);
-    put_varint(out, size);
-    write(out, value);
+    return size == 0 && !always ? at : write(put_length(at, number, size), value);
   }
 }
 
@@ -307,16 +278,18 @@ std::size_t size_of_field(const T& message, const OneOf<Owner, Member, n>& f) {
 }
 
 template <class T, class Owner, class Member>
-void write_field(std::string& out, const T& message, const Field<Owner, Member>& f) {
-  write_value(out, f.number, message.*f.member, false);
+char* write_field(char* at, const T& message, const Field<Owner, Member>& f) {
+  return write_value(at, f.number, message.*f.member, false);
 }
 template <class T, class Owner, class Member, std::size_t n>
-void write_field(std::string& out, const T& message, const OneOf<Owner, Member, n>& f) {
+char* write_field(char* at, const T& message, const OneOf<Owner, Member, n>& f) {
   const auto& variant = message.*f.member;
-  std::visit(
+  return std::visit(
       [&](const auto& value) {
-        if constexpr (!std::is_same_v<std::decay_t<decltype(value)>, std::monostate>) {
-          write_value(out, f.numbers[variant.index() - 1], value, true);
+        if constexpr (std::is_same_v<std::decay_t<decltype(value)>, std::monostate>) {
+          return at;
+        } else {
+          return write_value(at, f.numbers[variant.index() - 1], value, true);
         }
       },
       variant);
@@ -350,15 +323,19 @@ bool read_field(Reader& in, std::uint32_t number, WireType type, T& message,
   return false;
 }
 
+// Only where these closures are inlined are the numbers and places of fields constants.
 template <Message T>
 std::size_t size_of(const T& message) {
-  return T::fields(
-      [&](const auto&... f) { return (std::size_t{0} + ... + size_of_field(message, f)); });
+  return T::fields([&](const auto&... f) __attribute__((always_inline)) {
+    return (std::size_t{0} + ... + size_of_field(message, f));
+  });
 }
 
 template <Message T>
-void write(std::string& out, const T& message) {
-  T::fields([&](const auto&... f) { (write_field(out, message, f), ...); });
+char* write(char* at, const T& message) {
+  T::fields([&](const auto&... f)
+                __attribute__((always_inline)) { ((at = write_field(at, message, f)), ...); });
+  return at;
 }
 
 template <Message T>
@@ -368,8 +345,9 @@ void read(Reader& in, T& message, int depth) {
     if (in.wrong) return;
     const auto number = static_cast<std::uint32_t>(tag >> 3);
     const auto type = static_cast<WireType>(tag & 7);
-    const bool known = T::fields(
-        [&](const auto&... f) { return (read_field(in, number, type, message, f, depth) || ...); });
+    const bool known = T::fields([&](const auto&... f) __attribute__((always_inline)) {
+      return (read_field(in, number, type, message, f, depth) || ...);
+    });
     if (!known) in.skip(type);
   }
 }
@@ -452,24 +430,27 @@ namespace perdure::wire {
 
 template <Message T>
 void encode_to(std::string& out, const T& message) {
-  detail::write(out, message);
+  const std::size_t before = out.size(), after = before + detail::size_of(message);
+  out.resize_and_overwrite(after, [&](char* begin, std::size_t) {
+    CHECK(detail::write(begin + before, message) == begin + after);
+    return after;
+  });
 }
 
 template <Message T>
 std::string encode(const T& message) {
   std::string out;
-  out.reserve(detail::size_of(message));
-  detail::write(out, message);
+  encode_to(out, message);
   return out;
 }
 
 template <Message T>
 Result<T> decode(std::string_view bytes) {
-  T message{};
-  detail::make_zero(message);
+  Result<T> message(std::in_place);  // read where the caller has it: large ones are dear to move
+  detail::make_zero(*message);
   detail::Reader in{bytes};
-  detail::read(in, message, depth_max);
-  if (in.wrong) return fail(Code::corrupt, in.wrong);
+  detail::read(in, *message, depth_max);
+  if (in.wrong) message = fail(Code::corrupt, in.wrong);
   return message;
 }
 

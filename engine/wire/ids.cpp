@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <span>
 
 #include "engine/base/bytes.h"
 
@@ -32,11 +33,10 @@ Wide swap_bytes(Wide number, int bytes) {
   return all >> (8 * (16 - bytes));
 }
 
-// Ten digits at a time, as dividing 128 bits is slow.
-std::string to_base62(Wide number, std::size_t width) {
+// Fills `text`, ten digits at a time, as dividing 128 bits is slow.
+void put_base62(std::span<char> text, Wide number) {
   constexpr std::uint64_t ten_digits = 839'299'365'868'340'224;  // 62 to the power of 10
-  std::string text(width, '0');
-  for (std::size_t end = width; end > 0;) {
+  for (std::size_t end = text.size(); end > 0;) {
     const Wide rest = number / ten_digits;
     auto some = static_cast<std::uint64_t>(number - rest * ten_digits);
     number = rest;
@@ -44,6 +44,12 @@ std::string to_base62(Wide number, std::size_t width) {
       text[--end] = digits62[some % 62];
     }
   }
+}
+
+// With room for so many digits behind it.
+std::string with_room(std::string_view prefix, std::size_t digits) {
+  std::string text(prefix.size() + digits, '0');
+  prefix.copy(text.data(), prefix.size());
   return text;
 }
 
@@ -95,16 +101,13 @@ Uuid sha256_front(std::string_view bytes) {
 }  // namespace
 
 std::string InvocationId::bytes() const {
-  std::string out;
-  out.reserve(bytes_size);
-  append_bytes(out);
+  std::string out(bytes_size, '\0');
+  put_bytes(out.data());
   return out;
 }
 
-void InvocationId::append_bytes(std::string& out) const {
-  put_be(out, partition_key);
-  put_be(out, uuid.high);
-  put_be(out, uuid.low);
+char* InvocationId::put_bytes(char* at) const {
+  return put_be(put_be(put_be(at, partition_key), uuid.high), uuid.low);
 }
 
 Result<InvocationId> InvocationId::from_bytes(std::string_view bytes) {
@@ -115,7 +118,10 @@ Result<InvocationId> InvocationId::from_bytes(std::string_view bytes) {
 }
 
 std::string InvocationId::text() const {
-  return "inv_1" + base62(partition_key) + to_base62(swap_bytes(wide(uuid), 16), width128);
+  std::string text = with_room("inv_1", width64 + width128);
+  put_base62(std::span(text).last(width64 + width128).first(width64), swap_bytes(partition_key, 8));
+  put_base62(std::span(text).last(width128), swap_bytes(wide(uuid), 16));
+  return text;
 }
 
 Result<InvocationId> InvocationId::from_text(std::string_view text) {
@@ -127,15 +133,12 @@ Result<InvocationId> InvocationId::from_text(std::string_view text) {
 }
 
 std::string DeploymentId::bytes() const {
-  std::string out;
-  append_bytes(out);
+  std::string out(bytes_size, '\0');
+  put_bytes(out.data());
   return out;
 }
 
-void DeploymentId::append_bytes(std::string& out) const {
-  put_be(out, ulid.high);
-  put_be(out, ulid.low);
-}
+char* DeploymentId::put_bytes(char* at) const { return put_be(put_be(at, ulid.high), ulid.low); }
 
 Result<DeploymentId> DeploymentId::from_bytes(std::string_view bytes) {
   if (bytes.size() != bytes_size) return fail(Code::invalid, "a deployment id has 16 bytes");
@@ -144,7 +147,9 @@ Result<DeploymentId> DeploymentId::from_bytes(std::string_view bytes) {
 }
 
 std::string DeploymentId::text() const {
-  return "dp_1" + to_base62(swap_bytes(wide(ulid), 16), width128);
+  std::string text = with_room("dp_1", width128);
+  put_base62(std::span(text).last(width128), swap_bytes(wide(ulid), 16));
+  return text;
 }
 
 Result<DeploymentId> DeploymentId::from_text(std::string_view text) {
@@ -225,7 +230,11 @@ std::uint64_t partition_start(PartitionId partition, std::uint64_t partitions) {
   return static_cast<std::uint64_t>((Wide{partition.raw()} * space + partitions - 1) / partitions);
 }
 
-std::string base62(std::uint64_t number) { return to_base62(swap_bytes(number, 8), width64); }
+std::string base62(std::uint64_t number) {
+  std::string text(width64, '0');
+  put_base62(text, swap_bytes(number, 8));
+  return text;
+}
 
 std::string base64url(std::string_view bytes) {
   std::string text;

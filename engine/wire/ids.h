@@ -35,7 +35,7 @@ struct InvocationId {
 
   static constexpr std::size_t bytes_size = 24;
   std::string bytes() const;
-  void append_bytes(std::string& out) const;
+  char* put_bytes(char* at) const;  // where there is room for them; returns their end
   static Result<InvocationId> from_bytes(std::string_view);  // invalid
   std::string text() const;                                  // inv_1…
   static Result<InvocationId> from_text(std::string_view);   // invalid, and says why
@@ -47,7 +47,7 @@ struct DeploymentId {
 
   static constexpr std::size_t bytes_size = 16;
   std::string bytes() const;
-  void append_bytes(std::string& out) const;
+  char* put_bytes(char* at) const;  // where there is room for them; returns their end
   static Result<DeploymentId> from_bytes(std::string_view);
   std::string text() const;  // dp_1…
   static Result<DeploymentId> from_text(std::string_view);

@@ -11,10 +11,13 @@ FrameHeader read_frame_header(std::string_view bytes) {
 }
 
 void put_frame(std::string& out, MessageType type, std::string_view payload, std::uint16_t flags) {
-  put_be(out, static_cast<std::uint16_t>(type));
-  put_be(out, flags);
-  put_be(out, static_cast<std::uint32_t>(payload.size()));
-  out.append(payload);
+  const std::size_t before = out.size(), after = before + frame_header_bytes + payload.size();
+  out.resize_and_overwrite(after, [&](char* begin, std::size_t) {  // grows once, not thrice
+    char* at = put_be(begin + before, static_cast<std::uint16_t>(type));
+    at = put_be(put_be(at, flags), static_cast<std::uint32_t>(payload.size()));
+    payload.copy(at, payload.size());
+    return after;
+  });
 }
 
 std::optional<FrameView> next_frame(std::string_view& rest) {

@@ -8,15 +8,9 @@
 namespace perdure::invoker {
 namespace {
 
-using wire::detail::put_tag;
-using wire::detail::put_varint;
-using wire::detail::WireType;
-
 std::string nested_in(std::string inner, std::uint32_t field_number) {
-  std::string out;
-  put_tag(out, field_number, WireType::bytes);
-  put_varint(out, inner.size());
-  return out + inner;
+  char head[16];
+  return std::string(head, wire::detail::put_length(head, field_number, inner.size())) + inner;
 }
 
 // A suspension on completion 7, `depth` futures deep, each beside completion 1.

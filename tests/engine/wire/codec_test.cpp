@@ -148,10 +148,8 @@ TEST(Codec, BytesAreProtobufs) {
 TEST(Codec, StrangersCannotNestWithoutEnd) {
   std::string bytes;
   for (int depth = 0; depth < 200; ++depth) {
-    std::string outer;
-    detail::put_tag(outer, 4, detail::WireType::bytes);
-    detail::put_varint(outer, bytes.size());
-    bytes = outer + bytes;
+    char head[16];
+    bytes = std::string(head, detail::put_length(head, 4, bytes.size())) + bytes;
   }
   const Result<Future> deep = decode<Future>(bytes);
   ASSERT_FALSE(deep.has_value());
