@@ -34,9 +34,7 @@ std::optional<T> decoded(const std::string* row) {
 class Gather {
  public:
   Gather(const Owner& owner, tables::Store& store, tables::Reads& missing)
-      : owner_(owner), store_(store), missing_(missing) {
-    one_.keys.resize(1);
-  }
+      : owner_(owner), store_(store), missing_(missing) {}
 
   void record(const wire::Record& record);
 
@@ -44,9 +42,8 @@ class Gather {
   using Id = wire::InvocationId;
 
   bool have(std::string_view key) {
-    one_.keys[0].assign(key);
-    if (store_.ready(one_)) return true;
-    missing_.keys.push_back(one_.keys[0]);
+    if (store_.ready(key)) return true;
+    missing_.keys.emplace_back(key);
     return false;
   }
   const std::string* row(std::string_view key) { return have(key) ? store_.get(key) : nullptr; }
@@ -146,7 +143,6 @@ class Gather {
   const Owner& owner_;
   tables::Store& store_;
   tables::Reads& missing_;
-  tables::Reads one_;
   std::size_t others_ = 0;  // commands of the record, but for the one that is looked at
   struct Begun {
     Id id;

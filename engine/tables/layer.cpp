@@ -9,6 +9,11 @@
 #include "engine/base/check.h"
 
 namespace perdure::tables {
+namespace {
+
+constexpr std::size_t cache_line_bytes = 64;
+
+}  // namespace
 
 void Row::Free::operator()(Row* row) const {
   row->~Row();
@@ -65,6 +70,10 @@ std::size_t Layer::chunk_of(Head head, std::string_view key) const {
 
 // The first slot whose key is at or after `key`; chunk.size when there is none.
 std::size_t Layer::slot_of(const Chunk& chunk, Head head, std::string_view key) {
+  // A chunk is seldom in the cache: its lines come together, not one for each step of the search.
+  const auto* const bytes = reinterpret_cast<const char*>(&chunk);
+  for (std::size_t at = 0; at < sizeof(Chunk); at += cache_line_bytes)
+    __builtin_prefetch(bytes + at);
   std::size_t low = first_at_or_after(chunk.heads.data(), chunk.size, head);
   std::size_t high = ties_end(chunk.heads.data(), chunk.size, low, head);
   while (low < high) {

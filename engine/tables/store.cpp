@@ -187,13 +187,15 @@ void Store::visit(std::string_view from, std::string_view to, const See& see) {
 
 // --- before apply --------------------------------------------------------------------
 
+bool Store::ready(std::string_view key) {
+  bool erased = false;
+  if (row_above_base(key, erased) || erased) return true;
+  return pinned(key).state != Below::unknown || remember(key) != nullptr;
+}
+
 bool Store::ready(const Reads& reads) {
-  for (const std::string& key : reads.keys) {
-    bool erased = false;
-    if (row_above_base(key, erased) || erased) continue;
-    if (pinned(key).state == Below::unknown && !remember(key)) return false;
-  }
-  return std::ranges::all_of(reads.ranges,
+  return std::ranges::all_of(reads.keys, [&](std::string_view key) { return ready(key); }) &&
+         std::ranges::all_of(reads.ranges,
                              [&](const KeyRange& range) { return range_is_ready(range); });
 }
 

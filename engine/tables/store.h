@@ -90,6 +90,7 @@ class Store {
 
   // True: apply may read all of these, if it does so before the caller parks.
   bool ready(const Reads& reads);
+  bool ready(std::string_view key);
   // There can be no such row, in any layer: who says so spares us the look.
   void know_absent(std::string_view key);
   // Parks.  After ok apply may read all of these until `pins` are released.  An error
