@@ -15,7 +15,7 @@
 #pragma once
 
 #include <algorithm>
-#include <deque>
+#include <list>
 #include <map>
 #include <optional>
 #include <string>
@@ -109,7 +109,7 @@ class Context {
   void keep(Live&, wire::Outcome&, WallTime kept_until);
 
   std::map<wire::InvocationId, Live> lives_;  // of this record; also what ended in it
-  std::deque<wire::Command> pending_;
+  std::list<wire::Command> pending_;          // mostly empty, and then it allocates nothing
 };
 
 // Who may do what with an object's state.

@@ -216,7 +216,9 @@ void Partition::take_pauses_back(const wire::Record& record) {
 }
 
 Result<Submitted> Partition::wait_for(Ticket<Submitted>& ticket, Lsn lsn, Instant deadline) {
+  ++waiting_;
   auto submitted = ticket.wait(deadline);
+  --waiting_;
   if (!pending_.empty() && pending_.front().lsn <= lsn && lsn <= pending_.back().lsn) {
     pending_[lsn - pending_.front().lsn].ticket = nullptr;  // we gave up; it goes on
   }
@@ -518,9 +520,11 @@ Result<Past> Partition::past(const wire::InvocationId& id) {
 
 Result<InvocationStatus> Partition::await_completion(const wire::InvocationId& id,
                                                      Instant deadline) {
-  TRY(now, status(id));
-  if (now.state == State::absent) return fail(Code::not_found, "there is no such invocation");
-  if (now.state == State::completed) return now;
+  if (!reader_.is_known_to_live(id)) {
+    TRY(now, status(id));
+    if (now.state == State::absent) return fail(Code::not_found, "there is no such invocation");
+    if (now.state == State::completed) return now;
+  }
   if (!leads()) return std::unexpected(elsewhere());
   return leader_->await_completion(id, deadline);
 }
@@ -566,6 +570,8 @@ void Partition::check_invariants() const {
   std::size_t pending_bytes = 0;
   for (const Pending& pending : pending_) pending_bytes += pending.bytes;
   CHECK(pending_bytes == pending_bytes_);
+  const auto tickets = std::ranges::count_if(pending_, &Pending::ticket);
+  CHECK(std::cmp_less_equal(tickets, waiting_));  // each lies on the stack of who waits
   IMPLIES(leader_ != nullptr, !broken_.has_value() || log_end_.has_value());
   store_.check_invariants();
 }

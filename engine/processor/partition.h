@@ -218,6 +218,7 @@ class Partition final : private log::Observer, private Proposer {
   Lsn applied_, committed_;
   std::deque<Pending> pending_;  // by LSN, without a gap
   std::size_t pending_bytes_ = 0;
+  std::size_t waiting_ = 0;  // fibers, each for a record of pending_
   Changes changes_;
   tables::Store::Written written_;  // by the record applied last, when somebody looks on
   Epoch epoch_;

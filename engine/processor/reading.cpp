@@ -1,5 +1,8 @@
 #include "engine/processor/reading.h"
 
+#include <algorithm>
+#include <array>
+
 #include "engine/base/match.h"
 #include "engine/tables/lock.h"
 #include "engine/tables/scan.h"
@@ -55,45 +58,61 @@ Result<void> Reader::have(const tables::Reads& reads) {
   return {};
 }
 
-// The live row, and whether it waits for its object.  On return nothing was parked since
-// the rows were looked at, so they belong together.
-Result<std::optional<Reader::Found>> Reader::live(const wire::InvocationId& id, bool with_journal) {
-  tables::Reads reads;
-  reads.keys.push_back(tables::live_key(id).str());
-  if (with_journal) reads.keys.push_back(tables::journal_tail_key(id).str());
-  while (true) {
-    TRY_VOID(have(reads));
-    const std::string* bytes = store_.get(reads.keys[0]);
-    if (!bytes) return std::optional<Found>();
-    TRY(row, wire::decode<tables::InvocationRow>(*bytes));
+// Mostly they are in memory, and nothing is allocated to ask.
+Result<void> Reader::have_keys(std::span<const std::string_view> keys) {
+  if (std::ranges::all_of(keys, [this](std::string_view key) { return store_.ready(key); }))
+    return {};
+  return have({.keys = {keys.begin(), keys.end()}, .ranges = {}});
+}
+
+// Its live row, unless it is absent.  On return nothing was parked since the rows were looked at,
+// so they belong together.
+Result<State> Reader::live(const wire::InvocationId& id, bool with_journal,
+                           tables::InvocationRow& row) {
+  const tables::Key own = tables::live_key(id), tail = tables::journal_tail_key(id);
+  tables::Key lock;  // of its object, once that is known
+  std::array<std::string_view, 3> keys = {own, tail, {}};
+  const std::size_t always = with_journal ? 2 : 1;
+  for (std::size_t needed = always;; needed = always + 1) {
+    TRY_VOID(have_keys(std::span(keys).first(needed)));
+    const std::string* bytes = store_.get(own);
+    if (!bytes) return State::absent;
+    TRY(found, wire::decode<tables::InvocationRow>(*bytes));
+    row = std::move(found);
     if (row.target.handler_type != wire::HandlerType::exclusive ||
         !std::holds_alternative<tables::Active>(row.status)) {
-      return std::optional(Found{.row = std::move(row)});
+      return state_of(row, false);
     }
-    const std::string lock = tables::lock_key(tables::object_of(id, row.target)).str();
-    if (store_.ready({.keys = {lock}, .ranges = {}})) {
+    lock = tables::lock_key(tables::object_of(id, row.target));
+    if (store_.ready(lock)) {
       const std::string* held = store_.get(lock);
-      const bool queued = !held || !tables::LockView(*held).held_by(id);
-      return std::optional(Found{.row = std::move(row), .queued = queued});
+      return state_of(row, !held || !tables::LockView(*held).held_by(id));
     }
-    reads.keys.push_back(lock);
+    keys[always] = lock;
   }
 }
 
 Result<bool> Reader::runs(const wire::InvocationId& id) {
-  TRY(found, live(id, false));
-  return found && state_of(found->row, found->queued) == State::running;
+  tables::InvocationRow row;
+  TRY(state, live(id, false, row));
+  return state == State::running;
+}
+
+bool Reader::is_known_to_live(const wire::InvocationId& id) {
+  const tables::Key key = tables::live_key(id);
+  return store_.ready(key) && store_.get(key) != nullptr;
 }
 
 Result<InvocationStatus> Reader::status(const wire::InvocationId& id, WallTime now) {
-  TRY(found, live(id, false));
-  if (found) {
-    return InvocationStatus{.state = state_of(found->row, found->queued),
-                            .random_seed = found->row.random_seed,
-                            .service = found->row.target.service,
-                            .handler = found->row.target.handler,
-                            .deployment = found->row.deployment,
-                            .protocol_version = found->row.protocol_version};
+  tables::InvocationRow alive;
+  TRY(state, live(id, false, alive));
+  if (state != State::absent) {
+    return InvocationStatus{.state = state,
+                            .random_seed = alive.random_seed,
+                            .service = std::move(alive.target.service),
+                            .handler = std::move(alive.target.handler),
+                            .deployment = alive.deployment,
+                            .protocol_version = alive.protocol_version};
   }
   TRY(ended_bytes, store_.read(tables::ended_key(id)));
   if (!ended_bytes) return InvocationStatus();
@@ -197,11 +216,9 @@ Result<void> Reader::add_state(const tables::ObjectName& object, std::uint64_t b
 }
 
 Result<Replay> Reader::replay(const wire::InvocationId& id, std::uint64_t state_bytes_max) {
-  TRY(found, live(id, true));
-  if (!found || state_of(found->row, found->queued) != State::running) {
-    return fail(Code::not_found, "it is not running");
-  }
-  tables::InvocationRow& row = found->row;
+  tables::InvocationRow row;
+  TRY(state, live(id, true, row));
+  if (state != State::running) return fail(Code::not_found, "it is not running");
   Replay replay;
   TRY(frames, journal(id, row.journal));
   replay.frames = std::move(frames);

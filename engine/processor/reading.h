@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -68,14 +69,13 @@ class Reader {
   Result<Replay> replay(const wire::InvocationId&, std::uint64_t state_bytes_max);
   // Should an attempt at it run now?
   Result<bool> runs(const wire::InvocationId&);
+  // True: it has begun and not ended.  False: it has not, or that is not in memory.  Never parks.
+  bool is_known_to_live(const wire::InvocationId&);
 
  private:
   Result<void> have(const tables::Reads&);
-  struct Found {
-    tables::InvocationRow row;
-    bool queued = false;
-  };
-  Result<std::optional<Found>> live(const wire::InvocationId&, bool with_journal);
+  Result<void> have_keys(std::span<const std::string_view> keys);
+  Result<State> live(const wire::InvocationId&, bool with_journal, tables::InvocationRow& row);
   Result<std::string> journal(const wire::InvocationId&, const tables::JournalRow&);
   Result<std::string> chunks(const wire::InvocationId&);
   Result<std::string> kept_journal(const wire::InvocationId&, const tables::EndedRow&,
