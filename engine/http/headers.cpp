@@ -16,14 +16,23 @@ constexpr std::array<bool, 256> token_characters = [] {
   return is;
 }();
 
+constexpr std::array<bool, 256> value_characters = [] {
+  std::array<bool, 256> is{};
+  for (std::size_t byte = 0x20; byte < is.size(); ++byte) is[byte] = byte != 0x7f;
+  is['\t'] = true;
+  return is;
+}();
+
+// Without a branch for each: nearly always all of them are.
+bool all_are(const std::array<bool, 256>& characters, std::string_view text) {
+  bool are = true;
+  for (const char c : text) are &= characters[static_cast<unsigned char>(c)];
+  return are;
+}
+
 bool is_upper(char c) { return c >= 'A' && c <= 'Z'; }
 char lower(char c) { return is_upper(c) ? static_cast<char>(c - 'A' + 'a') : c; }
 bool is_blank(char c) { return c == ' ' || c == '\t'; }
-
-bool allowed_in_value(char c) {
-  const auto byte = static_cast<unsigned char>(c);
-  return c == '\t' || (byte >= 0x20 && byte != 0x7f);
-}
 
 void append_number(std::string& out, unsigned number, std::size_t digits) {
   const std::string text = std::to_string(number);
@@ -44,15 +53,11 @@ bool is_connection_header(std::string_view name) {
   }
 }
 
-bool is_token(std::string_view text) {
-  return !text.empty() && std::ranges::all_of(text, [](char c) {
-    return token_characters[static_cast<unsigned char>(c)];
-  });
-}
+bool is_token(std::string_view text) { return !text.empty() && all_are(token_characters, text); }
 
 bool is_header_value(std::string_view text) {
   if (!text.empty() && (is_blank(text.front()) || is_blank(text.back()))) return false;
-  return std::ranges::all_of(text, allowed_in_value);
+  return all_are(value_characters, text);
 }
 
 bool is_target(std::string_view text) {
@@ -80,9 +85,9 @@ std::size_t clean_response_headers(io::Headers& headers) {
   std::size_t bad = 0;
   std::erase_if(headers, [&bad](io::Header& header) {
     make_lower(header.name);
-    if (is_connection_header(header.name)) return true;
-    if (header.name == "content-length" || header.name == "date") return true;
-    if (is_token(header.name) && is_header_value(header.value)) return false;
+    const std::string_view name = header.name;
+    if (is_connection_header(name) || name == "content-length" || name == "date") return true;
+    if (is_token(name) && is_header_value(header.value)) return false;
     ++bad;
     return true;
   });
@@ -108,8 +113,9 @@ Result<void> clean_request(io::Request& request) {
     }
   }
   std::erase_if(request.headers, [](const io::Header& header) {
-    return is_connection_header(header.name) || header.name == "host" || header.name == "expect" ||
-           header.name == "content-length";
+    const std::string_view name = header.name;
+    return is_connection_header(name) || name == "host" || name == "expect" ||
+           name == "content-length";
   });
   return {};
 }

@@ -238,6 +238,7 @@ std::optional<AttemptFailure> Conversation::hear_error(const FrameView& frame) {
 }
 
 void Conversation::propose(auto command) {
+  if (effects_.propose.empty()) effects_.propose.reserve(4);  // commands are dear to move
   if (setup_.pin) effects_.propose.push_back({.body = *std::exchange(setup_.pin, std::nullopt)});
   effects_.propose.push_back({.body = std::move(command)});
 }

@@ -104,10 +104,11 @@ Result<Address> parse_address(std::string_view uri) {
 Result<OutgoingRequest> request_for(const RequestPlan& plan) {
   TRY(address, parse_address(plan.deployment.uri));
   const std::string type = content_type_of(plan.version);
-  io::Headers headers = {
-      {"content-type", type}, {"accept", type}, {"x-restate-invocation-id", plan.id.text()}};
-  headers.reserve(headers.size() + 3 + plan.additional.size() +
-                  plan.deployment.additional_headers.size());
+  io::Headers headers;
+  headers.reserve(6 + plan.additional.size() + plan.deployment.additional_headers.size());
+  headers.push_back({"content-type", type});
+  headers.push_back({"accept", type});
+  headers.push_back({"x-restate-invocation-id", plan.id.text()});
   if (plan.target.service_type != wire::ServiceType::service) {
     headers.push_back({"x-restate-service-key", url_encode(plan.target.key)});
   }
