@@ -93,7 +93,7 @@ struct Replicas::Shadow {
     TRY_VOID(processor::apply(Lsn(applied() + 1), record, owner, store, changes));
     for (const auto& [from, to] : written.erased) rows.erase(from, to);
     for (const std::string& key : written.keys) rows.set(key, store.get(key));
-    broken = rules.broken_after(written.keys);
+    broken = rules.broken_after(record, written.keys, changes);
     written = {};
     after.push_back({.record = hash64(bytes), .rows = rows.digest()});
     return {};

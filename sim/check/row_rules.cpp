@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "engine/base/match.h"
 #include "engine/processor/context.h"
 #include "engine/processor/entries.h"
 #include "engine/tables/lock.h"
@@ -132,11 +133,14 @@ const tables::InvocationRow* RowRules::live(const Id& id) const {
 
 // --- what a record touched ---------------------------------------------------------------------
 
-std::string RowRules::broken_after(const std::set<std::string>& written) {
+std::string RowRules::broken_after(const wire::Record& record, const std::set<std::string>& written,
+                                   const processor::Changes& changes) {
   touched_.clear();
+  rested_.clear();
   locks_.clear();
   outbox_ = false;
   for (const std::string& key : written) touch(key);
+  follow(changes);
   std::set<Id> waiting;
   for (const Id& id : touched_) {
     for (auto at = waited_for_.lower_bound({id, Id()}); at != waited_for_.end() && at->first == id;
@@ -150,6 +154,13 @@ std::string RowRules::broken_after(const std::set<std::string>& written) {
   }
   for (const std::string& lock : locks_) {
     if (std::string wrong = of_lock(lock); !wrong.empty()) return "an object " + wrong;
+    touched_.insert(at_lock_[lock].begin(), at_lock_[lock].end());
+  }
+  for (const Id& id : touched_) {
+    if (std::string wrong = of_changes(id); !wrong.empty()) return id.text() + " " + wrong;
+  }
+  if (std::holds_alternative<wire::SelfProducer>(record.producer)) {
+    if (std::string wrong = of_resting(); !wrong.empty()) return wrong;
   }
   const auto partition = decoded<tables::PartitionRow>(row(tables::partition_row_key()));
   return outbox_ && partition ? of_outbox(*partition) : "";
@@ -165,6 +176,9 @@ void RowRules::touch(const std::string& key) {
         const tables::ObjectName object = tables::object_of(id, before->second.target);
         const std::string lock = tables::lock_key(object).str();
         if (at_lock_[lock].erase(id) > 0) locks_.insert(lock);
+        if (is<tables::Suspended>(before->second) || is<tables::Paused>(before->second)) {
+          rested_[id] = before->second.journal.commands;
+        }
         live_.erase(before);
       }
       auto now = decoded<tables::InvocationRow>(value);
@@ -196,7 +210,50 @@ void RowRules::touch(const std::string& key) {
   }
 }
 
+// As a leader does.
+void RowRules::follow(const processor::Changes& changes) {
+  using namespace processor;
+  for (const Change& change : changes.list) {
+    match(
+        change, [&](const Run& c) { touched_.insert(c.id), told_to_run_.insert(c.id); },
+        [&](const Stopped& c) { touched_.insert(c.id), told_to_run_.erase(c.id); },
+        [&](const TimerAdded& c) { told_timers_[c.timer.id].insert(c.timer); },
+        [&](const TimerRemoved& c) { told_timers_[c.timer.id].erase(c.timer); },
+        [](const Stored&) {}, [](const Completed&) {}, [](const OutboxGrew&) {},
+        [](const WillExpire&) {}, [](const LeaderAnnounced&) {});
+  }
+}
+
+bool RowRules::runs(const Id& id) const {
+  const tables::InvocationRow* const alive = live(id);
+  if (alive == nullptr || !is<tables::Active>(*alive)) return false;
+  if (!needs_lock(*alive)) return true;
+  const std::string* const lock = row(tables::lock_key(tables::object_of(id, alive->target)));
+  return lock != nullptr && tables::LockView(*lock).held_by(id);
+}
+
 // --- the rules -----------------------------------------------------------------------------------
+
+std::string RowRules::of_changes(const Id& id) const {
+  if (runs(id) != told_to_run_.contains(id)) {
+    return runs(id) ? "runs, and the leader was not told"
+                    : "does not run, and the leader was not told";
+  }
+  const auto rows = timers_.find(id), told = told_timers_.find(id);
+  if (rows == timers_.end() || rows->second.empty()) return "";
+  const bool knows =
+      told != told_timers_.end() && std::ranges::includes(told->second, rows->second);
+  return knows ? "" : "has a timer of which the leader was not told";
+}
+
+std::string RowRules::of_resting() const {
+  for (const auto& [id, commands] : rested_) {
+    const tables::InvocationRow* const alive = live(id);
+    if (alive == nullptr) return id.text() + " rested, and an attempt has ended it";
+    if (alive->journal.commands != commands) return id.text() + " rested, and an attempt was heard";
+  }
+  return "";
+}
 
 std::string RowRules::of_invocation(const Id& id) {
   const tables::InvocationRow* const alive = live(id);

@@ -13,6 +13,11 @@
 //     ended row    points at a result, and at a journal as long as that says
 //     outbox       has every message from its head to its end
 //
+// And of a record as a whole:
+//
+//     its changes  tell a leader to run, and to wake, what the rows would tell his successor
+//     who rests    suspended or paused, has no attempt: no word of one ends him, or is journalled
+//
 // Only what a record touched is looked at, and whoever waits for that.
 // Not here   whether a result is the right one: history.h, the tour.
 #pragma once
@@ -36,17 +41,22 @@ class RowRules {
   RowRules(const processor::Owner& owner, const Rows& rows) : owner_(owner), rows_(rows) {}
 
   // After a record that wrote these keys: the first rule that is broken, in words; or nothing.
-  std::string broken_after(const std::set<std::string>& written);
+  std::string broken_after(const wire::Record&, const std::set<std::string>& written,
+                           const processor::Changes&);
 
  private:
   using Id = wire::InvocationId;
   struct Journal;
 
   void touch(const std::string& key);
+  void follow(const processor::Changes&);
+  bool runs(const Id& id) const;
   const std::string* row(std::string_view key) const;
   const tables::InvocationRow* live(const Id& id) const;
   bool listens(const Id& whom, const Id& waiter, std::uint32_t completion) const;
 
+  std::string of_changes(const Id& id) const;
+  std::string of_resting() const;
   std::string of_invocation(const Id& id);
   std::string of_timers(const Id& id, const tables::InvocationRow* row) const;
   std::string of_journal(const Id& id, const tables::InvocationRow& row);
@@ -63,7 +73,10 @@ class RowRules {
   std::map<Id, std::set<tables::Timer>> timers_;
   std::map<std::string, std::set<Id>> at_lock_;  // who must be in that row
   std::set<std::pair<Id, Id>> waited_for_;       // and by whom, now or before
-  std::set<Id> touched_;                         // by this record
+  std::set<Id> told_to_run_;                     // by the changes so far
+  std::map<Id, std::set<tables::Timer>> told_timers_;
+  std::set<Id> touched_;                // by this record
+  std::map<Id, std::uint32_t> rested_;  // before it, with so many commands
   std::set<std::string> locks_;
   bool outbox_ = false;
 };

@@ -1,6 +1,7 @@
 // What is asked twice and is one, and what ends before its time.
 #include <fmt/format.h>
 
+#include "sim/handlers/handler.h"
 #include "sim/workload/tourist.h"
 
 namespace perdure::sim {
@@ -133,11 +134,29 @@ bool Tour::Tourist::hopeless() {
     if (!pause(milliseconds(2000)) || !administer(sent->invocation, "resume")) return false;
   }
   if (paused && !administer(sent->invocation, "kill")) return false;
+  if (!paused && below("tour.overtaken", 2) == 0) return overtaken(sent->invocation);
   const auto ended = last_word(sent->invocation);
   if (!ended) return false;
   const bool killed = ended->status == 409 && ended->body.find("killed") != std::string::npos;
   return claim(ended->status / 100 != 2 && killed == paused, "stable-answers", "hopeless",
                fmt::format("answered {} '{}'", ended->status, ended->body));
+}
+
+// Paused just when its last attempt is due, so that the failure of that may stand behind the pause
+// in the log.  Whichever was first stands.
+bool Tour::Tourist::overtaken(const std::string& invocation) {
+  const Nanos latest = tour_.now() + 3 * second;
+  while (tour_.journals_.attempts_at(invocation) < 2 && tour_.now() < latest) {
+    if (!pause_exactly(milliseconds(1))) return false;
+  }
+  if (!pause_exactly(2 * hopeless_first_pause - milliseconds(2)) || !pause(milliseconds(4))) {
+    return false;
+  }
+  if (!administer(invocation, "pause") || !pause(milliseconds(200))) return false;
+  if (!administer(invocation, "kill")) return false;
+  const auto ended = last_word(invocation);
+  return ended && claim(ended->status / 100 != 2, "stable-answers", "hopeless",
+                        fmt::format("answered {} '{}'", ended->status, ended->body));
 }
 
 }  // namespace perdure::sim

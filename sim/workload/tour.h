@@ -26,7 +26,8 @@
 //     pair          the same, of a handler and a client at once
 //     stopped       who would live for an hour is over when an operator says so
 //     mourn         whoever waits for one that is killed hears of it
-//     hopeless      what fails each time fails for good, or is paused, after three attempts
+//     hopeless      what fails each time fails for good, or is paused, after three attempts;
+//                   an operator's pause may overtake the last
 //     restart       begun again as another: what it takes along of its journal stays as it was;
 //                   without a journal there is nothing to begin
 //     breath        requests of HTTP/1.1 that follow each other unanswered are all answered, in

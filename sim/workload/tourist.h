@@ -100,6 +100,7 @@ class Tour::Tourist {
   bool recalled();
   bool mourn();
   bool hopeless();
+  bool overtaken(const std::string& invocation);
 
   bool restart();
   bool restart_long();

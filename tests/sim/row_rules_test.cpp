@@ -25,12 +25,15 @@ wire::InvocationId id(std::uint64_t number) {
 class RowRulesTest : public testing::Test {
  protected:
   std::string apply(std::vector<wire::Command> commands) {
-    wire::Record record{.at = now_, .commands = std::move(commands)};
-    EXPECT_TRUE(rows_.apply(lsn_ = lsn_.next(), record));
-    return look();
+    const processor::Changes changes = changes_by(std::move(commands));
+    return look(changes);
+  }
+  processor::Changes changes_by(std::vector<wire::Command> commands) {
+    const wire::Record record{.at = now_, .commands = std::move(commands)};
+    return rows_.apply(lsn_ = lsn_.next(), record).value();
   }
   // What is there now, as if a record had written all that differs.
-  std::string look() {
+  std::string look(const processor::Changes& told, const wire::Record& record = {}) {
     const auto all = rows_.all();
     std::set<std::string> written;
     for (const auto& [key, value] : all) {
@@ -41,7 +44,7 @@ class RowRulesTest : public testing::Test {
       if (!all.contains(key)) written.insert(key);
     }
     seen_ = RowRules::Rows(all.begin(), all.end());
-    return rules_.broken_after(written);
+    return rules_.broken_after(record, written, told);
   }
   // A record that does not do what it should.
   std::string spoil(const std::string& key, std::optional<std::string> value) {
@@ -50,7 +53,7 @@ class RowRulesTest : public testing::Test {
     } else {
       EXPECT_EQ(seen_.erase(key), 1U);
     }
-    return rules_.broken_after({key});
+    return rules_.broken_after({}, {key}, {});
   }
   std::string begin(std::uint64_t number, const wire::Target& target) {
     return apply({{.body = wire::Invoke{.id = id(number), .target = target}}});
@@ -134,6 +137,38 @@ TEST_F(RowRulesTest, WhoIsCalledKnowsWhoWaits) {
   callee->waiters.clear();
   EXPECT_EQ(spoil(key, wire::encode(*callee)),
             id(1).text() + " waits for one that does not know it: CallCommand 2");
+}
+
+TEST_F(RowRulesTest, ALeaderIsToldWhoIsToRunAndWhoIsNot) {
+  (void)changes_by({{.body = wire::Invoke{.id = id(1), .target = plain}}});
+  EXPECT_EQ(look({}), id(1).text() + " runs, and the leader was not told");
+  EXPECT_EQ(begin(2, plain), "");
+  (void)changes_by({{.body = wire::Pause{.id = id(2)}}});
+  EXPECT_EQ(look({}), id(2).text() + " does not run, and the leader was not told");
+}
+
+TEST_F(RowRulesTest, ALeaderIsToldWhoIsNextAtAnObject) {
+  EXPECT_EQ(begin(1, exclusive), "");
+  EXPECT_EQ(begin(2, exclusive), "");
+  (void)changes_by({{.body = wire::Kill{.id = id(1)}}});
+  EXPECT_EQ(look({.list = {processor::Stopped{.id = id(1)}}}),
+            id(2).text() + " runs, and the leader was not told");
+}
+
+TEST_F(RowRulesTest, ALeaderIsToldOfEveryTimer) {
+  EXPECT_EQ(begin(1, plain), "");
+  const auto until = static_cast<std::uint64_t>((due_ - WallTime()).count());
+  (void)changes_by({entry(1, sleep_command,
+                          wire::SleepCommand{.wake_up_time = until, .result_completion_id = 1})});
+  EXPECT_EQ(look({}), id(1).text() + " has a timer of which the leader was not told");
+}
+
+TEST_F(RowRulesTest, NoAttemptEndsWhoIsPaused) {
+  EXPECT_EQ(begin(1, plain), "");
+  EXPECT_EQ(apply({{.body = wire::Pause{.id = id(1)}}}), "");
+  const processor::Changes ended = changes_by({{.body = wire::Kill{.id = id(1)}}});
+  EXPECT_EQ(look(ended, {.producer = wire::SelfProducer{}}),
+            id(1).text() + " rested, and an attempt has ended it");
 }
 
 }  // namespace
