@@ -24,6 +24,13 @@ std::string place(Index index, std::optional<Term> term) {
 
 }  // namespace
 
+bool contradicts(const raft::Envelope& e, const raft::Raft& raft) {
+  const auto* const append = std::get_if<raft::Append>(&e.message);
+  return append != nullptr && std::ranges::any_of(append->entries, [&](const raft::Entry& entry) {
+           return raft.term_of(entry.index).value_or(entry.term) != entry.term;
+         });
+}
+
 void RaftRules::fail(std::string_view check, NodeId node, std::string detail) const {
   report_({.check = std::string(check),
            .subject = fmt::format("n{}", node.raw()),
@@ -191,13 +198,8 @@ void RaftRules::hears(NodeId node, const raft::Envelope& e) {
   const raft::Raft& raft = *member.raft;
   member.last = raft.last();
   member.durable = raft.durable_last();
-  member.contradicted = false;
+  member.contradicted = contradicts(e, raft);
   member.appointed = std::holds_alternative<raft::LeadNow>(e.message);
-  if (const auto* const append = std::get_if<raft::Append>(&e.message)) {
-    member.contradicted = std::ranges::any_of(append->entries, [&](const raft::Entry& entry) {
-      return raft.term_of(entry.index).value_or(entry.term) != entry.term;
-    });
-  }
   const auto* const request = std::get_if<raft::VoteRequest>(&e.message);
   if (request == nullptr || request->pre) return;
   const std::pair theirs(request->last_term, request->last);

@@ -29,6 +29,9 @@
 
 namespace perdure::sim {
 
+// It is an append with an entry that is not the one which that member has in its place.
+bool contradicts(const raft::Envelope&, const raft::Raft&);
+
 class RaftRules {
  public:
   explicit RaftRules(History::Report report) : report_(std::move(report)) {}

@@ -21,7 +21,13 @@ constexpr Nanos until_written = 60 * second;
 
 void LeaderTrouble::begin(Duration every) {
   every_ = nanos(every);
+  post_.begin();
   befall();
+}
+
+void LeaderTrouble::end() {
+  every_ = 0;
+  post_.end();
 }
 
 void LeaderTrouble::befall() {
@@ -34,6 +40,7 @@ void LeaderTrouble::befall() {
   Host& leader = *universe_.hosts()[leads->raw() - 1];
   if (!leader.up()) return;
   if (dice_.below(3) == 0) stop_as_it_promises();
+  if (dice_.below(8) == 0) return post_.lose_appends(2 * timeout_ + dice_.below(6 * timeout_));
   if (dice_.below(3) == 0) return stop(leader);
   cut_off(leader);
 }

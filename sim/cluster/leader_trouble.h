@@ -6,6 +6,7 @@
 //     cut off      the others do not hear him, or he does not hear them; clients reach him still
 //     in company   one of the others is cut off with him
 //     struck dumb  his process stands still for a while, or ends, or ends with its next turn
+//     all in vain  nobody gets his entries, nor those of his successors (raft_post.h)
 //
 // Meanwhile one of them all may die in the moment in which it promises something.
 //
@@ -16,6 +17,7 @@
 #include <vector>
 
 #include "sim/check/raft_rules.h"
+#include "sim/cluster/raft_post.h"
 #include "sim/world/universe.h"
 
 namespace perdure::sim {
@@ -23,15 +25,17 @@ namespace perdure::sim {
 class LeaderTrouble {
  public:
   // All of them outlive the run.
-  LeaderTrouble(Universe& universe, const RaftRules& rules, Duration election_timeout)
+  LeaderTrouble(Universe& universe, const RaftRules& rules, RaftPost& post,
+                Duration election_timeout)
       : universe_(universe),
         rules_(rules),
+        post_(post),
         timeout_(nanos(election_timeout)),
         dice_(universe.dice("raft.trouble")) {}
 
   // At chosen times, `every` so often on the average, until end().
   void begin(Duration every);
-  void end() { every_ = 0; }
+  void end();
   // In fair weather: while one of the others does not hear him he must lead on.  Then he falls
   // silent, all others notice at once, and one of them must lead soon.  False: it was not so, and
   // that has been reported.
@@ -50,6 +54,7 @@ class LeaderTrouble {
 
   Universe& universe_;
   const RaftRules& rules_;
+  RaftPost& post_;
   const Nanos timeout_;
   Dice dice_;
   Nanos every_ = 0;

@@ -201,6 +201,7 @@ Verdict raft_cluster(const Config& config) {
   RegisterHistory history(report);
   RaftWitnesses witnesses{.group = RaftGroup(report), .rules = RaftRules(report)};
   Universe& universe = experiment->universe();
+  RaftPost post(universe);
 
   Dice dice = experiment->dice("raft.plan");
   const auto setting = [&experiment](std::string_view name, std::uint64_t drawn) {
@@ -228,8 +229,8 @@ Verdict raft_cluster(const Config& config) {
     victims.nodes.push_back(name);
   }
   for (Host* host : hosts) {
-    host->start(
-        raft_guest(universe, *host, witnesses, draw_options(*experiment, plan, host->node())));
+    host->start(raft_guest(universe, *host, witnesses, post,
+                           draw_options(*experiment, plan, host->node())));
   }
   for (std::uint32_t i = 1; i <= plan.clients; ++i) {
     const std::string name = fmt::format("client{}", i);
@@ -244,7 +245,7 @@ Verdict raft_cluster(const Config& config) {
         .start(on_shard_0([&plan](io::World& world) { operate(world, plan); }));
   }
 
-  LeaderTrouble trouble(universe, witnesses.rules, plan.election_timeout);
+  LeaderTrouble trouble(universe, witnesses.rules, post, plan.election_timeout);
   if (trouble_every > 0) trouble.begin(trouble_every * plan.election_timeout);
   const bool went_through = experiment->chaos(victims, chaos);
   trouble.end();

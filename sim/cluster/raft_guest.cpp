@@ -17,11 +17,17 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// Behind the number of the group (engine/control/raft_driver.cpp).
+// A message is the number of the group and an envelope (engine/control/raft_driver.cpp).
+constexpr std::size_t group_bytes = sizeof(std::uint64_t);
+
 raft::Envelope envelope_in(std::string_view message) {
-  auto envelope = wire::decode<raft::Envelope>(message.substr(sizeof(std::uint64_t)));
-  CHECK(envelope.has_value());  // nobody alters what is under way
+  auto envelope = wire::decode<raft::Envelope>(message.substr(group_bytes));
+  CHECK(envelope.has_value());  // nobody damages what is under way
   return std::move(*envelope);
+}
+
+std::string with_envelope(std::string_view message, const raft::Envelope& envelope) {
+  return std::string(message.substr(0, group_bytes)) + wire::encode(envelope);
 }
 
 // Hears of a WAL that has failed for good.
@@ -45,15 +51,15 @@ class Failure final : public wal::Listener {
   io::Event heard_;
 };
 
-// Shows what a member says to the others before it leaves.
+// Shows what a member says to the others before it leaves; `leaves` may change it, or say no.
 class HeardMembers final : public control::Members {
  public:
-  HeardMembers(node::Rpc& rpc, const Host& host, RaftRules& rules)
-      : below_(rpc), host_(host), rules_(rules) {}
+  HeardMembers(node::Rpc& rpc, std::function<bool(raft::Envelope&)> leaves)
+      : below_(rpc), leaves_(std::move(leaves)) {}
 
   void send(NodeId to, std::string message) override {
-    if (!host_.dying()) rules_.says(host_.node(), envelope_in(message));
-    below_.send(to, std::move(message));
+    raft::Envelope envelope = envelope_in(message);
+    if (leaves_(envelope)) below_.send(to, with_envelope(message, envelope));
   }
   Result<std::string> ask(NodeId to, std::string_view question, Instant deadline) override {
     return below_.ask(to, question, deadline);
@@ -61,22 +67,22 @@ class HeardMembers final : public control::Members {
 
  private:
   node::GroupMembers below_;
-  const Host& host_;
-  RaftRules& rules_;
+  const std::function<bool(raft::Envelope&)> leaves_;
 };
 
 class RaftGuest final : public Guest {
  public:
-  RaftGuest(Universe& universe, Host& host, RaftWitnesses& witnesses, RaftGuestOptions options,
-            const io::World& world)
+  RaftGuest(Universe& universe, Host& host, RaftWitnesses& witnesses, RaftPost& post,
+            RaftGuestOptions options, const io::World& world)
       : host_(host),
         witnesses_(witnesses),
+        post_(post),
         options_(std::move(options)),
         world_(world),
         trace_(universe, host, witnesses.group, world.trace,
                [this] { witnesses_.rules.looks(host_.node()); }),
         rpc_(world_),
-        members_(rpc_, host, witnesses.rules),
+        members_(rpc_, [this](raft::Envelope& envelope) { return say(envelope); }),
         failure_(world_.fibers) {}
 
   ~RaftGuest() override {
@@ -110,18 +116,34 @@ class RaftGuest final : public Guest {
     node::serve_group(rpc_, *store_);
     if (!host_.dying()) witnesses_.rules.begins(host_.node(), store_->raft());
     witnesses_.states[host_.node()] = &store_->state();
-    rpc_.hear(node::Verb::group, [this](const io::Origin& from, std::string_view message) {
-      hear(from.shard.node, message);
-    });
+    rpc_.hear(node::Verb::group,
+              [this](const io::Origin&, std::string_view message) { receive(message); });
     rpc_.serve(node::Verb::group_ask,
                [this](std::string_view question) { return serve(question); });
     return {};
   }
 
-  void hear(NodeId from, std::string_view message) {
+  bool say(raft::Envelope& envelope) {
+    if (host_.dying()) return true;
+    witnesses_.rules.says(host_.node(), envelope);
+    return post_.carries(store_->raft(), envelope);
+  }
+
+  void receive(std::string_view message) {
+    const raft::Raft& raft = store_->raft();
+    const std::pair before(raft.role(), raft.term());
     const raft::Envelope envelope = envelope_in(message);
+    post_.brings(host_, raft, envelope);
+    hear(envelope, message);
+    const bool changed = before != std::pair(raft.role(), raft.term());
+    for (const raft::Envelope& old : post_.echoes(host_.node(), changed)) {
+      hear(old, with_envelope(message, old));
+    }
+  }
+
+  void hear(const raft::Envelope& envelope, std::string_view message) {
     if (!host_.dying()) witnesses_.rules.hears(host_.node(), envelope);
-    store_->receive(from, message);
+    store_->receive(envelope.from, message);
     if (!host_.dying() && store_->works()) witnesses_.rules.heard(host_.node(), envelope);
   }
 
@@ -147,6 +169,7 @@ class RaftGuest final : public Guest {
 
   Host& host_;
   RaftWitnesses& witnesses_;
+  RaftPost& post_;
   const RaftGuestOptions options_;
   io::World world_;
   CloseTrace trace_;
@@ -159,10 +182,10 @@ class RaftGuest final : public Guest {
 
 }  // namespace
 
-Factory raft_guest(Universe& universe, Host& host, RaftWitnesses& witnesses,
+Factory raft_guest(Universe& universe, Host& host, RaftWitnesses& witnesses, RaftPost& post,
                    const RaftGuestOptions& options) {
-  return [&universe, &host, &witnesses, options](std::span<const io::World> worlds) {
-    return std::make_unique<RaftGuest>(universe, host, witnesses, options, worlds[0]);
+  return [&universe, &host, &witnesses, &post, options](std::span<const io::World> worlds) {
+    return std::make_unique<RaftGuest>(universe, host, witnesses, post, options, worlds[0]);
   };
 }
 

@@ -12,6 +12,7 @@
 #include "engine/control/raft_metadata.h"
 #include "sim/check/raft_history.h"
 #include "sim/check/raft_rules.h"
+#include "sim/cluster/raft_post.h"
 #include "sim/world/host.h"
 
 namespace perdure::sim {
@@ -35,7 +36,7 @@ struct RaftWitnesses {
   }
 };
 
-Factory raft_guest(Universe& universe, Host& host, RaftWitnesses& witnesses,
+Factory raft_guest(Universe& universe, Host& host, RaftWitnesses& witnesses, RaftPost& post,
                    const RaftGuestOptions& options);
 
 }  // namespace perdure::sim
