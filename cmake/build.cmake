@@ -210,7 +210,7 @@ function(tests folder)
     target_link_libraries(${name} PRIVATE ${rooms} GTest::gtest_main rapidcheck Threads::Threads)
     with_test_headers(${name} REUSE_FROM test_headers)
     set_target_properties(${name} PROPERTIES CROSSCOMPILING_EMULATOR "nice;-n;19")  # starts its tests
-    gtest_discover_tests(${name} TEST_PREFIX ${folder}/ DISCOVERY_MODE PRE_TEST
+    gtest_discover_tests(${name} TEST_PREFIX ${folder}/ DISCOVERY_MODE PRE_TEST NO_PRETTY_VALUES
                          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} PROPERTIES TIMEOUT 300)
   endif()
   file(GLOB drivers CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${folder}/*_script.cpp)
