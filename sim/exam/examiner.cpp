@@ -4,13 +4,13 @@
 #include <array>
 #include <chrono>
 #include <fstream>
-#include <ranges>
 
 namespace perdure::sim::exam {
 
 namespace {
 
-constexpr std::uint64_t chunk = 10;          // seeds of one scenario, before the next
+constexpr std::uint64_t chunk = 10;          // seeds of one scenario, at a time
+constexpr std::uint64_t turns = 10;          // of each scenario, when there are several
 constexpr std::uint64_t compared_most = 20;  // digests, for a plant that nobody found
 constexpr std::uint64_t noise_most = 20;     // then the unplanted program is to blame
 constexpr std::array<std::uint64_t, 3> range_starts = {1, 100'001, 200'001};
@@ -44,85 +44,95 @@ void Examiner::compare(PlantResult& result, const std::string& scenario, const S
   if (unplanted(scenario, seen.seed).digest != seen.digest) ++result.seeds_differed;
 }
 
-bool Examiner::search_one(PlantResult& result, Range& range, const Planted& planted,
-                          const std::string& scenario, Seeds seeds, bool may_skip) {
-  const std::uint64_t end = range.from + seeds.all;
-  const std::uint64_t begin = range.from + seeds.done;
-  for (std::uint64_t at = begin; at < end && result.noise < noise_most;) {
+bool Examiner::follow(Search& search, Lead& lead, std::uint64_t seeds) {
+  auto& [result, planted, range] = search;
+  const std::uint64_t end = std::min(lead.seeds, lead.done + seeds);
+  while (lead.done < end && result.noise < noise_most) {
     const Counts before = counts();
     const std::uint64_t differed_before = result.seeds_differed;
-    auto seen = run_(planted.program, planted.number, scenario, at, std::min(at + chunk, end),
-                     options_.jobs, true);
+    auto seen = run_(planted.program, planted.number, lead.scenario, range.from + lead.done,
+                     range.from + std::min(lead.done + chunk, end), options_.jobs, true);
     std::ranges::sort(seen, {}, &SeedSeen::seed);
     for (const SeedSeen& one : seen) {
       ++range.seeds;
       if (!one.failed) continue;
-      if (unplanted(scenario, one.seed).failed) {
+      if (unplanted(lead.scenario, one.seed).failed) {
         ++result.noise;
         continue;
       }
       range.seed = one.seed;
-      range.scenario = scenario;
+      range.scenario = lead.scenario;
       range.check = one.check;
       range.detail = one.detail;
       return true;
     }
-    const bool first_chunk = at == begin;
-    at = seen.empty() ? end : seen.back().seed + 1;
-    const std::uint64_t reached = counts().reached - before.reached;
-    if (!planted.counted || (planted.form != Form::pure && reached > 0)) {
-      for (const SeedSeen& one : seen) compare(result, scenario, one);
+    lead.done = seen.empty() ? end : seen.back().seed + 1 - range.from;
+    const Counts after = counts();
+    const bool reached = after.reached > before.reached;
+    if (!planted.counted || (planted.form != Form::pure && reached)) {
+      for (const SeedSeen& one : seen) compare(result, lead.scenario, one);
     }
-    const bool met = planted.counted ? reached > 0 : result.seeds_differed > differed_before;
-    if (first_chunk && may_skip && !met) return false;
+    lead.mattered |= !planted.counted             ? result.seeds_differed > differed_before
+                     : planted.form == Form::pure ? after.mattered > before.mattered
+                                                  : reached;
   }
   return false;
 }
 
-// Each is made for one danger, so what is rare elsewhere may be met in a few seeds.
-void Examiner::search_files(PlantResult& result, Range& range, const Planted& planted,
-                            std::uint64_t seeds) {
-  if (options_.files.empty()) return;
-  const std::uint64_t share = std::max<std::uint64_t>(1, seeds / options_.files.size());
-  for (const std::string& file : options_.files | std::views::take(seeds / share)) {
-    if (search_one(result, range, planted, file, {.all = share}, true)) return;
+// So that a bug of clusters does not wait for all seeds of a single server.
+bool Examiner::take_turns(Search& search, std::span<Lead> leads) {
+  for (std::uint64_t turn = 0; turn < turns; ++turn) {
+    for (Lead& lead : leads) {
+      if (follow(search, lead, std::max(chunk, (lead.seeds + turns - 1) / turns))) return true;
+    }
   }
+  return false;
 }
 
-// The first scenario takes what a class allows; all others together take as much again.
-// Where a plant is not met at first sight the others come first; what is met rarely is met
-// when its turn comes again.
+// What matters rarely is met when the turn of the others comes.
+bool Examiner::search_servers(Search& search, std::uint64_t seeds) {
+  std::vector<Lead> leads;
+  for (const std::string& scenario : options_.scenarios) {
+    const std::uint64_t share =
+        leads.empty() ? seeds : std::max(chunk, seeds / (options_.scenarios.size() - 1));
+    leads.push_back({.scenario = scenario, .seeds = share});
+    if (follow(search, leads.back(), chunk)) return true;
+  }
+  const auto others = std::ranges::stable_partition(leads, &Lead::mattered).begin();
+  return take_turns(search, {leads.begin(), others}) || take_turns(search, {others, leads.end()});
+}
+
+// Each is made for one danger, so what is rare elsewhere may be met in a few seeds.
+bool Examiner::search_files(Search& search, std::uint64_t seeds) {
+  const auto share = [seeds](std::size_t files) {
+    return std::max<std::uint64_t>(1, seeds / files);
+  };
+  std::vector<Lead> leads;
+  for (const std::string& file : options_.files) {
+    Lead lead = {.scenario = file, .seeds = share(options_.files.size())};
+    if (follow(search, lead, lead.seeds)) return true;
+    if (lead.mattered) leads.push_back(std::move(lead));
+  }
+  for (Lead& lead : leads) lead.seeds += share(leads.size());
+  return take_turns(search, leads);
+}
+
 Range Examiner::search(PlantResult& result, const Planted& planted, std::uint64_t from,
                        std::uint64_t seeds) {
-  Range range = {.from = from};
-  const Plant& plant = result.plant;
-  if (!plant.scenarios.empty()) {
-    for (const std::string& scenario : plant.scenarios) {
-      if (search_one(result, range, planted, scenario, {.all = seeds}, false)) break;
-    }
-    return range;
+  Search search = {.result = result, .planted = planted, .range = {.from = from}};
+  std::vector<Lead> named;
+  for (const std::string& scenario : result.plant.scenarios) {
+    named.push_back({.scenario = scenario, .seeds = seeds});
   }
-  const std::string& first = options_.scenarios.front();
-  const bool is_control = plant.expected_within == Class::control;
-  const std::uint64_t others = options_.scenarios.size() - 1;
-  const bool may_skip = others > 0 && !is_control;
-  std::vector<std::pair<std::string, Seeds>> again;
-  const auto look = [&](const std::string& scenario, std::uint64_t share, bool skips) {
-    const std::uint64_t before = range.seeds;
-    if (search_one(result, range, planted, scenario, {.all = share}, skips)) return true;
-    const std::uint64_t done = range.seeds - before;
-    if (done < share) again.push_back({scenario, {.all = share, .done = done}});
-    return false;
-  };
-  if (look(first, seeds, may_skip) || is_control) return range;
-  for (const std::string& scenario : options_.scenarios | std::views::drop(1)) {
-    if (look(scenario, std::max(chunk, seeds / others), true)) return range;
+  if (named.empty() && result.plant.expected_within == Class::control) {
+    named.push_back({.scenario = options_.scenarios.front(), .seeds = seeds});
   }
-  for (const auto& [scenario, rest] : again) {
-    if (search_one(result, range, planted, scenario, rest, false)) return range;
+  if (!named.empty()) {
+    (void)take_turns(search, named);
+  } else if (!search_servers(search, seeds)) {
+    (void)search_files(search, seeds);
   }
-  search_files(result, range, planted, seeds);
-  return range;
+  return search.range;
 }
 
 PlantResult Examiner::examine(const Plant& plant, const Planted& planted) {

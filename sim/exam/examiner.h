@@ -7,14 +7,16 @@
 //     CONTROL   2,000, of each control others: nobody speaks
 //
 // A finding counts only if the same seed without the plant passes; otherwise it is noise
-// and the exam says so.  A plant that names no scenario is looked for in the first one, then
-// in all others that meet it within a few seeds, which share as many seeds, and at last in
-// scenario files, which share as many again; a control in the first one only.
+// and the exam says so.  A plant that names no scenario gets its seeds in the first one, and as
+// many in all others together: they take turns, those first in which it has mattered within a few
+// seeds.  At last come the scenario files: all of them share as many seeds, and those in which it
+// mattered as many again.  A control is run in the first scenario only.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -56,16 +58,24 @@ class Examiner {
   };
   Counts counts() const;
   void reset_counts() const;
-  // One scenario after the other, until something is found.
+  // Where a plant is looked for.
+  struct Lead {
+    std::string scenario;
+    std::uint64_t seeds = 0, done = 0;
+    bool mattered = false;  // or was reached, where more is not known
+  };
+  struct Search {
+    PlantResult& result;
+    const Planted& planted;
+    Range range;
+  };
   Range search(PlantResult& result, const Planted& planted, std::uint64_t from,
                std::uint64_t seeds);
-  void search_files(PlantResult& result, Range& range, const Planted& planted, std::uint64_t seeds);
-  struct Seeds {
-    std::uint64_t all = 0, done = 0;
-  };
-  // True: found.  Stops after a few seeds if `may_skip` and the plant is not met in them.
-  bool search_one(PlantResult& result, Range& range, const Planted& planted,
-                  const std::string& scenario, Seeds seeds, bool may_skip);
+  // True, of these: found.
+  bool search_servers(Search&, std::uint64_t seeds);
+  bool search_files(Search&, std::uint64_t seeds);
+  bool take_turns(Search&, std::span<Lead>);
+  bool follow(Search&, Lead&, std::uint64_t seeds);  // for so many more
   const SeedSeen& unplanted(const std::string& scenario, std::uint64_t seed);
   void compare(PlantResult& result, const std::string& scenario, const SeedSeen& seen);
 

@@ -140,21 +140,23 @@ TEST(Graft, ManyStandInOneText) {
   EXPECT_TRUE(overlap(two, {.at = 10, .old_text = ";"}));
 }
 
-// An examiner of a program in which only one scenario file shows the bug.
-PlantResult examined(Class within, std::map<std::string, std::uint64_t>& seeds) {
+// An examiner of a program in which only one scenario shows the bug, from that seed on.
+PlantResult examined(Class within, std::map<std::string, std::uint64_t>& seeds,
+                     const std::string& shows = "log/two", std::uint64_t first = 1) {
   const std::string counters = testing::TempDir() + "exam_test_counters";
-  Examiner examiner({.scenarios = {"single_node", "cluster"},
-                     .files = {"log/one", "log/two", "log/three"},
-                     .counters = counters},
-                    [&](const std::filesystem::path&, std::uint32_t plant, const std::string& name,
-                        std::uint64_t from, std::uint64_t to, std::uint32_t, bool) {
-                      std::vector<SeedSeen> seen;
-                      for (std::uint64_t seed = from; seed < to; ++seed) {
-                        seen.push_back({.seed = seed, .failed = plant > 0 && name == "log/two"});
-                        if (plant > 0) ++seeds[name];
-                      }
-                      return seen;
-                    });
+  Examiner examiner(
+      {.scenarios = {"single_node", "cluster"},
+       .files = {"log/one", "log/two", "log/three"},
+       .counters = counters},
+      [&](const std::filesystem::path&, std::uint32_t plant, const std::string& name,
+          std::uint64_t from, std::uint64_t to, std::uint32_t, bool) {
+        std::vector<SeedSeen> seen;
+        for (std::uint64_t seed = from; seed < to; ++seed) {
+          seen.push_back({.seed = seed, .failed = plant > 0 && name == shows && seed >= first});
+          if (plant > 0) ++seeds[name];
+        }
+        return seen;
+      });
   const PlantResult result =
       examiner.examine({.id = "x", .expected_within = within}, {.program = "planted", .number = 1});
   std::filesystem::remove(counters);
@@ -169,6 +171,12 @@ TEST(Examiner, LooksAtLastIntoScenarioFiles) {
   EXPECT_EQ(seeds["single_node"], 500U);
   EXPECT_EQ(seeds["cluster"], 500U);
   EXPECT_FALSE(seeds.contains("log/three"));
+}
+
+TEST(Examiner, LetsServersOfEveryKindTakeTurns) {
+  std::map<std::string, std::uint64_t> seeds;
+  EXPECT_EQ(examined(Class::medium, seeds, "cluster", 30).ranges.at(0).seed, 30U);
+  EXPECT_EQ(seeds["single_node"], 60U);
 }
 
 TEST(Examiner, AsksOfAControlTheFirstScenarioOnly) {
