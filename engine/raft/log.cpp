@@ -92,6 +92,9 @@ void Log::check_invariants() const {
   CHECK(bytes == bytes_);
   CHECK(configurations_.begin()->first <= base_);
   CHECK(configurations_.rbegin()->first <= last());
+  for (const auto& [index, configuration] : configurations_) {
+    IMPLIES(index > base_, at(index).kind == EntryKind::configuration);
+  }
 }
 
 }  // namespace perdure::raft

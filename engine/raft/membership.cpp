@@ -136,6 +136,7 @@ void Raft::State::compact(Snapshot taken) {
   CHECK(taken.last <= applied);
   if (snapshot && taken.last <= snapshot->last) return;
   const Index last = taken.last;
+  CHECK(taken.configuration == log.configuration_at(last));
   on_disk = std::max(on_disk, last);  // it stands for all before it
   snapshot = std::move(taken);
   const std::uint64_t behind =

@@ -168,6 +168,7 @@ void Raft::State::check_invariants() const {
   IMPLIES(role == Role::leader, leader == options.self);
   IMPLIES(role == Role::leader, ballot.vote == options.self);
   IMPLIES(role != Role::leader, peers.empty());
+  IMPLIES(giving_way.has_value(), now < giving_way->until);  // or nothing is proposed for ever
   for (const auto& [node, peer] : peers) {
     CHECK(peer.match < peer.next);
     CHECK(peer.next <= log.last().next());
