@@ -64,8 +64,8 @@ class Journals final : public HandlerWatch {
   void not_exclusive(std::string object) { not_exclusive_.insert(std::move(object)); }
   // Results of this service are soon forgotten: the same name may begin another life.
   void lives_again(std::string service) { lives_again_.insert(std::move(service)); }
-  // It is purged: the same name may begin a life of its own.
-  void forget(std::string_view invocation);
+  // The same of one name.  An attempt of its first life may reach a handler after its second.
+  void will_be_purged(std::string_view invocation) { many_lives_.emplace(invocation); }
   // "Counter/k1/add" may not begin earlier than that.
   void not_before(std::string handler, Nanos earliest) {
     earliest_.emplace(std::move(handler), earliest);

@@ -69,6 +69,17 @@ TEST(Journals, WhoIsKilledIsOver) {
   EXPECT_EQ(heard.checks, Checks());
 }
 
+// Cluster seed 11262: a cut held the first attempt back until the name had been used again.
+TEST(Journals, ANameThatIsPurgedMayBeMetInEitherLife) {
+  Heard heard;
+  Journals journals(heard.report());
+  journals.will_be_purged("one");
+  for (const char* life : {"first", "second", "first"}) journals.started("one", life);
+  EXPECT_EQ(heard.checks, Checks());
+  for (const char* life : {"first", "second"}) journals.started("other", life);
+  EXPECT_EQ(heard.checks, Checks{"start-differs"});
+}
+
 TEST(Journals, NothingBeginsBeforeItsTime) {
   Heard heard;
   Nanos now = 0;
