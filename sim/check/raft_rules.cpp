@@ -215,6 +215,10 @@ void RaftRules::heard(NodeId node, const raft::Envelope& e) {
          fmt::format("hears n{} in t{} and stays in t{}", e.from.raw(), e.term.raw(),
                      raft.term().raw()));
   }
+  if (raft.nonsense() > 0) {
+    fail("raft-nonsense", node,
+         fmt::format("makes no sense of n{}: {}", e.from.raw(), wire::show(e).substr(0, 300)));
+  }
   const bool lost = raft.last() < member.last || raft.durable_last() < member.durable;
   if (std::holds_alternative<raft::Append>(e.message) && !member.contradicted && lost) {
     fail("raft-follower", node,

@@ -11,6 +11,7 @@
 //     raft-commit    by a leader, on a majority's disks, by an entry of its own term       RAFT-9
 //     raft-follower  agrees to what the leader has, and cuts off only what contradicts it  RAFT-10
 //     raft-members   one voter at a time, and what came before it is committed             RAFT-11
+//     raft-nonsense  nobody is told what he takes for something that no member would say
 //
 // Also raft-election-safety, raft-leader-completeness and raft-state-machine, which
 // raft_history.h sees in traces, of what is committed and not applied yet.
@@ -50,6 +51,7 @@ class RaftRules {
   // Who leads in the highest term, of those who are up; nullptr when nobody does.
   const raft::Raft* leader() const;
   std::optional<NodeId> leading() const;
+  void fail(std::string_view check, NodeId, std::string detail) const;
   std::string show() const;  // how each stands, a line for each
 
  private:
@@ -77,7 +79,6 @@ class RaftRules {
   bool is_on_majority(NodeId leader, const raft::Configuration&, Index) const;
   void votes(NodeId, Term, NodeId candidate);
   void agrees(NodeId, Term, const raft::AppendReply&);
-  void fail(std::string_view check, NodeId, std::string detail) const;
 
   const History::Report report_;
   std::map<NodeId, Member> members_;

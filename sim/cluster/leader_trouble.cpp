@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "sim/disk/disk_store.h"
 #include "sim/network/network.h"
 
 namespace perdure::sim {
@@ -70,6 +71,9 @@ void LeaderTrouble::cut_off(Host& leader) {
   const bool breaking = dice_.below(2) == 0;
   const Nanos lasts = timeout_ / 2 + dice_.below(4 * timeout_);
   universe_.recorder.count("trouble.leader_cut_off", 1);
+  if (dice_.below(4) == 0) {
+    leader.disk().stall_until(universe_.loop.now() + lasts + dice_.below(timeout_));
+  }
   for (Host* from : side) {
     for (Host* to : others) {
       if (way == 0) universe_.network().cut(*to, *from, lasts, false, breaking);
@@ -150,16 +154,24 @@ bool LeaderTrouble::is_replaced() {
   const Term term = raft.term();
   const NodeId silent = *raft.leader();
   const Nanos patience = patience_timeouts * timeout_;
-  universe_.hosts()[silent.raw() - 1]->pause(2 * patience);
+  const auto& hosts = universe_.hosts();
+  Host& leader = *hosts[silent.raw() - 1];
+  const bool is_deaf = dice_.below(2) == 0;
+  if (!is_deaf) leader.pause(2 * patience);
+  for (const auto& other : hosts) {
+    if (!is_deaf || other.get() == &leader) continue;
+    universe_.network().cut(*other, leader, 2 * patience, /*both_ways=*/false, /*breaking=*/false);
+  }
   Loop& loop = universe_.loop;
   const bool replaced =
       universe_.run_until(loop.now() + patience, [&] { return leads_later_than(term); });
   if (replaced || loop.stopped()) return replaced;
   loop.report({.check = "liveness.stuck",
                .subject = "election",
-               .detail = fmt::format("n{} fell silent in t{}, and nobody leads {} election "
+               .detail = fmt::format("n{} fell {} in t{}, and nobody leads {} election "
                                      "timeouts later{}",
-                                     silent.raw(), term.raw(), patience_timeouts, rules_.show())});
+                                     silent.raw(), is_deaf ? "deaf" : "silent", term.raw(),
+                                     patience_timeouts, rules_.show())});
   return false;
 }
 

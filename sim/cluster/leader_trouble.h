@@ -3,7 +3,8 @@
 // What befalls whoever leads a Raft group, because that is where the group can be hurt: chance
 // that knows nobody hits the leader once in five times, and his successor hardly ever.
 //
-//     cut off      the others do not hear him, or he does not hear them; clients reach him still
+//     cut off      the others do not hear him, or he does not hear them; clients reach him still;
+//                  his disk may stand still as long, and longer
 //     in company   one of the others is cut off with him
 //     struck dumb  his process stands still for a while, or ends, or ends with its next turn
 //     all in vain  nobody gets his entries, nor those of his successors (raft_post.h)
@@ -37,7 +38,8 @@ class LeaderTrouble {
   void begin(Duration every);
   void end();
   // In fair weather: while one of the others does not hear him he must lead on.  Then he falls
-  // silent, all others notice at once, and one of them must lead soon.  False: it was not so, and
+  // silent and all others notice at once, or he hears nobody while all hear him; and one of them
+  // must lead soon.  False: it was not so, and
   // that has been reported.
   bool drill();
 

@@ -42,12 +42,12 @@ RaftGuestOptions draw_options(const Experiment& experiment, const RaftPlan& plan
   control::RaftMetadataOptions& metadata = options.metadata;
   metadata.self = self;
   metadata.group = 0xC1;
-  metadata.snapshot_after_bytes = 512u << dice.below(5);
+  metadata.snapshot_after_bytes = 64u << dice.below(8);
   metadata.raft.election_timeout = plan.election_timeout;
   metadata.raft.heartbeat_every = metadata.raft.election_timeout / 5;
   metadata.raft.batch_bytes = 64u << dice.below(8);
   metadata.raft.window_messages = static_cast<std::uint32_t>(1 + dice.below(16));
-  metadata.raft.entries_kept = dice.below(50);
+  metadata.raft.entries_kept = dice.log_between(1, 50) - 1;
   metadata.raft.snapshot_part_bytes = 16u << dice.below(10);
   if (self <= plan.members.at(plan.voters - 1)) {
     for (std::uint32_t i = 0; i < plan.voters; ++i) {
@@ -163,6 +163,29 @@ class RegisterClient {
   std::uint64_t written_ = 0;
 };
 
+// Now and then many proposals at once, none of which can happen: a leader that is cut off has a
+// long end to his log then, longer than what his successor keeps of his own.
+void flood(io::World& world, const RaftPlan& plan) {
+  node::Rpc rpc(world);
+  node::GroupMembers members(rpc);
+  control::MetadataClient client(world.fibers, members, [&plan] { return plan.members; });
+  const auto timeout = static_cast<std::uint64_t>(plan.election_timeout.count());
+  while (!plan.chaos_over) {
+    io::Group asking(world.fibers);
+    for (std::uint64_t n = 1 + world.random.below("flood.many", 20); n > 0; --n) {
+      asking.start("flood", [&] {
+        control::Proposal proposal{.id = {.high = 0, .low = world.random.draw("id")}};
+        proposal.writes.push_back({.key = "never", .expected = 1, .value = ""});
+        (void)client.compare_and_set(std::move(proposal),
+                                     world.fibers.now() + plan.election_timeout);
+      });
+    }
+    asking.join();
+    const Duration pause(world.random.below("flood.pause", 2 * timeout));
+    if (!world.fibers.sleep_until(world.fibers.now() + pause)) return;
+  }
+}
+
 // An operator: members come and go, leadership is given away.  Never fewer than two voters
 // are wanted, and never more than all hosts.  Two of them do not wait for one another.
 void operate(io::World& world, RaftPlan& plan) {
@@ -243,6 +266,10 @@ Verdict raft_cluster(const Config& config) {
   for (std::uint32_t i = 1; i <= operators; ++i) {
     universe.add_host({.name = fmt::format("operator{}", i), .helper = true})
         .start(on_shard_0([&plan](io::World& world) { operate(world, plan); }));
+  }
+  if (setting("limit.flooded", dice.below(2)) != 0) {
+    universe.add_host({.name = "flood", .helper = true})
+        .start(on_shard_0([&plan](io::World& world) { flood(world, plan); }));
   }
 
   LeaderTrouble trouble(universe, witnesses.rules, post, plan.election_timeout);

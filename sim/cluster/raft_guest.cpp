@@ -9,6 +9,7 @@
 #include "engine/node/group_members.h"
 #include "engine/node/rpc.h"
 #include "engine/wal/wal.h"
+#include "sim/check/raft_disk.h"
 #include "sim/cluster/close_trace.h"
 #include "sim/world/universe.h"
 
@@ -16,6 +17,8 @@ namespace perdure::sim {
 namespace {
 
 using std::chrono::milliseconds;
+
+constexpr const char* wal_folder = "wal/0";
 
 // A message is the number of the group and an envelope (engine/control/raft_driver.cpp).
 constexpr std::size_t group_bytes = sizeof(std::uint64_t);
@@ -79,8 +82,8 @@ class RaftGuest final : public Guest {
         post_(post),
         options_(std::move(options)),
         world_(world),
-        trace_(universe, host, witnesses.group, world.trace,
-               [this] { witnesses_.rules.looks(host_.node()); }),
+        disk_(host.disk(), wal_folder),
+        trace_(universe, host, witnesses.group, world.trace, [this] { look(); }),
         rpc_(world_),
         members_(rpc_, [this](raft::Envelope& envelope) { return say(envelope); }),
         failure_(world_.fibers) {}
@@ -100,7 +103,7 @@ class RaftGuest final : public Guest {
  private:
   Result<void> open() {
     TRY(wal, wal::Wal::open(world_.disk, world_.fibers, world_.trace,
-                            {.folder = "wal/0",
+                            {.folder = wal_folder,
                              .stream_id = 0x5EED'0000 + host_.number(),
                              .segment_bytes = options_.segment_bytes,
                              .first_segment_bytes = options_.segment_bytes}));
@@ -123,9 +126,19 @@ class RaftGuest final : public Guest {
     return {};
   }
 
+  void look() {
+    witnesses_.rules.looks(host_.node());
+    if (store_) must_not_lack(disk_.lacks_entry(store_->raft()));
+  }
+
+  void must_not_lack(std::string what) {
+    if (!what.empty()) witnesses_.rules.fail("raft-durability", host_.node(), std::move(what));
+  }
+
   bool say(raft::Envelope& envelope) {
     if (host_.dying()) return true;
     witnesses_.rules.says(host_.node(), envelope);
+    must_not_lack(disk_.lacks_ballot(envelope));
     return post_.carries(store_->raft(), envelope);
   }
 
@@ -172,6 +185,7 @@ class RaftGuest final : public Guest {
   RaftPost& post_;
   const RaftGuestOptions options_;
   io::World world_;
+  RaftDisk disk_;
   CloseTrace trace_;
   node::Rpc rpc_;
   HeardMembers members_;
