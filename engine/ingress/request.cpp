@@ -480,7 +480,8 @@ Result<Admitted> Request::submit_once(Submission submission, wire::Record record
 }
 
 Result<Admitted> Request::submit(Submission& submission) {
-  Instant give_up = now() + options_.give_up_after;
+  const bool early = needs_.trace.rarely("ingress.gives_up_early");
+  Instant give_up = now() + (early ? 2 * options_.retry_pause_max : options_.give_up_after);
   const Instant give_up_when_full = now() + options_.give_up_when_full;
   Duration span = options_.retry_pause;
   bool surely_refused = true;

@@ -145,17 +145,20 @@ Result<void> open_metadata(Rooms& r) {
   }
   raft::Configuration first;
   if (r.layout.node == founder) first.voters = {founder};
-  TRY(metadata, control::RaftMetadata::open({.fibers = r.world.fibers,
-                                             .random = r.world.random,
-                                             .trace = r.world.trace,
-                                             .wal = *r.wals.at(0),
-                                             .members = r.group_members},
-                                            {.self = r.layout.node,
-                                             .group = r.layout.fingerprint,
-                                             .first_members = std::move(first),
-                                             .raft = {.election_timeout = election_timeout,
-                                                      .heartbeat_every = heartbeat_every},
-                                             .limits = {}}));
+  TRY(metadata,
+      control::RaftMetadata::open({.fibers = r.world.fibers,
+                                   .random = r.world.random,
+                                   .trace = r.world.trace,
+                                   .wal = *r.wals.at(0),
+                                   .members = r.group_members},
+                                  {.self = r.layout.node,
+                                   .group = r.layout.fingerprint,
+                                   .first_members = std::move(first),
+                                   .raft = {.election_timeout = election_timeout,
+                                            .heartbeat_every = heartbeat_every,
+                                            .entries_kept = r.options.metadata_entries_kept},
+                                   .limits = {},
+                                   .snapshot_after_bytes = r.options.metadata_log_bytes}));
   r.store_of_metadata = std::move(metadata);
   r.metadata = r.store_of_metadata.get();
   serve_group(r.rpc, *r.store_of_metadata);

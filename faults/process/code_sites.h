@@ -1,7 +1,7 @@
 // faults/process/code_sites.h
 //
 // The code has places where something legal but rare may be done (io::Trace::rarely): a
-// batch split, a cache dropped.  Each place is open in a quarter of the runs and then
+// batch split, a cache dropped.  Each place is open in half of the runs and then
 // taken a quarter of the times.
 #pragma once
 

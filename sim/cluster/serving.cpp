@@ -177,6 +177,13 @@ node::Options draw_node_options(Experiment& experiment) {
   options.drain = milliseconds(500);
   options.snapshot_piece_bytes =
       limit("snapshot_piece_bytes", 1024u << experiment.dice("node.snapshots").below(11));
+  // In half of the runs whoever was away for a while is sent a snapshot of the metadata.
+  if (experiment.dice("node.metadata").below(2) == 0) {
+    options.metadata_log_bytes = 256;
+    options.metadata_entries_kept = 2;
+  }
+  options.metadata_log_bytes = limit("metadata_log_bytes", options.metadata_log_bytes);
+  options.metadata_entries_kept = limit("metadata_entries_kept", options.metadata_entries_kept);
   options.bounds = draw_bounds(experiment);
   return options;
 }

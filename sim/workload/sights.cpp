@@ -276,7 +276,21 @@ bool Tour::Tourist::race() {
     claim(tour_.now() + clock_tolerance >= begin + ms * 1'000'000, "timer-early", "race",
           fmt::format("{} ms were over after {} ms", ms, (tour_.now() - begin) / 1'000'000));
   }
-  return expect(*answer, "race", token_);
+  return expect(*answer, "race", token_) && is_known_everywhere(*answer, "race");
+}
+
+// Among those who are asked may be the one who led when it began, and has not heard of its end.
+bool Tour::Tourist::is_known_everywhere(const Answered& answer, std::string_view subject) {
+  for (const std::string& node : tour_.options_.nodes) {
+    const auto again = ask(world_,
+                           {.authority = node + ":8080",
+                            .method = "GET",
+                            .target = "/restate/invocation/" + answer.invocation + "/output"},
+                           in(std::chrono::seconds(5)));
+    if (!again && again.error().code == Code::cancelled) return false;
+    if (again && !again->is_for_now()) expect(*again, subject, answer.body);
+  }
+  return true;
 }
 
 bool Tour::Tourist::forget() {
@@ -288,8 +302,8 @@ bool Tour::Tourist::forget() {
   const auto same = call(path, token_, token_);
   if (!same) return false;
   expect(*same, "forget", "1");
+  tour_.journals_.will_be_purged(first->invocation);
   if (!administer(first->invocation, "purge")) return false;
-  tour_.journals_.forget(first->invocation);
   const auto anew = call(path, token_, token_);
   if (!anew) return false;
   // A duplicate of what was in doubt may come after the purge, and is new then.

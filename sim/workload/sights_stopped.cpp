@@ -48,7 +48,7 @@ bool Tour::Tourist::twice() {
   claim(same->expires, "stable-answers", "twice",
         "who comes later is not told how long that holds");
   const auto by_name = get("/restate/invocation/Sleeper/nap/" + token_ + "/attach");
-  return by_name && expect(*by_name, "twice", token_);
+  return by_name && expect(*by_name, "twice", token_) && is_known_everywhere(*same, "twice");
 }
 
 // A handler calls twice under one key, and so does a client: one effect, one answer for all.

@@ -82,6 +82,7 @@ class Tour::Tourist {
   bool big();
   bool steps();
   bool race();
+  bool is_known_everywhere(const Answered& answer, std::string_view subject);
   bool forget();
   bool output();
   bool fleeting();

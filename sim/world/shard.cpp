@@ -62,7 +62,7 @@ class SimTrace final : public io::Trace {
   bool rarely(std::string_view site) override {
     Universe& universe = shard_.universe();
     if (universe.weather.code_sites == 0 || shard_.host().helper()) return false;
-    const bool open = draw(universe.seed(), "site.open", hash64(site), 0) % 4 == 0;
+    const bool open = draw(universe.seed(), "site.open", hash64(site), 0) % 2 == 0;
     if (!open) return false;
     return universe.mishaps.befalls(faults::Kind::code_sites, site, universe.weather.code_sites)
         .has_value();
