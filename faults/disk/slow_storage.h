@@ -1,6 +1,7 @@
 // faults/disk/slow_storage.h
 //
-// Range: reads and writes up to 30 ms, syncs up to 200 ms, ingests up to 500 ms, on the mean.
+// Range: reads, also of tables, and writes up to 30 ms, syncs up to 200 ms, ingests up to 500 ms,
+// on the mean.
 #pragma once
 
 #include "faults/drawer.h"
@@ -22,6 +23,8 @@ struct SlowStorage {
         draw.span(std::chrono::microseconds(500), std::chrono::milliseconds(200));
     weather.table_ingest.mean =
         draw.span(std::chrono::milliseconds(2), std::chrono::milliseconds(500));
+    weather.table_read.mean =
+        draw.span(std::chrono::microseconds(500), std::chrono::milliseconds(30));
   }
 };
 

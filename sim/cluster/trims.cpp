@@ -18,13 +18,11 @@ constexpr Nanos until_known = 50'000'000;  // a plan, to the node that made it
 
 // How far the tables on that machine go, whether it is up or not.
 Lsn laid_down(Host& host, const std::string& family) {
-  const std::string own = tables::partition_row_key().str();
-  Lsn applied;
-  host.visit_rows(family, [&](const std::string& key, const std::string& value) {
-    if (key != own) return;
-    if (const auto row = wire::decode<tables::PartitionRow>(value)) applied = row->applied;
-  });
-  return applied;
+  const auto rows = host.tables().families.find(family);
+  if (rows == host.tables().families.end()) return Lsn(0);
+  const auto own = rows->second->find(tables::partition_row_key().str());
+  if (own == rows->second->end()) return Lsn(0);
+  return wire::decode<tables::PartitionRow>(own->second).value().applied;
 }
 
 }  // namespace
@@ -39,6 +37,22 @@ Trims::Trims(Universe& universe, History::Report report, std::uint32_t copies)
     if (mark != "node.plan.changed") return;
     universe_.loop.after(until_known, Life(), Kind::nemesis, 0, [this] { look_at_plan(); });
   });
+  universe.recorder.observe([this](const TraceEvent& event) {
+    if (event.name != "tables.snapshot.taken") return;
+    look_at_snapshot(universe_.host(event.host), PartitionId(event.number("partition")),
+                     Lsn(event.number("applied")));
+  });
+}
+
+// The log is trimmed by what snapshots say of themselves.
+void Trims::look_at_snapshot(Host& host, PartitionId partition, Lsn says) {
+  const Lsn holds = laid_down(host, fmt::format("partition-{}", partition.raw()));
+  if (host.dying() || says <= holds) return;
+  report_(
+      {.check = "log-trim",
+       .subject = "snapshot",
+       .detail = fmt::format("{} takes a snapshot of partition {} at {}, of tables that hold {}",
+                             host.name(), partition.raw(), says.raw(), holds.raw())});
 }
 
 // Whoever begins to lead finds a log that others trimmed: long ago, maybe.

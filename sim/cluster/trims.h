@@ -7,7 +7,8 @@
 //     the plan changes ─► of the replicas that it leaves the same must be true, or a newcomer
 //     was taken for somebody who has caught up
 //
-// Who is alone has two snapshots that reach that far, one of which may turn out damaged.
+// Who is alone has two snapshots that reach that far, one of which may turn out damaged.  No
+// snapshot says of itself that it reaches further than the tables that it was taken of.
 //
 // Looked up on the machines, not asked; one less for each whose disk or tables were lost.  The
 // rule: docs/decisions/0020-trim-what-two-disks-laid-down.md.
@@ -32,6 +33,7 @@ class Trims {
 
  private:
   void look_at_logs(Host& leader, bool is_new);
+  void look_at_snapshot(Host&, PartitionId, Lsn says);
   void look_at_plan();
   // "n1 60, n2 12", when too few of these have it; else empty.
   std::string too_few(PartitionId partition, const std::vector<Host*>& hosts) const;

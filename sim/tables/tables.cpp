@@ -132,20 +132,23 @@ class MemFamily final : public io::Family {
     return io::Peek::value;
   }
   Result<std::optional<std::string>> get(std::string_view key) override {
-    return perform<std::optional<std::string>>(hash64(key), read_latency(),
-                                               [&] { return find(key); });
+    return on_its_way_back(perform<std::optional<std::string>>(hash64(key), read_latency(),
+                                                               [&] { return find(key); }));
   }
   Result<std::vector<std::optional<std::string>>> get_all(
       const std::vector<std::string>& keys) override {
     using Values = std::vector<std::optional<std::string>>;
-    return perform<Values>(keys.size(), read_latency(), [&]() -> Result<Values> {
+    return on_its_way_back(perform<Values>(keys.size(), read_latency(), [&]() -> Result<Values> {
       Values values;
       for (const std::string& key : keys) values.push_back(find(key));
       return values;
-    });
+    }));
   }
   Result<std::unique_ptr<io::Cursor>> scan(std::string_view from, std::string_view to) override {
-    return std::make_unique<MemCursor>(tables_.shard_, rows(), from, to);
+    using Opened = std::unique_ptr<io::Cursor>;
+    return on_its_way_back(perform<Opened>(hash64(from), read_latency(), [&]() -> Result<Opened> {
+      return std::make_unique<MemCursor>(tables_.shard_, rows(), from, to);
+    }));
   }
   Result<void> ingest(io::Run run) override {
     const bool one_ingest_at_a_time = !ingesting_;
@@ -186,6 +189,12 @@ class MemFamily final : public io::Family {
   Dice& dice() { return tables_.shard_.dice("tables"); }
   const faults::Weather& weather() { return tables_.shard_.universe().weather; }
   Nanos read_latency() { return tables_.shard_.universe().latency(dice(), weather().table_read); }
+  // As from the thread of a pool: when it arrives, an ingest may have made it old.
+  template <class T>
+  Result<T> on_its_way_back(Result<T> read) {
+    TRY_VOID(perform<void>(0, read_latency(), []() -> Result<void> { return {}; }));
+    return read;
+  }
   // Of the many that an ingest takes.
   bool one_write_fails() {
     constexpr double writes = 50;
