@@ -64,8 +64,10 @@ class SimTrace final : public io::Trace {
     if (universe.weather.code_sites == 0 || shard_.host().helper()) return false;
     const bool open = draw(universe.seed(), "site.open", hash64(site), 0) % 2 == 0;
     if (!open) return false;
-    return universe.mishaps.befalls(faults::Kind::code_sites, site, universe.weather.code_sites)
-        .has_value();
+    const double chance = universe.weather.code_sites;
+    if (!universe.mishaps.befalls(faults::Kind::code_sites, site, chance)) return false;
+    universe.recorder.count("mishap.code_sites", 1);
+    return true;
   }
 
  private:
