@@ -110,4 +110,8 @@ if(TARGET perdure AND NOT PERDURE_SANITIZE)
                      $<TARGET_FILE:perdure> ${arguments_of_${script}})
     set_tests_properties(cluster/${script} PROPERTIES ${real_processes} TIMEOUT 300)
   endforeach()
+  add_test(NAME cluster/cluster_of_five
+           COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/cluster/cluster.py
+                   $<TARGET_FILE:perdure> --nodes 5 --seconds 15 --seed 2)
+  set_tests_properties(cluster/cluster_of_five PROPERTIES ${real_processes} TIMEOUT 300)
 endif()
