@@ -100,9 +100,10 @@ struct Options {
   // Of all bodies that no partition has taken yet.  Beyond, small ones are still let in.
   std::size_t bodies_bytes_max = std::size_t{1} << 30;
   std::size_t requests_max = 50'000;  // at once on this shard; more are answered 429
-  // With so many, plain calls begin to go to all partitions alike; with fewer, to near ones: one
-  // busy connection must not keep one core busy and the others idle.
-  std::size_t spread_from = 8;
+  // Plain calls go to partitions of this shard.  With so many they go to all of this node, and then
+  // to all alike: one busy connection must not keep one core, or one node, busy and the others
+  // idle.
+  std::size_t leave_shard_from = 8, leave_node_from = 256;
   // From the first submission to the last.  Less than half of request_window (processor/apply.h),
   // in which partitions remember the ids of requests: so no late retry counts twice.
   Duration give_up_after = std::chrono::minutes(1);

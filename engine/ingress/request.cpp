@@ -86,6 +86,11 @@ std::unexpected<Error> unknown_outcome() {
 
 Reply unavailable(const Error& error) { return refused({.status = 503, .message = error.detail}); }
 
+Distance near_enough(const Options& options, std::size_t requests) {
+  if (requests < options.leave_shard_from) return Distance::shard;
+  return requests < options.leave_node_from ? Distance::node : Distance::beyond;
+}
+
 std::string_view counter_of(int status) {
   if (status >= 500) return "ingress.answers.5xx";
   return status >= 400 ? "ingress.answers.4xx" : "ingress.answers.2xx";
@@ -105,7 +110,7 @@ void Ingress::serve(io::Exchange& exchange) {
   std::optional<Reply> reply =
       overloaded
           ? refused({.status = 429, .message = "too many requests are being served, retry later"})
-          : Request(needs_, options_, exchange, bodies_bytes_, requests_ < options_.spread_from)
+          : Request(needs_, options_, exchange, bodies_bytes_, near_enough(options_, requests_))
                 .run();
   if (!reply) return;
   add_cors(exchange.request(), reply->response);
@@ -115,14 +120,14 @@ void Ingress::serve(io::Exchange& exchange) {
 }
 
 Request::Request(const Needs& needs, const Options& options, io::Exchange& exchange,
-                 std::size_t& bodies_bytes, bool stays_near)
+                 std::size_t& bodies_bytes, Distance near_enough)
     : needs_(needs),
       options_(options),
       exchange_(exchange),
       request_(exchange.request()),
       target_(split_target(request_.target)),
       bodies_bytes_(bodies_bytes),
-      stays_near_(stays_near) {}
+      near_enough_(near_enough) {}
 
 std::optional<Reply> Request::run() {
   if (request_.method == "OPTIONS") return preflight(request_);
@@ -256,13 +261,14 @@ Chance Request::draw_name(const route::Call& found) const {
   Chance chance{.at = needs_.clock.wall(),
                 .high = random.draw("ingress.name"),
                 .low = random.draw("ingress.name")};
-  if (!stays_near_ || found.send || found.service->type != wire::ServiceType::service ||
+  if (near_enough_ == Distance::beyond || found.send ||
+      found.service->type != wire::ServiceType::service ||
       io::find_header(request_.headers, idempotency_key_header)) {
     return chance;
   }
   Chance nearest = chance;
   Distance least = Distance::beyond;
-  for (int names = 0; names < names_max && least != Distance::shard; ++names, ++chance.low) {
+  for (int names = 0; names < names_max && least > near_enough_; ++names, ++chance.low) {
     const Distance distance =
         needs_.partitions.distance(drawn_partition_key(*found.service, chance));
     if (distance >= least) continue;

@@ -21,10 +21,10 @@ namespace perdure::ingress {
 
 class Request {
  public:
-  // `stays_near`: there is little to do, so that what may go anywhere need not go far.
+  // `near_enough`: for what may go anywhere; the less there is to do here, the nearer.
   // `bodies_bytes` are those of all requests.
   Request(const Needs& needs, const Options& options, io::Exchange& exchange,
-          std::size_t& bodies_bytes, bool stays_near);
+          std::size_t& bodies_bytes, Distance near_enough);
   ~Request() { body_is_gone(); }
   Request(const Request&) = delete;
   Request& operator=(const Request&) = delete;
@@ -84,7 +84,7 @@ class Request {
   const RequestTarget target_;
   std::size_t& bodies_bytes_;
   std::size_t body_bytes_ = 0;  // ours, of these
-  const bool stays_near_;
+  const Distance near_enough_;
 };
 
 }  // namespace perdure::ingress

@@ -49,7 +49,7 @@ class PretendPartitions : public ingress::Partitions {
     return *found->second.answer;
   }
   ingress::Distance distance(std::uint64_t partition_key) const override {
-    return partition_key <= last_near ? ingress::Distance::shard : ingress::Distance::beyond;
+    return partition_key <= last_near ? ingress::Distance::shard : others;
   }
   void end(const wire::InvocationId& id, std::string output) {
     known_.at(id).answer = ingress::Answer{.outcome = wire::Value{std::move(output)}};
@@ -60,6 +60,7 @@ class PretendPartitions : public ingress::Partitions {
   Code ending = Code::cancelled;  // of await() for what does not end
   WallTime not_before;            // requests of earlier are refused
   std::uint64_t last_near = ~std::uint64_t{0};  // partition key that is led here
+  ingress::Distance others = ingress::Distance::beyond;
   int submissions = 0, awaits = 0;
   int unseen = 0;  // of the submissions
   wire::Record last;
