@@ -51,9 +51,10 @@ class Usable {
 class Pulse {
  public:
   struct Options {
-    Duration tick = std::chrono::milliseconds(50);
+    // Gossip is most of what a cluster at rest costs, and three ticks most of a failover.
+    Duration tick = std::chrono::milliseconds(75);
     control::DetectorOptions detector = {
-        .suspect_after = 10, .dead_after = 60, .steady_after = 20, .listen_first = 5};
+        .suspect_after = 6, .dead_after = 40, .steady_after = 13, .listen_first = 4};
   };
   // `changed` is called when somebody came or went, or a later life of this node is known; it may
   // not park.
