@@ -1,12 +1,12 @@
-"""How long a cluster of three is without an answer when a node goes: killed, and stopped in order.
+"""How long a cluster of three is without an answer when a node goes: killed, silent, stopped in order.
 
-    failover.py BINARY [--reference RESTATE_SERVER] [--rounds N] [--seconds S] [--json FILE]
+    failover.py BINARY [--reference RESTATE_SERVER] [--rounds N] [--seconds S] [--ways W,W] [--json FILE]
 
 Twelve clients, each with an object of its own, add through the nodes that stay, one request
-after the other.  The node that goes is the one that leads most (of the reference, each in
-turn).  Of each round:
+after the other.  The node that goes is the one that leads most (of the reference, and when silent, each in
+turn).  A silent one (SIGSTOP) breaks no connection, like a machine without power.  Of each round:
 
-    first answer   of the slowest client: from the moment the node went until it heard again
+    longest wait   of any client, from one answer to the next
     normal         from then on no half second has a p99 of more than three times that of before,
                    and 50 ms more
     failed         requests that got anything but an answer, and had to be asked again
@@ -16,6 +16,7 @@ import http.client
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -137,18 +138,20 @@ def measure(nodes, victim, how, seconds):
         client.start()
     time.sleep(BEFORE)
     went = time.monotonic()
-    victim.kill() if how == "kill -9" else victim.stop(60)
+    if how == "silent":
+        os.killpg(victim.process.pid, signal.SIGSTOP)
+    else:
+        victim.kill() if how == "kill -9" else victim.stop(60)
     left = time.monotonic()
     time.sleep(max(0, seconds - (left - went)))
     stop.set()
     for client in clients:
         client.join(90)
+    victim.kill()
     victim.start()
     answers = [span for client in clients for span in client.answers]
     before = p99([span for span in answers if went - BEFORE + 2 < span[1] < went])
-    firsts = [min((ended for _, ended in client.answers if ended > went), default=float("inf")) - went
-              for client in clients]
-    # Of a stop in order every gap counts: it is not known when its leaders left.
+    # Every gap counts: an answer may have been on its way, and a stop in order takes its time.
     gaps = [max((two[1] - one[1] for one, two in zip(client.answers, client.answers[1:])
                  if two[1] > went), default=float("inf")) for client in clients]
     halves = [went + half / 2 for half in range(int(seconds * 2))]
@@ -156,7 +159,7 @@ def measure(nodes, victim, how, seconds):
             if p99([span for span in answers if half < span[1] <= half + 0.5])
             > max(3 * before, before + 0.05)]
     failed = sum(1 for client in clients for span in client.failed if span[1] > went)
-    return {"first_answer": max(firsts if how == "kill -9" else gaps), "p99_before": before,
+    return {"longest_wait": max(gaps), "p99_before": before,
             "normal": max(slow, default=0.0), "failed": failed, "stopped_in": left - went,
             "answers": len(answers)}
 
@@ -187,11 +190,12 @@ def measure_server(told, which, service):
         register(nodes[0], service.url)
         time.sleep(3)  # everybody knows it
         for number in range(told.rounds):
-            for how in ("kill -9", "stop"):
-                victim = leader_of_most(nodes) if which == "perdure" else nodes[number % 3]
+            for how in told.ways.split(","):
+                in_turn = which != "perdure" or how == "silent"
+                victim = nodes[number % 3] if in_turn else leader_of_most(nodes)
                 found = measure(nodes, victim, how, told.seconds)
                 rounds.append({"server": which, "how": how, "node": victim.number, **found})
-                print(f"{which:<10} {how:<8} n{victim.number}  first answer {found['first_answer']:6.2f} s  "
+                print(f"{which:<10} {how:<8} n{victim.number}  longest wait {found['longest_wait']:6.2f} s  "
                       f"normal {found['normal']:4.1f} s  p99 before {found['p99_before'] * 1e3:6.1f} ms  "
                       f"failed {found['failed']}", flush=True)
                 time.sleep(8)  # leaders are spread again
@@ -208,19 +212,20 @@ def main():
     parser.add_argument("--reference")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=15)
+    parser.add_argument("--ways", default="kill -9,silent,stop")
     parser.add_argument("--json")
     told = parser.parse_args()
     service, rounds = Service(), []
     for which in ["perdure"] + (["reference"] if told.reference else []):
         rounds += measure_server(told, which, service)
-    print(f"\n{'server':<10} {'how':<8} {'first answer, s':>24} {'normal, s':>12} {'failed':>8}"
+    print(f"\n{'server':<10} {'how':<8} {'longest wait, s':>24} {'normal, s':>12} {'failed':>8}"
           f"\n{'':19} {'least, median, most':>24} {'median':>12} {'all':>8}")
     for which in dict.fromkeys(each["server"] for each in rounds):
-        for how in ("kill -9", "stop"):
+        for how in told.ways.split(","):
             of = [each for each in rounds if each["server"] == which and each["how"] == how]
-            first = sorted(each["first_answer"] for each in of)
+            waits = sorted(each["longest_wait"] for each in of)
             normal = sorted(each["normal"] for each in of)
-            print(f"{which:<10} {how:<8} {first[0]:8.2f} {first[len(first) // 2]:7.2f} {first[-1]:7.2f} "
+            print(f"{which:<10} {how:<8} {waits[0]:8.2f} {waits[len(waits) // 2]:7.2f} {waits[-1]:7.2f} "
                   f"{normal[len(normal) // 2]:12.1f} {sum(each['failed'] for each in of):8d}")
     if told.json:
         with open(told.json, "w") as file:
