@@ -51,8 +51,9 @@ void append_node(std::string& out, const Shard::Rooms& r, const control::NodeEnt
     object.text(name, !self || !advertised.empty() ? entered : server ? server->address() : "");
   };
   address("node", r.node_server, r.options.advertised_node, node.address);
-  address("ingress", r.ingress_server, r.options.advertised_ingress, node.ingress);
-  address("admin", r.admin_server, {}, node.admin);
+  address("ingress", r.ingress_server, r.options.advertised_ingress,
+          node.has(control::NodeRole::ingress) ? node.ingress : "");
+  address("admin", r.admin_server, {}, node.has(control::NodeRole::admin) ? node.admin : "");
 }
 
 void append_replica(std::string& out, io::ShardAddress at, const PartitionView& view) {
