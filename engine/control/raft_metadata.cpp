@@ -91,6 +91,7 @@ Result<Versioned> RaftMetadata::get(std::string_view key, Instant deadline) {
     Result<Versioned> found = lead_get(key, deadline);
     if (found || found.error().code != Code::retry_elsewhere) return found;
   }
+  client_.suggest(raft_.leader());
   return client_.get(key, deadline);
 }
 
@@ -101,6 +102,7 @@ Result<void> RaftMetadata::compare_and_set(Proposal proposal, Instant deadline) 
                                      done.error().code == Code::retry_later);
     if (!elsewhere) return done;
   }
+  client_.suggest(raft_.leader());
   return client_.compare_and_set(std::move(proposal), deadline);
 }
 

@@ -1,6 +1,7 @@
 #include "engine/node/partitions.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/admin/restart.h"
 #include "engine/io/clock.h"
@@ -16,6 +17,8 @@ using ingress::Wait;
 
 // What another shard is given beyond the asker's own deadline to say that it was missed.
 constexpr Duration grace = std::chrono::seconds(1);
+// For what a leader said before it heard that it was replaced: a result may be kept nowhere else.
+constexpr Duration last_words = std::chrono::milliseconds(100);
 // Who waits longer asks again.
 constexpr Duration longest_question = std::chrono::hours(1);
 constexpr Duration deliver_within = std::chrono::seconds(30);
@@ -138,6 +141,15 @@ void Partitions::begin(std::uint64_t partitions, const ClusterState& state) {
   state_ = &state;
 }
 
+void Partitions::follow_plan() {
+  if (std::exchange(plan_seen_, state_->plan_version()) == state_->plan_version()) return;
+  const auto is_replaced = [this](io::ShardAddress asked, PartitionId partition) {
+    const auto leader = state_->leader_of(partition);
+    return leader && *leader != asked;
+  };
+  rpc_.hurry(is_replaced, world_.clock.steady() + last_words);
+}
+
 void Partitions::add(std::shared_ptr<processor::Partition> here) {
   const PartitionId partition = here->owner().partition;
   here_[partition] = std::move(here);
@@ -181,7 +193,7 @@ Result<Admitted> Partitions::submit(const Submission& submission, Instant deadli
   TRY(leader, leader_of(partition));
   if (is_self(leader)) return submit_here(partition, submission, deadline);
 
-  TRY(bytes, ask(leader, Verb::submit,
+  TRY(bytes, ask(leader, partition, Verb::submit,
                  wire::encode(SubmitQuestion{.partition = partition,
                                              .record = submission.record,
                                              .wait = submission.wait,
@@ -239,7 +251,7 @@ Result<Answer> Partitions::await(const wire::InvocationId& id, Instant deadline)
   const PartitionId partition = partition_of(id.partition_key);
   TRY(leader, leader_of(partition));
   if (is_self(leader)) return await_here(id, deadline);
-  TRY(bytes, ask(leader, Verb::await,
+  TRY(bytes, ask(leader, partition, Verb::await,
                  wire::encode(InvocationQuestion{.id = id, .within = within(deadline)}), deadline));
   TRY(message, wire::decode<AnswerMessage>(bytes));
   return from_message(std::move(message));
@@ -249,7 +261,8 @@ Result<Answer> Partitions::output(const wire::InvocationId& id, Instant deadline
   const PartitionId partition = partition_of(id.partition_key);
   TRY(leader, leader_of(partition));
   if (is_self(leader)) return output_here(id, deadline);
-  TRY(bytes, ask(leader, Verb::output, wire::encode(InvocationQuestion{.id = id}), deadline));
+  TRY(bytes,
+      ask(leader, partition, Verb::output, wire::encode(InvocationQuestion{.id = id}), deadline));
   TRY(message, wire::decode<AnswerMessage>(bytes));
   return from_message(std::move(message));
 }
@@ -316,7 +329,8 @@ Result<admin::Look> Partitions::look(const wire::InvocationId& id, Instant deadl
   const PartitionId partition = partition_of(id.partition_key);
   TRY(leader, leader_of(partition));
   if (is_self(leader)) return look_here(id);
-  TRY(bytes, ask(leader, Verb::look, wire::encode(InvocationQuestion{.id = id}), deadline));
+  TRY(bytes,
+      ask(leader, partition, Verb::look, wire::encode(InvocationQuestion{.id = id}), deadline));
   TRY(message, wire::decode<LookMessage>(bytes));
   return admin::Look{.stage = message.stage,
                      .pinned = message.pinned,
@@ -329,7 +343,7 @@ Result<admin::Past> Partitions::past(const wire::InvocationId& id, std::uint64_t
   const PartitionId partition = partition_of(id.partition_key);
   TRY(leader, leader_of(partition));
   if (is_self(leader)) return past_here(id, deadline);
-  TRY(bytes, ask(leader, Verb::past,
+  TRY(bytes, ask(leader, partition, Verb::past,
                  wire::encode(PastQuestion{.id = id, .within = within(deadline), .from = from}),
                  deadline));
   return wire::decode<admin::Past>(bytes);
@@ -359,9 +373,10 @@ std::chrono::milliseconds Partitions::within(Instant deadline) const {
       std::min(deadline - world_.clock.steady(), longest_question));
 }
 
-Result<std::string> Partitions::ask(io::ShardAddress leader, Verb verb, const std::string& question,
-                                    Instant deadline) {
-  return rpc_.ask(leader, verb, question, deadline == io::never ? deadline : deadline + grace);
+Result<std::string> Partitions::ask(io::ShardAddress leader, PartitionId partition, Verb verb,
+                                    const std::string& question, Instant deadline) {
+  return rpc_.ask(leader, verb, question, deadline == io::never ? deadline : deadline + grace,
+                  partition);
 }
 
 void Partitions::serve() {

@@ -10,7 +10,8 @@
 //
 // The plan may be old, and who is asked may not lead yet, or any more: then the answer is
 // retry_later or retry_elsewhere.  Nothing is retried here: who asks knows whether asking
-// twice is harmless.
+// twice is harmless.  A leader that falls silent breaks no connection for seconds: who has asked it
+// waits only a moment longer once the plan names another, and then has timed_out.
 #pragma once
 
 #include <map>
@@ -33,6 +34,7 @@ class Partitions final : public ingress::Partitions,
 
   // Before the first question: how many partitions there are, and who leads which.
   void begin(std::uint64_t partitions, const ClusterState& state);
+  void follow_plan();  // the plan may have changed
   void add(std::shared_ptr<processor::Partition> here);
   // Whoever is inside of it stays there until he has his answer, and it lives as long.
   void remove(PartitionId here) { here_.erase(here); }
@@ -62,7 +64,8 @@ class Partitions final : public ingress::Partitions,
   Result<std::shared_ptr<processor::Partition>> here(PartitionId);
   Result<io::ShardAddress> leader_of(PartitionId) const;
   bool is_self(io::ShardAddress shard) const { return shard == world_.peers.self(); }
-  Result<std::string> ask(io::ShardAddress, Verb, const std::string& question, Instant deadline);
+  Result<std::string> ask(io::ShardAddress, PartitionId, Verb, const std::string& question,
+                          Instant deadline);
   // `asker`: when it is for another shard.
   Result<ingress::Admitted> submit_here(PartitionId, const ingress::Submission&, Instant deadline,
                                         const Asker* asker = nullptr);
@@ -80,6 +83,7 @@ class Partitions final : public ingress::Partitions,
   Rpc& rpc_;
   std::uint64_t partitions_ = 1;
   const ClusterState* state_ = nullptr;
+  std::uint64_t plan_seen_ = 0;  // version
   std::map<PartitionId, std::shared_ptr<processor::Partition>> here_;
 };
 

@@ -76,20 +76,29 @@ void Rpc::serve_long(Verb verb, ServeLong serve) { serves_[verb] = std::move(ser
 void Rpc::hear(Verb verb, Hear hear) { hears_[verb] = std::move(hear); }
 
 Result<std::string> Rpc::ask(io::ShardAddress to, Verb verb, std::string_view request,
-                             Instant deadline) {
+                             Instant deadline, std::optional<PartitionId> about) {
   const std::uint64_t question = next_question_++;
-  io::Event done(world_.fibers);
-  Result<std::string> answer = fail(Code::timed_out, "no answer yet");
-  pending_[question] = {.to = to, .done = &done, .answer = &answer};
+  io::Event changed(world_.fibers);
+  Pending& pending =
+      pending_[question] = {.to = to, .about = about, .deadline = deadline, .changed = &changed};
   Result<void> asked = world_.peers.send(
       to, frame(Kind::question, question, static_cast<std::uint8_t>(verb), request));
   if (asked) {
-    asked = done.wait(deadline);
+    while (asked && !pending.answer) asked = changed.wait(pending.deadline);
     if (!asked) (void)world_.peers.send(to, frame(Kind::gave_up, question, 0, {}));
   }
+  Result<std::string> answer = asked ? std::move(*pending.answer) : std::unexpected(asked.error());
   pending_.erase(question);
-  if (!asked) return std::unexpected(asked.error());
   return answer;
+}
+
+void Rpc::hurry(const IsOutdated& is_outdated, Instant deadline) {
+  for (auto& [question, pending] : pending_) {
+    if (!pending.about || pending.deadline <= deadline) continue;
+    if (!is_outdated(pending.to, *pending.about)) continue;
+    pending.deadline = deadline;
+    pending.changed->notify_all();
+  }
 }
 
 Result<void> Rpc::tell(io::ShardAddress to, Verb verb, std::string_view message) {
@@ -121,10 +130,10 @@ void Rpc::on_link(const io::Link& link) {
     }
     for (auto& [question, pending] : pending_) {
       if (pending.to != link.peer) continue;
-      *pending.answer = fail(link.was_up ? Code::failed : Code::retry_later,
-                             "connection to node " + std::to_string(link.peer.node.raw()) +
-                                 (link.was_up ? " was lost: " : " could not be made: ") + link.why);
-      pending.done->notify_all();
+      pending.answer = fail(link.was_up ? Code::failed : Code::retry_later,
+                            "connection to node " + std::to_string(link.peer.node.raw()) +
+                                (link.was_up ? " was lost: " : " could not be made: ") + link.why);
+      pending.changed->notify_all();
     }
   }
   std::vector<std::uint64_t> ids;  // a watcher may come or go in a call
@@ -165,11 +174,11 @@ void Rpc::answered(std::uint64_t question, std::uint8_t what, std::string_view b
   const auto asked = pending_.find(question);
   if (asked == pending_.end()) return;  // gave up meanwhile
   if (what == answered_ok) {
-    *asked->second.answer = std::string(bytes);
+    asked->second.answer = std::string(bytes);
   } else {
-    *asked->second.answer = fail(code_of(what), std::string(bytes));
+    asked->second.answer = fail(code_of(what), std::string(bytes));
   }
-  asked->second.done->notify_all();
+  asked->second.changed->notify_all();
 }
 
 // --- serving -------------------------------------------------------------------------------

@@ -30,6 +30,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -100,7 +101,12 @@ class Rpc {
 
   // Parks until the answer is there.  Errors: see above; not_found when nobody knows
   // the way to that shard; cancelled.
-  Result<std::string> ask(io::ShardAddress to, Verb, std::string_view request, Instant deadline);
+  Result<std::string> ask(io::ShardAddress to, Verb, std::string_view request, Instant deadline,
+                          std::optional<PartitionId> about = {});
+  // Questions about a partition of which `is_outdated` is true now have this deadline at the
+  // latest.
+  using IsOutdated = std::function<bool(io::ShardAddress to, PartitionId about)>;
+  void hurry(const IsOutdated& is_outdated, Instant deadline);
   // Never parks.  Errors: as of Peers::send.  A message that was taken arrives, or the
   // link goes down.
   Result<void> tell(io::ShardAddress to, Verb, std::string_view message);
@@ -118,8 +124,10 @@ class Rpc {
  private:
   struct Pending {
     io::ShardAddress to;
-    io::Event* done;
-    Result<std::string>* answer;
+    std::optional<PartitionId> about;
+    Instant deadline;
+    io::Event* changed;
+    std::optional<Result<std::string>> answer = {};
   };
 
   void on_frame(const io::Origin& from, std::string frame);

@@ -56,6 +56,7 @@ Result<void> wait_for_our_partitions(Shard::Rooms& r) {
 // What runs handlers, and answers for the partitions wherever they are led.
 void open_partitions(Shard::Rooms& r) {
   r.partitions.begin(r.layout.partitions, *r.state);
+  r.state->on_change([&r] { r.partitions.follow_plan(); });
   r.partitions.serve();
   r.journal = std::make_unique<PartitionJournal>(r.partitions);
   r.invoker = std::make_unique<invoker::Invoker>(r.world, invoker_options(r.options), *r.journal,

@@ -95,6 +95,30 @@ TEST_F(RpcBetweenNodes, AQuestionIsAnswered) {
   EXPECT_EQ(answer->value_or(""), "echo hi");
 }
 
+// As when the plan has taken partition 1 from a node that is slow to say so.
+TEST_F(RpcBetweenNodes, WhoHasAskedTheWrongOneIsHurried) {
+  std::map<std::uint64_t, std::string> heard;
+  start(two_, echo(500ms));
+  start(one_, nothing, [&](io::World& world, Rpc& rpc) {
+    io::Group asking(world.fibers);
+    for (const std::uint64_t partition : {1, 2, 3}) {
+      asking.start("asks", [&, partition] {
+        const auto answer = rpc.ask(node_2, Verb::look, "hi", io::never, PartitionId(partition));
+        heard[partition] = answer ? *answer : std::string(name_of(answer.error().code));
+      });
+    }
+    const Instant begun = world.clock.steady();
+    EXPECT_TRUE(world.fibers.sleep_until(begun + 100ms));
+    rpc.hurry([](io::ShardAddress, PartitionId about) { return about.raw() == 1; }, begun + 200ms);
+    rpc.hurry([](io::ShardAddress, PartitionId about) { return about.raw() <= 2; }, begun + 900ms);
+    asking.join();
+  });
+  EXPECT_TRUE(universe_.run_until(2 * second, [&] { return heard.size() == 3; }));
+  EXPECT_EQ(heard[1], "timed_out");
+  EXPECT_EQ(heard[2], "echo hi") << "its answer came in time";
+  EXPECT_EQ(heard[3], "echo hi");
+}
+
 TEST_F(RpcBetweenNodes, AQuestionDoesNotOutwaitItsConnection) {
   std::optional<Result<std::string>> answer;
   start(two_, echo(1h));
