@@ -157,7 +157,10 @@ Verdict cluster(const Config& config) {
     experiment->have_fair_weather(false);
     Workload workload(*experiment, workload_options(*experiment, {.ingress = ingress_of(fleet)}),
                       history, journals);
-    Tour tour(*experiment, tour_options(*experiment, {.nodes = fleet.names()}), history, journals);
+    Tour tour(*experiment,
+              tour_options(*experiment, {.nodes = fleet.names(),
+                                         .has_older_release = !shape.upgraded_in.empty()}),
+              history, journals);
     Operator foreman(*experiment,
                      {.nodes = fleet.names(), .copies = shape.copies, .zones = shape.zones});
     // Beside a disk that is lost this would be one loss too many.

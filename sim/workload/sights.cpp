@@ -331,11 +331,12 @@ bool Tour::Tourist::fleeting() {
   const Nanos begin = tour_.now();
   const auto first = call(path, token_, token_);
   if (!first) return false;
-  // What is tried again, by us or by the node that we asked, may be when it was forgotten already.
+  // What we try again may come when it was forgotten already; what a node does has an id of its
+  // own.
   const Nanos kept = nanos(fleeting_retention) - clock_tolerance;
   if (retries_ != retries_before || !tour_.clocks_are_right()) return true;
-  if (tour_.now() >= begin + kept) return true;
   expect(*first, "fleeting", "1");
+  if (tour_.now() >= begin + kept) return true;
   const auto same = call(path, token_, token_);
   if (!same) return false;
   if (tour_.now() < begin + kept) expect(*same, "fleeting", "1");
@@ -344,6 +345,9 @@ bool Tour::Tourist::fleeting() {
   if (!gone) return false;
   claim(retries_ != retries_before || gone->status == 404, "stable-answers", "fleeting",
         fmt::format("what is forgotten is {} '{}'", gone->status, gone->body));
+  const auto to_a_handler = call("/Fan/attach", "id " + first->invocation, token_);
+  if (!to_a_handler) return false;
+  if (retries_ == retries_before) expect_failure(*to_a_handler, "fleeting", "404");
   const auto anew = call(path, token_, token_);
   if (!anew) return false;
   if (retries_ != retries_before) return true;

@@ -11,6 +11,26 @@ namespace perdure::sim {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
+// One waits for a short nap, is killed and purged, and waits under the same name for a longer one:
+// the end of the first is told to that name, and is not meant for it.
+bool Tour::Tourist::reborn() {
+  if (tour_.options_.has_older_release) return true;  // which cannot tell lives apart
+  const std::uint64_t retries_before = retries_;
+  const std::string sooner = token_ + "sooner", later = token_ + "later";
+  const auto first_nap = call("/Sleeper/nap/send", "800 " + sooner, sooner);
+  if (!first_nap) return false;
+  const auto second_nap = call("/Sleeper/nap/send", "1200 " + later, later);
+  if (!second_nap) return false;
+  const auto first = call("/Fan/attach/send", "id " + first_nap->invocation, token_);
+  if (!first || !pause(milliseconds(200))) return false;
+  tour_.journals_.will_be_purged(first->invocation);
+  if (!administer(first->invocation, "kill") || !administer(first->invocation, "purge"))
+    return false;
+  const auto again = call("/Fan/attach", "id " + second_nap->invocation, token_);
+  // A duplicate of what was in doubt may come after the purge.
+  return again && (retries_ != retries_before || expect(*again, "reborn", later));
+}
+
 // Two runs drew two numbers, "<first> <second>".  From its beginning it draws both again; from
 // behind the first run only the second.
 bool Tour::Tourist::restart() {

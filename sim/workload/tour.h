@@ -28,6 +28,7 @@
 //     mourn         whoever waits for one that is killed hears of it
 //     hopeless      what fails each time fails for good, or is paused, after three attempts;
 //                   an operator's pause may overtake the last
+//     reborn        what was meant for an earlier life of a name does not reach the next
 //     restart       begun again as another: what it takes along of its journal stays as it was;
 //                   without a journal there is nothing to begin
 //     breath        requests of HTTP/1.1 that follow each other unanswered are all answered, in
@@ -69,6 +70,7 @@ struct TourOptions {
   Duration gap = std::chrono::milliseconds(700);  // at most, between two
   Duration timeout = std::chrono::seconds(10);    // of one attempt
   std::vector<std::string> nodes = {"n1"};        // one is drawn for each attempt
+  bool has_older_release = false;                 // on some of them, for a while
 };
 
 // As the plan of the run says, or else as by default.

@@ -42,7 +42,7 @@ void Tour::Tourist::walk() {
       &Tourist::pair,      &Tourist::mourn,       &Tourist::stopped, &Tourist::hopeless,
       &Tourist::restart,   &Tourist::breath,      &Tourist::odd,     &Tourist::sneak,
       &Tourist::steadfast, &Tourist::stubborn,    &Tourist::dream,   &Tourist::rejected,
-      &Tourist::verdict,   &Tourist::interrupted, &Tourist::query};
+      &Tourist::verdict,   &Tourist::interrupted, &Tourist::query,   &Tourist::reborn};
   for (std::uint32_t n = 1; n <= tour_.options_.sights; ++n) {
     token_ = fmt::format("t{}-{}", number_, n);
     const auto sight = sights[below("tour.sight", sights.size())];

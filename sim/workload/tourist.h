@@ -103,6 +103,7 @@ class Tour::Tourist {
   bool hopeless();
   bool overtaken(const std::string& invocation);
 
+  bool reborn();
   bool restart();
   bool restart_long();
   Result<std::string> begin_anew(const std::string& invocation, std::string_view verb);
