@@ -150,6 +150,9 @@ struct Workload::Client {
     io::Headers headers = {{"content-type", "text/plain"}};
     if (operation.idempotent) headers.push_back({"idempotency-key", operation.token});
     const std::size_t record = history.invoked(operation);
+    // A server knows that a request was not accepted because frames come once at most
+    // (engine/io/peers.h).  Where that is not so, the copy of one that was refused may be taken.
+    const bool frames_come_once = universe.weather.frame_duplicate == 0;
     io::Group resolving(world.fibers);
     if (operation.verb == Verb::await) {
       resolving.start("resolve", [this, &operation] { resolve(operation.token); });
@@ -170,7 +173,8 @@ struct Workload::Client {
       }
       if (!operation.idempotent) {
         const bool surely_not =
-            answer && answer->body.find("the request was not accepted") != std::string::npos;
+            frames_come_once && answer &&
+            answer->body.find("the request was not accepted") != std::string::npos;
         returned(record, surely_not ? Fate::refused : Fate::unknown, "");
         break;
       }
