@@ -102,9 +102,9 @@ TEST(request, a_plain_call_stays_near_while_there_is_little_to_do) {
   EXPECT_LT(near_of_200("/G/echo/send"), 140);
   bench.options.leave_shard_from = 1;  // the request itself
   EXPECT_GT(near_of_200("/G/echo"), 180) << "the others are of other nodes";
-  bench.partitions.others = Distance::node;
+  bench.partitions.others = ingress::Distance::node;
   EXPECT_LT(near_of_200("/G/echo"), 140);
-  bench.partitions.others = Distance::beyond;
+  bench.partitions.others = ingress::Distance::beyond;
   bench.options.leave_node_from = 1;
   EXPECT_LT(near_of_200("/G/echo"), 140);
 }
