@@ -49,8 +49,6 @@ class MetadataClient final : public Metadata {
   Result<Versioned> wait_newer(std::string_view key, std::uint64_t seen, Instant deadline) override;
   // An operator's act on the group.  Errors: as RaftMetadata::act; timed_out: it may still happen.
   Result<void> act(GroupAct, NodeId, Instant deadline);
-  // Is asked first from now on: who answered last may have fallen silent since.
-  void suggest(std::optional<NodeId> leader) { leader_ = leader ? leader : leader_; }
 
   // A guess to begin with.
   void leader_may_be(NodeId node) { leader_ = node; }

@@ -86,13 +86,18 @@ void RaftMetadata::stop() { group_.stop(); }
 
 // --- the calls of Metadata ---------------------------------------------------------------
 
+// Who answered last may have fallen silent since.
+MetadataClient& RaftMetadata::client() {
+  if (const std::optional<NodeId> leader = raft_.leader()) client_.leader_may_be(*leader);
+  return client_;
+}
+
 Result<Versioned> RaftMetadata::get(std::string_view key, Instant deadline) {
   if (leads()) {
     Result<Versioned> found = lead_get(key, deadline);
     if (found || found.error().code != Code::retry_elsewhere) return found;
   }
-  client_.suggest(raft_.leader());
-  return client_.get(key, deadline);
+  return client().get(key, deadline);
 }
 
 Result<void> RaftMetadata::compare_and_set(Proposal proposal, Instant deadline) {
@@ -102,8 +107,7 @@ Result<void> RaftMetadata::compare_and_set(Proposal proposal, Instant deadline) 
                                      done.error().code == Code::retry_later);
     if (!elsewhere) return done;
   }
-  client_.suggest(raft_.leader());
-  return client_.compare_and_set(std::move(proposal), deadline);
+  return client().compare_and_set(std::move(proposal), deadline);
 }
 
 Result<Versioned> RaftMetadata::wait_newer(std::string_view key, std::uint64_t seen,
@@ -112,7 +116,7 @@ Result<Versioned> RaftMetadata::wait_newer(std::string_view key, std::uint64_t s
 }
 
 Result<void> RaftMetadata::act(GroupAct act, NodeId node, Instant deadline) {
-  return client_.act(act, node, deadline);
+  return client().act(act, node, deadline);
 }
 
 void RaftMetadata::lost(NodeId member) {

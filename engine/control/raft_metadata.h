@@ -110,6 +110,7 @@ class RaftMetadata final : public Metadata, private wal::Listener {
   };
 
   RaftMetadata(const Needs&, RaftMetadataOptions, raft::Saved, RaftStorage);
+  MetadataClient& client();  // which asks first whom Raft knows to lead
 
   // --- as leader (raft_metadata.cpp); errors: also retry_elsewhere ---
   Result<Versioned> lead_get(std::string_view key, Instant deadline);
