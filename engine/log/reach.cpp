@@ -7,6 +7,17 @@
 namespace perdure::log {
 namespace {
 
+// Who takes over from a silent node must not wait for it first.  It may have the only copy, though.
+void put_the_missed_last(std::vector<Member>& order, const std::vector<Candidate>& servers) {
+  std::ranges::stable_partition(order, [&](const Member& member) {
+    return std::ranges::any_of(
+        servers, [&](const Candidate& c) { return c.member.node == member.node && c.alive; });
+  });
+}
+
+}  // namespace
+namespace {
+
 // Counting on from where no loglet comes would end us.
 bool is_sound(const TailReply& reply) {
   return std::max({reply.last, reply.committed, reply.trim_point}) <= wal::offset_max;
@@ -68,6 +79,7 @@ Result<ReadReply> Reach::read(NodeId node, const ReadAsk& ask, Instant deadline)
 Result<Reach::Fetched> Reach::fetch(const std::vector<Member>& nodeset, const ReadAsk& ask,
                                     Instant deadline) const {
   std::vector<Member> order = nodeset;
+  if (servers != nullptr) put_the_missed_last(order, servers->members());
   std::ranges::stable_partition(order, [this](const Member& m) { return m.node == self; });
   std::optional<Error> why;
   auto left = static_cast<Duration::rep>(order.size());

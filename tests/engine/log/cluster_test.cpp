@@ -178,6 +178,32 @@ TEST(Cluster, WhoIsSilentDoesNotUseUpTheTimeOfOthers) {
   }));
 }
 
+// Whoever took over from a silent leader asked that one first for the end of its log.
+TEST(Cluster, WhoIsMissedIsAskedLast) {
+  LogNodes nodes(3);
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& log = *nodes.must_open(1);
+    ASSERT_TRUE(nodes.commits(log, "a"));
+    const Loglet loglet = log.chain().loglets.back();
+    const std::uint64_t third = loglet.nodeset.at(2).node.raw();
+    nodes.isolate(1);
+    for (Candidate& each : nodes.members) each.alive = each.member.node != NodeId(1);
+    const Reach reach{.self = NodeId(third),
+                      .here = nodes.at(third).store.get(),
+                      .servers = &nodes.at(third),
+                      .fibers = nodes.loop.fibers};
+    const Instant soon = nodes.loop.in(milliseconds(100));
+    const auto found =
+        reach.fetch(loglet.nodeset,
+                    {.loglet = loglet.id, .first = Offset(1), .last = Offset(1), .bytes_max = 100},
+                    nodes.loop.in(seconds(5)));
+    ASSERT_TRUE(found) << found.error().detail;
+    EXPECT_LT(nodes.loop.fibers.now(), soon);
+    log.stop();
+  }));
+}
+
 TEST(Cluster, ALostFrameIsSentAgain) {
   LogNodes nodes(3);
   nodes.start();
