@@ -115,3 +115,7 @@ if(TARGET perdure AND NOT PERDURE_SANITIZE)
                    $<TARGET_FILE:perdure> --nodes 5 --seconds 15 --seed 2)
   set_tests_properties(cluster/cluster_of_five PROPERTIES ${real_processes} TIMEOUT 300)
 endif()
+
+add_subdirectory(codec)
+add_subdirectory(compat)
+add_subdirectory(docs)

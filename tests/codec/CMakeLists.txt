@@ -1,0 +1,1 @@
+# Differential tests of our protobuf codec against libprotobuf.

@@ -1,0 +1,1 @@
+# Compatibility tests: data directories and programs of earlier releases.

@@ -1,0 +1,1 @@
+# Tests of the manual: its shell examples and its links.
