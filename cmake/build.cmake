@@ -21,6 +21,9 @@ if(PERDURE_SANITIZE)
   add_compile_options(-Wno-maybe-uninitialized)  # g++ 12 sees it in moved variants once they are instrumented
   add_link_options(-fsanitize=${PERDURE_SANITIZE})
 endif()
+if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+  include(${CMAKE_CURRENT_LIST_DIR}/clang.cmake)
+endif()
 add_link_options(-Wl,-z,now)  # lazy binding would run on fibers' small stacks
 
 find_program(CCACHE ccache)

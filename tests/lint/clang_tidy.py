@@ -1,0 +1,127 @@
+"""Run clang-tidy on C++ sources and headers.
+
+Most of clang-tidy's time goes into the standard headers. The files of one directory are therefore
+checked in batches: one generated file includes them all, as in a unity build. A batch that has
+passed is not checked again until one of its inputs changes.
+"""
+import collections
+import dataclasses
+import functools
+import hashlib
+import json
+import os
+import re
+import shlex
+from pathlib import Path
+
+from files import PROJECT, Job, execute, output_of
+
+CLANG_TIDY = "clang-tidy-19"
+CONFIG = PROJECT / ".clang-tidy"
+BATCH_FILES_MAX = 16
+DIAGNOSTIC = re.compile(r"^(?:(\S+?):\d+:\d+: )?(?:warning|error): .*$", re.MULTILINE)
+COMPILE_ERROR = "[clang-diagnostic-error"
+
+Flags = tuple[str, ...]
+
+
+def _configure(root: Path) -> dict[Path, Flags]:
+    """Return clang's flags for every source file, and generate the headers that the build generates."""
+    build = root / "build/lint/cmake"
+    # A debug build compiles each file by itself, so its compilation database lists them all.
+    output_of(root, "cmake", "-S", root, "-B", build, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug",
+              "-DCMAKE_CXX_COMPILER=clang++-19", "-DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON",
+              "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON")
+    outputs = output_of(root, "ninja", "-C", build, "-t", "targets", "rule", "CUSTOM_COMMAND").splitlines()
+    if headers := [output for output in outputs if output.endswith(".h")]:
+        output_of(root, "ninja", "-C", build, *headers)
+    flags = {}
+    for entry in json.loads((build / "compile_commands.json").read_text()):
+        words = shlex.split(entry["command"])
+        flags[Path(entry["file"])] = tuple(words[1:words.index("-o")])
+    return flags
+
+
+def _flags_for(path: Path, known: dict[Path, Flags]) -> Flags:
+    """A header, or a source that the build does not compile, takes the flags of the nearest source."""
+    def closeness(other: Path) -> tuple[int, bool, int]:
+        return len(os.path.commonpath([path, other])), other.stem == path.stem, -len(other.parts)
+
+    return known[path if path in known else max(known, key=closeness)]
+
+
+@functools.cache
+def _text(path: Path) -> str:
+    return path.read_text(errors="replace")
+
+
+@dataclasses.dataclass(frozen=True)
+class Batch:
+    root: Path
+    paths: tuple[Path, ...]
+    flags: Flags
+
+    def inputs(self) -> set[Path]:
+        """Return the files of the batch and all project headers that they include."""
+        search = [self.root, *(Path(flag.removeprefix("-I")) for flag in self.flags if flag.startswith(("/", "-I")))]
+        found = set(self.paths)
+        unread = list(self.paths)
+        while unread:
+            path = unread.pop()
+            for name in re.findall(r'^\s*#\s*include [<"](.+)[">]', _text(path), re.MULTILINE):
+                for header in (directory / name for directory in (path.parent, *search)):
+                    if header.is_file() and header.resolve() not in found:
+                        found.add(header.resolve())
+                        unread.append(header.resolve())
+        return found
+
+    def fingerprint(self, version: str) -> str:
+        texts = [(str(path), _text(path)) for path in sorted({*self.inputs(), CONFIG, Path(__file__)})]
+        return hashlib.sha256(repr((version, self, texts)).encode()).hexdigest()
+
+    def findings(self, version: str) -> str:
+        directory = self.root / "build/lint/batches"
+        directory.mkdir(parents=True, exist_ok=True)
+        # The static analyzer looks into included .cpp files only if the main file has this prefix.
+        source = directory / f"UnifiedSource-{self.fingerprint(version)}.cpp"
+        passed = source.with_suffix(".passed")
+        if passed.exists():
+            return ""
+        source.write_text("".join(f'#include "{path}"\n' for path in self.paths))
+        findings = self._run(source)
+        source.unlink(missing_ok=True)
+        if COMPILE_ERROR in findings and len(self.paths) > 1:
+            # Two files may define the same local name, which is an error only within a batch.
+            findings = "".join(Batch(self.root, (path,), self.flags).findings(version) for path in self.paths)
+        if not findings:
+            passed.touch()
+        return findings
+
+    def _run(self, source: Path) -> str:
+        header_filter = "|".join(f"/{re.escape(path.name)}$" for path in self.paths)
+        done = execute(self.root, CLANG_TIDY, "--quiet", f"--config-file={CONFIG}",
+                       f"--header-filter={header_filter}", source, "--", *self.flags)
+        diagnostics = list(DIAGNOSTIC.finditer(done.stdout))
+        if done.returncode != 0 and not (done.returncode == 1 and diagnostics):
+            return f"{done.stdout}{CLANG_TIDY} exited with status {done.returncode}\n"
+        # The header filter lets a finding in another file through if one of its notes is in ours.
+        kept = []
+        for index, diagnostic in enumerate(diagnostics, 1):
+            end = diagnostics[index].start() if index < len(diagnostics) else len(done.stdout)
+            if not diagnostic[1] or Path(diagnostic[1]).resolve() in self.paths or COMPILE_ERROR in diagnostic[0]:
+                kept.append(done.stdout[diagnostic.start():end])
+        return "".join(kept).replace(f"{self.root}/", "").replace(",-warnings-as-errors", "")
+
+
+def jobs(root: Path, names: list[str]) -> list[Job]:
+    if not names:
+        return []
+    known = _configure(root)
+    version = output_of(root, CLANG_TIDY, "--version")
+    groups: dict[tuple[Path, Flags], list[Path]] = collections.defaultdict(list)
+    # Sorting puts a header right after its source file, which includes it anyway.
+    for path in sorted(root / name for name in names):
+        groups[path.parent, _flags_for(path, known)].append(path)
+    batches = [Batch(root, tuple(paths[first:first + BATCH_FILES_MAX]), flags)
+               for (_, flags), paths in groups.items() for first in range(0, len(paths), BATCH_FILES_MAX)]
+    return [Job("clang-tidy", functools.partial(batch.findings, version)) for batch in batches]
