@@ -1,8 +1,10 @@
-"""Lint by words: each banned word comes with the word to use instead.
+"""Check the tree for what the compiler and the linters do not see.
 
-Also: files named in the docs exist, docs/glossary.md is a table, no file is empty, every
-decision is numbered once, every plant's old text stands once.  `self_test` shows each
-check a line it must catch.
+- C++ files contain none of the banned words in WORDS, and have at most 800 lines.
+- Every repository path in backticks in a Markdown file exists.
+- No source or Markdown file is empty.
+
+`self_test` runs first, and shows every check and every banned word an example that it must report.
 """
 import pathlib
 import re
@@ -11,20 +13,23 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 
+# Modules in which an object may have several owners. In the rest of the engine it has one.
+SHARED_OWNERSHIP = "node|ops|replica|rocks|routing"
+
 # (where, banned, use instead)
 WORDS = [
-    ("engine/", r"\bis_simulated\b|\bIS_SIM\b", "a word in engine/io that both hosts can answer"),
+    ("engine/", r"\bis_simulated\b|\bIS_SIM\b", "an interface in engine/io that net and sim both implement"),
     ("engine/", r"_clock::now\(\)", "the Instant or WallTime you were given"),
     ("engine/", r"catch \(\.\.\.\)", "nothing: a simulated crash unwinds by exception"),
     ("engine/", r"\bstd::(thread|mutex|condition_variable|atomic|async)\b", "fibers; shards share nothing"),
     ("engine/", r"\bstd::random_device\b|\bstd::mt19937", "io::Random"),
     ("engine/", r"\bstd::(cout|cerr|clog)\b|\bprintf\(|\bputs\(", "io::Trace"),
-    ("engine/", r"\bthread_local\b", "a member: shards own what they know"),
-    ("engine/(log|tables|processor|raft|wal)/", r"\bstd::unordered_", "an ordered map or a sorted vector"),
-    ("engine/(log|tables|processor|raft|wal)/", r"\bstd::shared_ptr\b", "one owner: std::unique_ptr"),
+    ("engine/", r"\bthread_local\b", "a member of an object that the shard owns"),
+    ("engine/", r"\bstd::unordered_", "an ordered map or a sorted vector"),
+    (f"engine/(?!({SHARED_OWNERSHIP})/)", r"\bstd::(shared_ptr|make_shared)\b", "one owner: std::unique_ptr"),
     ("engine/", r"\bstd::hash<\w+\s*\*>", "an id; addresses differ from run to run"),
-    ("(engine|net|sim|host|sdk|faults)/", r"\b(TODO|FIXME|XXX|HACK)\b", "an issue, or the thing itself"),
-    ("tests/", r"\b(sleep_for|usleep|DISABLED_|GTEST_SKIP)\b", "virtual time; or delete the test"),
+    ("(engine|net|sim|host|sdk|faults)/", r"\b(TODO|FIXME|XXX|HACK)\b", "the issue tracker, or finish the work"),
+    ("tests/", r"\b(sleep_for|usleep|DISABLED_\w*|GTEST_SKIP)\b", "virtual time; or delete the test"),
     ("(engine|net|sim|host)/.*\\.h$", r"#include <(rocksdb|nghttp2|nlohmann|spdlog|boost|openssl)/", "it in the .cpp"),
     ("", r"\t", "two spaces"),
 ]
@@ -51,14 +56,18 @@ def bad_words(file, text):
         for number, line in enumerate(text.splitlines(), 1):
             code = re.sub(r"//.*", "", line) if "TODO" not in banned else line
             found = re.search(banned, code)
-            excused = any(file == f and re.search(w, code) for f, w in HOST_FILES)
-            if found and not excused:
+            if found and not any(file == f and re.search(w, found[0]) for f, w in HOST_FILES):
                 yield f"{file}:{number}: '{found[0].strip() or 'tab'}': use {instead}"
 
 
 def long_files(file, text):
     if file.endswith((".cpp", ".h")) and text.count("\n") > 800:
-        yield f"{file}: {text.count(chr(10))} lines: split it by noun"
+        yield f"{file}: {text.count(chr(10))} lines: split it; the limit is 800"
+
+
+def empty_files(file, text):
+    if not text.strip():
+        yield f"{file}: is empty: delete it"
 
 
 def missing_files(file, text, names):
@@ -69,7 +78,7 @@ def missing_files(file, text, names):
     for path in re.findall(r"`((?:engine|net|sim|host|faults|tests|docs|scenarios|sdk)/[\w./-]+)`", text):
         stem = path.rstrip("/")
         if stem not in names and stem not in folders:
-            yield f"{file}: names {path}, which is not there"
+            yield f"{file}: names {path}, which does not exist"
 
 
 def check_tree():
@@ -79,8 +88,7 @@ def check_tree():
         if not name.endswith((*SOURCE, ".md")):
             continue
         text = (ROOT / name).read_text(errors="replace")
-        if not text.strip():
-            wrong.append(f"{name}: is empty: delete it")
+        wrong += empty_files(name, text)
         wrong += missing_files(name, text, names)
         if name.endswith((".cpp", ".h")):
             wrong += bad_words(name, text)
@@ -88,18 +96,51 @@ def check_tree():
     return wrong
 
 
+# (file, line): each must be reported exactly once.
+VIOLATIONS = [
+    ("engine/log/a.cpp", "if (is_simulated) {}"),
+    ("engine/log/a.cpp", "auto now = std::chrono::steady_clock::now();"),
+    ("engine/log/a.cpp", "} catch (...) {"),
+    ("engine/log/a.cpp", "std::mutex mutex;"),
+    ("engine/log/a.cpp", "std::mt19937_64 random;"),
+    ("engine/log/a.cpp", 'std::printf("x");'),
+    ("engine/log/a.cpp", "thread_local int count;"),
+    ("engine/log/a.cpp", "std::unordered_map<int, int> m;"),
+    ("engine/replica/a.cpp", "std::unordered_set<int> s;"),
+    ("engine/log/a.cpp", "std::shared_ptr<int> p;"),
+    ("engine/metadata/a.cpp", "auto p = std::make_shared<int>();"),
+    ("engine/log/a.cpp", "std::hash<Node*> hash;"),
+    ("engine/base/check.cpp", 'std::mutex mutex; std::printf("x");'),
+    ("net/a.cpp", "int x;  // TODO later"),
+    ("tests/a_test.cpp", "TEST(Log, DISABLED_Trims) {"),
+    ("tests/a_test.cpp", "TEST(DISABLED_Log, Trims) {"),
+    ("tests/a_test.cpp", "GTEST_SKIP();"),
+    ("tests/a_test.cpp", "std::this_thread::sleep_for(1s);"),
+    ("engine/http/a.h", "#include <nghttp2/nghttp2.h>"),
+    ("sdk/a.cpp", "\tint x;"),
+]
+ALLOWED = [
+    ("sim/a.cpp", "std::unordered_map<int, int> m;"),
+    ("engine/replica/a.cpp", "std::shared_ptr<int> p;"),
+    ("engine/log/a.cpp", "// Unlike std::thread, a fiber is not preempted."),
+    ("engine/http/a.cpp", "#include <nghttp2/nghttp2.h>"),
+]
+
+
 def self_test():
-    def seen(file, text):
-        return len(list(bad_words(file, text)))
-    assert seen("engine/log/a.cpp", "if (is_simulated) {}") == 1
-    assert seen("engine/log/a.cpp", "std::unordered_map<int, int> m;") == 1
-    assert seen("engine/http/a.cpp", "std::unordered_map<int, int> m;") == 0
-    assert seen("engine/log/a.cpp", "// the std::thread of old") == 0
-    assert seen("net/a.cpp", "int x;  // TODO later") == 1
-    assert seen("engine/http/a.h", "#include <nghttp2/nghttp2.h>") == 1
+    for file, line in VIOLATIONS:
+        assert len(list(bad_words(file, line))) == 1, (file, line)
+    for file, line in ALLOWED:
+        assert not list(bad_words(file, line)), (file, line)
+    for where, banned, _ in WORDS:
+        assert any(re.match(where, file) and re.search(banned, line) for file, line in VIOLATIONS), \
+            f"add an example of {banned} to VIOLATIONS"
+    assert list(empty_files("a.h", " \n"))
+    assert not list(empty_files("a.h", "#pragma once\n"))
+    assert not list(long_files("a.cpp", "\n" * 800))
     assert list(missing_files("docs/x.md", "see `engine/none.h`", {"engine/some.h"}))
     assert not list(missing_files("docs/x.md", "see `engine/some.h`", {"engine/some.h"}))
-    assert list(long_files("a.cpp", "\n" * 900))
+    assert list(long_files("a.cpp", "\n" * 801))
 
 
 if __name__ == "__main__":
