@@ -2,6 +2,16 @@
 
 add_compile_options(-w)  # The warning flags are chosen for g++, and that build enforces them.
 
+# g++ defines this macro and clang 19 does not. Fibers need it to announce their stack switches.
+if(PERDURE_SANITIZE MATCHES address)
+  add_compile_definitions(__SANITIZE_ADDRESS__)
+endif()
+
+option(PERDURE_LIBFUZZER "Instrument all code for libFuzzer, and link tests/fuzz with it" OFF)
+if(PERDURE_LIBFUZZER)
+  add_compile_options(-fsanitize=fuzzer-no-link)
+endif()
+
 # clang cannot construct libstdc++ 12's std::string in a constant expression, as the codec in
 # engine/wire does: the constructor assigns to an inactive union member through a reference.
 # A copy of the header that assigns by index goes first on the include path.

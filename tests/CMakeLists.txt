@@ -37,6 +37,7 @@ add_test(NAME gate/layers COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/test
 add_test(NAME gate/tidy COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/tidy/tidy.py)
 add_test(NAME gate/templates COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/tidy/new.py --self-test
          ${CMAKE_CXX_COMPILER} $<TARGET_FILE:perdure-sim>)
+add_test(NAME nightly/driver COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/nightly/nightly_test.py)
 add_test(NAME gate/plants COMMAND perdure-sim exam --check --source ${CMAKE_SOURCE_DIR})
 add_test(NAME exam/small_tree
          COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/plants/small_tree.py $<TARGET_FILE:perdure-sim>)

@@ -1,0 +1,148 @@
+"""The parts of the nightly suite. To add one, write a function and add a row to PARTS.
+
+The first line of the function's docstring appears in `./dev nightly --help`.
+"""
+import concurrent.futures
+import itertools
+import json
+import math
+import random
+import re
+import shutil
+import sys
+
+from run import ROOT, Failure, Part, Run
+
+SEEDS_PER_SECOND_MAX = 100  # more than one process can run, so the budget ends a campaign
+MUTANTS_PER_BUILD = 40      # mutants of one batch share most of their compilation
+CHAOS_ROUND_SECONDS = 60    # Porcupine's memory grows with the square of a history's length
+CHAOS_HUNG_SECONDS = 600
+
+
+def run_ctest(run: Run, seconds: float, *arguments: str) -> int:
+    """Run tests in random order for at most `seconds`, and return how many passed."""
+    outcome = run.execute("ctest", "ctest", "--test-dir", run.build, "-j", run.jobs, "--schedule-random",
+                          "--output-on-failure", "--no-tests=error", *arguments, limit=seconds)
+    output = outcome.output()
+    # A ctest that was stopped has no exit status, but has already printed its failures.
+    failed = re.findall(r"^.*Test +#\d+: .*\*\*\*.*$", output, re.MULTILINE)
+    if failed:
+        raise Failure("\n".join([*failed, f"command: {outcome.command}", f"full output: {outcome.log}"]))
+    if outcome.status not in (0, None):
+        raise outcome.failure()
+    return len(re.findall(r"Test +#\d+: .* Passed ", output))
+
+
+def require_progress(count: int, what: str) -> str:
+    if count == 0:
+        raise Failure(f"no {what} finished within the budget; raise --budget")
+    return f"{count} {what}"
+
+
+def seeds(run: Run) -> str:
+    """Simulate servers and clusters with new seeds, and shrink the first failure."""
+    seconds = max(1, round(run.seconds_left()))
+    first = run.seed * 1000
+    end = first + seconds * run.jobs * SEEDS_PER_SECOND_MAX
+    output = run.require("seeds", run.build / "perdure-sim", "run", "--seed-range", f"{first}:{end}",
+                         "--jobs", run.jobs, "--time-budget", f"{seconds}s", "--shrink", cwd=run.directory)
+    passed = re.findall(r"^(\d+) passed, 0 failed", output, re.MULTILINE)
+    return f"{require_progress(int(passed[-1]) if passed else 0, 'seeds')}, starting at {first}"
+
+
+def asan(run: Run) -> str:
+    """Run all tests except the end-to-end and slow ones, then new seeds, under ASan and UBSan."""
+    passed = run_ctest(run, run.seconds_left() * 3 / 4, "-LE", "e2e|slow")
+    return f"{require_progress(passed, 'tests')}, {seeds(run)}"
+
+
+def tsan(run: Run) -> str:
+    """Repeat the tests of multithreaded code under TSan."""
+    passed = 0
+    while run.seconds_left() > 0:
+        passed += run_ctest(run, run.seconds_left(), "-R", "^tests/(host|net)/")
+    return require_progress(passed, "test runs")
+
+
+def fuzz(run: Run) -> str:
+    """Fuzz every target in tests/fuzz with libFuzzer, under ASan and UBSan."""
+    sources = ROOT / "tests/fuzz"
+    names = sorted(path.name.removesuffix("_fuzz.cpp") for path in sources.glob("*_fuzz.cpp"))
+    seconds = max(1, int(run.seconds_left() / math.ceil(len(names) / run.jobs)))
+
+    def fuzz_target(name: str) -> str:
+        # libFuzzer adds inputs to the first directory, so each run continues where the last ended.
+        corpus = run.directory / name
+        corpus.mkdir(exist_ok=True)
+        dictionary = [f"-dict={path}" for path in sources.glob(f"{name}.dict")]
+        output = run.require(name, run.build / f"tests/fuzz/{name}_fuzz", f"-max_total_time={seconds}", "-timeout=25",
+                             f"-seed={run.seed}", f"-artifact_prefix={run.directory}/{name}-", *dictionary,
+                             corpus, sources / name)
+        done = re.search(r"^#(\d+)\s+DONE\s+cov: (\d+)", output, re.MULTILINE)
+        if not done:
+            raise Failure(f"{name}_fuzz reported no coverage; see {run.directory}/{name}.log")
+        return f"\n  {name}: {done[1]} inputs, {done[2]} edges covered"
+
+    with concurrent.futures.ThreadPoolExecutor(run.jobs) as pool:
+        results = [pool.submit(fuzz_target, name) for name in names]
+    if errors := [str(error) for result in results if (error := result.exception())]:
+        raise Failure("\n\n".join(errors))
+    return f"{len(names)} targets, {seconds} s each{''.join(result.result() for result in results)}"
+
+
+def mutants(run: Run) -> str:
+    """Check that the simulator still finds the mutants of tests/plants, in random order."""
+    directory = ROOT / "tests/plants"
+    recorded = json.loads((directory / "results.json").read_text())
+    ids = sorted(name for path in directory.glob("*.txtpb")
+                 for name in re.findall(r'^id: "(\w+)"', path.read_text(), re.MULTILINE))
+    # The mutants that are recorded as missed would fail every run and use up the budget.
+    ids = [name for name in ids if recorded.get(name, {}).get("verdict") != "missed"]
+    random.Random(run.seed).shuffle(ids)
+    finished = 0
+    for number, first in enumerate(range(0, len(ids), MUTANTS_PER_BUILD), 1):
+        if run.seconds_left() == 0:
+            break
+        report = run.directory / f"batch{number}.json"
+        report.unlink(missing_ok=True)
+        outcome = run.execute(f"batch{number}", run.build / "perdure-sim", "exam", "--jobs", run.jobs,
+                              "--json", report, "--only", ",".join(ids[first:first + MUTANTS_PER_BUILD]),
+                              "--work", run.directory / "work", limit=run.seconds_left())
+        # The report is rewritten after each mutant, so it also covers a batch that was stopped.
+        results = json.loads(report.read_text() or "{}").get("plants", []) if report.exists() else []
+        if outcome.status not in (0, None) or any(result["verdict"] not in ("found", "clean") for result in results):
+            raise outcome.failure()
+        finished += sum(result["id"] in ids for result in results)
+    return f"{require_progress(finished, 'mutants')} of {len(ids)}"
+
+
+def chaos(run: Run) -> str:
+    """Inject faults into clusters of real processes, and check their histories with Porcupine."""
+    source = ROOT / "tests/cluster/porcupine"
+    porcupine = run.directory / "porcupine"
+    run.require("go-test", "go", "test", cwd=source)
+    run.require("go-build", "go", "build", "-buildvcs=false", "-o", porcupine, cwd=source)
+    operations = 0
+    for rounds, nodes in enumerate(itertools.cycle((3, 5)), 1):
+        seed = run.seed + rounds
+        folder = run.directory / f"seed{seed}"
+        shutil.rmtree(folder, ignore_errors=True)
+        run.require("cluster", sys.executable, ROOT / "tests/cluster/cluster.py", run.build / "perdure",
+                    "--nodes", nodes, "--seed", seed, "--folder", folder,
+                    "--seconds", max(10, min(CHAOS_ROUND_SECONDS, round(run.seconds_left()))), limit=CHAOS_HUNG_SECONDS)
+        output = run.require("porcupine", porcupine, folder / "history.jsonl")
+        operations += sum(int(count) for count in re.findall(r"(\d+) operations: Ok", output))
+        shutil.rmtree(folder)  # The data directories of a failed round stay.
+        if run.seconds_left() == 0:
+            break
+    return f"{rounds} rounds, {operations} linearizable operations"
+
+
+PARTS = [
+    Part("asan", "1h", "asan", ("all",), asan),
+    Part("tsan", "10m", "tsan", ("tests_host", "tests_net"), tsan),
+    Part("fuzz", "30m", "fuzz", ("fuzzers",), fuzz, packages=("clang-19", "libclang-rt-19-dev", "llvm-19")),
+    Part("mutants", "2h", "release", ("perdure-sim",), mutants),
+    Part("chaos", "30m", "release", ("perdure",), chaos, packages=("golang-go",)),
+    Part("seeds", "1h", "release", ("perdure-sim",), seeds),
+]
