@@ -42,9 +42,10 @@ room(net               ON host engine/node engine/query engine/http engine/rocks
                        USES fmt spdlog cli11 tomlplusplus json ssl)
 room(sdk/serve         ON sdk net host engine/http engine/io engine/base)
 proto(sim_text sim/scenario.proto)
+proto(sim_mutant_text sim/exam/mutant.proto)
 room(sim               ON host engine/node engine/processor engine/tables engine/control engine/http engine/rocks engine/log
                           engine/wal engine/raft engine/wire engine/io engine/base faults sdk
-                       USES fmt cli11 rocksdb sim_text)  # rooms below node: each without the rest of a node
+                       USES fmt cli11 rocksdb sim_text sim_mutant_text)  # rooms below node: each without the rest of a node
 texts(${CMAKE_BINARY_DIR}/scenario_texts.cpp scenarios)
 target_sources(sim PRIVATE ${CMAKE_BINARY_DIR}/scenario_texts.cpp)
 

@@ -45,11 +45,11 @@ Result<void> Budget::spend(const faults::Fault& fault) {
     in_a_set = true;
     const std::size_t lost = lost_in(set).size();
     if (lost >= set.disks_to_lose) {
-      return refuse(
-          fmt::format("{} has lost {} of the {} disks it may lose", name, lost, set.disks_to_lose));
+      return refuse(fmt::format("{} has already lost {} of the {} disks that it may lose", name,
+                                lost, set.disks_to_lose));
     }
   }
-  if (!in_a_set) return refuse(host + " has the only copy of what it stores");
+  if (!in_a_set) return refuse(host + " holds the only copy of its data");
   lost_.insert(host);
   return {};
 }
@@ -58,17 +58,20 @@ std::string Budget::explain() const {
   std::string text;
   for (const auto& [name, set] : sets_) {
     const std::set<std::string> lost = lost_in(set);
-    text += lost.empty() ? fmt::format("budget: {} lost no disk", name)
-                         : fmt::format("budget: {} lost the disks of {}, {} of the {} it may lose",
-                                       name, fmt::join(lost, " "), lost.size(), set.disks_to_lose);
+    text +=
+        lost.empty()
+            ? fmt::format("data loss: {} lost no disk", name)
+            : fmt::format("data loss: {} lost the disks of {} ({} of the {} that it can tolerate)",
+                          name, fmt::join(lost, " "), lost.size(), set.disks_to_lose);
     text += "\n";
   }
-  if (sets_.empty()) text += "budget: no disk was lost\n";
+  if (sets_.empty()) text += "data loss: no disk was lost\n";
   if (!refused_.empty()) {
-    text += fmt::format("budget: {} misfortunes were refused, the last: {}\n", refused_.size(),
-                        refused_.back());
+    text += fmt::format(
+        "data loss: {} faults were skipped to keep enough copies; the last because {}\n",
+        refused_.size(), refused_.back());
   }
-  return text + "so all that was needed is there: being stuck is a fault of the system\n";
+  return text + "enough copies of all data remain, so the system should have made progress\n";
 }
 
 }  // namespace perdure::sim

@@ -94,7 +94,10 @@ Result<faults::Fault> fault_of(const text::Op& op) {
   const pb::Reflection& reflection = *op.GetReflection();
   const pb::FieldDescriptor* field =
       reflection.GetOneofFieldDescriptor(op, op.GetDescriptor()->oneof_decl(0));
-  if (field == nullptr) return fail(Code::invalid, "nemesis needs an op");
+  if (field == nullptr)
+    return fail(Code::invalid,
+                "a nemesis entry has no fault; add one, such as op { pause { host: \"n1\" "
+                "lasts_ms: 500 } }");
   auto fault = fault_named(field->name(), static_cast<faults::Fault*>(nullptr));
   CHECK(fault.has_value());  // every op of the .proto is a fault
   const Take take{reflection.GetMessage(op, field)};

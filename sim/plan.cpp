@@ -60,8 +60,13 @@ Result<void> apply(const Plan& plan, faults::Weather& weather) {
   if (known == plan.weather.size()) return {};
   const faults::Weather fair;
   std::string names;
-  faults::Weather::fields(fair, [&](const std::string& name, const auto&) { names += " " + name; });
-  return fail(Code::invalid, "the weather has no such value; it has:" + names);
+  auto unknown = plan.weather;
+  faults::Weather::fields(fair, [&](const std::string& name, const auto&) {
+    names += " " + name;
+    unknown.erase(name);
+  });
+  return fail(Code::invalid, "unknown background_faults name '" + unknown.begin()->first +
+                                 "'; use one of:" + names);
 }
 
 std::map<std::string, double, std::less<>> what_is_unfair(const faults::Weather& weather) {

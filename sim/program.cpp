@@ -1,19 +1,70 @@
 #include "sim/program.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
+#include <iostream>
 #include <memory>
 #include <utility>
 
 #include "sim/cli/report.h"
 #include "sim/cli/verb.h"
+#include "sim/old_names.h"
 
 namespace perdure::sim {
 
 using namespace cli;
 
+namespace {
+
+constexpr std::string_view overview =
+    R"(Run `perdure-sim SUBCOMMAND --help` for the options of a subcommand.
+
+Examples:
+  perdure-sim run --seeds 100 --jobs 2            search for a failure
+  perdure-sim replay S1-3fa2c1d0-single_node-77   repeat one, by the token that `run` printed
+  perdure-sim shrink S1-3fa2c1d0-single_node-77   reduce it to a few faults
+
+Exit codes:
+  0   success
+  1   a check failed
+  2   a check was inconclusive within its budget
+  3   two runs of one seed differed
+  4   the simulator failed, or a seed crashed or ran out of time or memory
+  5   no seed reached a required mark
+  64  invalid command line or scenario file)";
+
+// Lists each option as "--name VALUE   description (default: x)".
+class PlainHelp final : public CLI::Formatter {
+ public:
+  std::string make_option_opts(const CLI::Option* option) const override {
+    if (option->get_positional() || option->get_items_expected_max() == 0) return "";
+    const std::string type = option->get_type_name();  // "N:validator"
+    return " " + type.substr(0, type.find(':'));
+  }
+  std::string make_option_desc(const CLI::Option* option) const override {
+    const std::string value = option->get_default_str();
+    if (value.empty() || option->get_items_expected_max() == 0) return option->get_description();
+    return option->get_description() + " (default: " + value + ")";
+  }
+};
+
+}  // namespace
+
 int program(int argc, char** argv, std::vector<Scenario> own) {
   add_scenarios(std::move(own));
-  CLI::App app("Runs Perdure in a simulated world, one seed after the other.", "perdure-sim");
+  auto arguments = current_arguments({argv + std::min(argc, 1), argv + argc});
+  if (!arguments) {
+    std::cerr << arguments.error().detail << "\n";
+    return bad_usage;
+  }
+  CLI::App app(
+      "Test Perdure by deterministic simulation: servers, clients and handlers run in one\n"
+      "process, with simulated disk, network, clock and crash faults.",
+      "perdure-sim");
+  app.formatter(std::make_shared<PlainHelp>());
+  app.get_formatter()->column_width(26);
+  app.set_help_flag("-h,--help", "Print this help");
+  app.footer(std::string(overview));
   app.require_subcommand(1);
   struct Parsed {
     CLI::App* command;
@@ -23,11 +74,20 @@ int program(int argc, char** argv, std::vector<Scenario> own) {
   for (const VerbEntry& entry : verbs()) {
     CLI::App* command = app.add_subcommand(std::string(entry.name), std::string(entry.story));
     if (entry.story.empty()) command->group("");
+    command->footer(entry.examples.empty() ? ""
+                                           : std::string(entry.details) + "\n\nExamples:\n" +
+                                                 std::string(entry.examples));
     parsed.push_back({.command = command, .verb = entry.make(*command)});
   }
   try {
-    app.parse(argc, argv);
+    std::ranges::reverse(*arguments);  // CLI11 takes arguments from the back
+    app.parse(*arguments);
   } catch (const CLI::ParseError& error) {
+    if (app.get_subcommands().empty() && error.get_exit_code() != 0 && argc > 1) {
+      std::cerr << "unknown subcommand '" << argv[1]
+                << "'; `perdure-sim --help` lists the subcommands\n";
+      return bad_usage;
+    }
     return app.exit(error) == 0 ? all_passed : bad_usage;
   }
   for (const Parsed& each : parsed) {

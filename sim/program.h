@@ -4,7 +4,8 @@
 // those of one's own.
 //
 //     int main(int argc, char** argv) {
-//       return perdure::sim::program(argc, argv, {sim::rehearsal<Transfers>("transfers", "...")});
+//       return perdure::sim::program(argc, argv,
+//                                    {sim::simulation_test<Transfers>("transfers", "...")});
 //     }
 //
 // The first of one's own is then what `run` runs by default.  Seeds are run by processes,

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "engine/base/check.h"
+#include "sim/old_names.h"
 #include "sim/world/random.h"
 
 namespace perdure::sim {
@@ -95,7 +96,11 @@ bool Experiment::chaos(const faults::Victims& victims, Duration lasts) {
   for (const auto& [name, value] : config_.plan.settings) {
     const bool asked = asked_.contains(name);
     if (!asked)
-      mistake_ = Error{Code::invalid, fmt::format("{} has no setting {}", config_.plan.kind, name)};
+      mistake_ = Error{
+          Code::invalid,
+          fmt::format(
+              "scenario {0} has no setting '{1}'; `expand {0}` prints the settings that it has",
+              config_.plan.kind, current_setting_name(name))};
   }
   if (mistake_) {
     report({.check = "harness.plan", .subject = "file", .detail = mistake_->detail});
@@ -136,7 +141,8 @@ bool Experiment::heal(Duration within, const std::function<bool()>& done) {
   if (!universe_->loop.stopped()) {
     report({.check = "liveness.stuck",
             .subject = "heal",
-            .detail = fmt::format("not finished {} s after the world was healed\n{}{}",
+            .detail = fmt::format("the workload had not finished {} s after the faults stopped\n"
+                                  "{}{}",
                                   std::chrono::duration_cast<std::chrono::seconds>(within).count(),
                                   budget_.explain(), universe_->waiting())});
   }
@@ -167,10 +173,10 @@ Verdict Experiment::verdict() const {
       .digest_blocks = loop.digest().blocks(),
       .events = loop.event(),
       .time = loop.now(),
-      .drawn = fmt::format("{}; picks {}; {} misfortunes{}{}", show(swarm_),
+      .drawn = fmt::format("profile {}; fiber order: {}; {} scheduled faults{}{}", show(swarm_),
                            name_of(universe_->pick()), nemesis_ ? nemesis_->inflicted() : 0,
-                           universe_->http_over_streams() ? "; framed http" : "",
-                           universe_->rocks() ? "; rocksdb" : ""),
+                           universe_->http_over_streams() ? "; HTTP over byte streams" : "",
+                           universe_->rocks() ? "; RocksDB" : ""),
       .marks = universe_->recorder.marks()};
   // What was counted is a mark as well: "fault.pause", "client.add.answered", "wal.syncs".
   for (const auto& [name, hits] : universe_->recorder.counters()) verdict.marks[name] += hits;

@@ -12,6 +12,8 @@
 #include "engine/base/check.h"
 #include "faults/catalogue.h"
 #include "sim/fault_text.h"
+#include "sim/old_fields.h"
+#include "sim/old_names.h"
 #include "sim/scenario.h"
 #include "sim/scenario.pb.h"
 #include "sim/scenario_texts.h"
@@ -57,19 +59,26 @@ bool give_setting(pb::Message& message, const std::string& name, std::uint64_t v
 
 // "segment_bytes" is limit.segment_bytes; a name with a dot is any setting as it is called.
 std::string setting_of_limit(const std::string& name) {
-  return name.find('.') == name.npos ? "limit." + name : name;
+  return setting_key(name.find('.') == name.npos ? "limit." + name : name);
 }
-std::string limit_of_setting(const std::string& name) {
+std::string limit_of_setting(const std::string& key) {
+  const std::string name = current_setting_name(key);
   constexpr std::string_view prefix = "limit.";
   const bool plain = name.starts_with(prefix) && name.find('.', prefix.size()) == name.npos;
   return plain ? name.substr(prefix.size()) : name;
+}
+
+std::unexpected<Error> unknown_fault(const std::string& name) {
+  std::string known;
+  for (const faults::Entry& entry : faults::catalogue()) known += " " + std::string(entry.name);
+  return fail(Code::invalid, fmt::format("unknown fault kind '{}'; use one of:{}", name, known));
 }
 
 Result<std::set<faults::Kind>> kinds_of(const pb::RepeatedPtrField<std::string>& names) {
   std::set<faults::Kind> kinds;
   for (const std::string& name : names) {
     const faults::Entry* entry = faults::find(name);
-    if (entry == nullptr) return fail(Code::invalid, "no fault is called " + name);
+    if (entry == nullptr) return unknown_fault(name);
     kinds.insert(entry->kind);
   }
   return kinds;
@@ -88,7 +97,9 @@ Result<faults::SwarmRules> rules_of(const text::Swarm& swarm) {
     if (swarm.profile() == name_of(profile)) rules.profile = profile;
   }
   if (!swarm.profile().empty() && !rules.profile) {
-    return fail(Code::invalid, "a profile is calm, mild, rough or hostile, not " + swarm.profile());
+    return fail(Code::invalid,
+                fmt::format("unknown swarm profile '{}'; use calm, mild, rough or hostile",
+                            swarm.profile()));
   }
   return rules;
 }
@@ -100,7 +111,9 @@ Result<faults::Misfortune> misfortune_of(const text::Nemesis& nemesis) {
   if (nemesis.has_on()) {
     misfortune.on_mark = nemesis.on().mark();
     misfortune.nth = nemesis.on().has_nth() ? nemesis.on().nth() : 1;
-    if (misfortune.on_mark.empty()) return fail(Code::invalid, "nemesis { on } needs a mark");
+    if (misfortune.on_mark.empty())
+      return fail(Code::invalid,
+                  "a nemesis trigger has no mark; write, for example, on { mark: \"wal.opened\" }");
   }
   return misfortune;
 }
@@ -113,16 +126,19 @@ void take_mix(const text::Workload& workload, Settings& settings) {
     }
   }
   for (const text::Mix& mix : workload.mix()) {
-    settings[std::string(prefix) + mix.verb()] = mix.weight();
+    settings[std::string(prefix) + mix.operation()] = mix.weight();
   }
 }
 
 Result<Plan> plan_of(const text::Scenario& scenario) {
   Plan plan;
-  plan.story = scenario.story();
+  plan.story = scenario.description();
   plan.kind = scenario.cluster().kind().empty() ? "single_node" : scenario.cluster().kind();
   if (find_scenario(plan.kind) == nullptr) {
-    return fail(Code::invalid, "no cluster is of the kind " + plan.kind);
+    return fail(Code::invalid,
+                fmt::format("unknown cluster kind '{}'; use a built-in scenario such as "
+                            "single_node, cluster, log_cluster or raft_cluster",
+                            plan.kind));
   }
   plan.reaches.assign(scenario.reaches().begin(), scenario.reaches().end());
   for (const text::Expect& expect : scenario.expect()) {
@@ -135,7 +151,9 @@ Result<Plan> plan_of(const text::Scenario& scenario) {
   take_settings(scenario.workload(), "workload", plan.settings);
   take_settings(scenario.handlers(), "handlers", plan.settings);
   if (scenario.workload().only_mix() && scenario.workload().mix().empty()) {
-    return fail(Code::invalid, "workload { only_mix } leaves nothing to do");
+    return fail(Code::invalid,
+                "'only_mix' is set but the workload has no 'mix' entry; add one, such as mix { "
+                "operation: \"add\" weight: 1 }");
   }
   take_mix(scenario.workload(), plan.settings);
   plan.skipped.assign(scenario.workload().skip().begin(), scenario.workload().skip().end());
@@ -146,18 +164,25 @@ Result<Plan> plan_of(const text::Scenario& scenario) {
     } else if (limit.has_high() && limit.low() <= limit.high()) {
       plan.ranges[name] = {.low = limit.low(), .high = limit.high()};
     } else {
-      return fail(Code::invalid, "limit " + limit.name() + " needs a value, or low and high");
+      return fail(
+          Code::invalid,
+          fmt::format("limit '{}' needs either 'value', or 'low' and 'high' with low <= high",
+                      limit.name()));
     }
   }
   if (scenario.world().has_pick()) {
     plan.pick = pick_named(scenario.world().pick());
-    if (!plan.pick) return fail(Code::invalid, "a pick is first, any or priority");
+    if (!plan.pick) {
+      return fail(Code::invalid,
+                  fmt::format("unknown value '{}' for 'pick'; use first, any or priority",
+                              scenario.world().pick()));
+    }
   }
   if (scenario.world().has_framed_http()) plan.framed_http = scenario.world().framed_http();
   plan.no_chance = scenario.swarm().none();
   TRY(rules, rules_of(scenario.swarm()));
   plan.rules = std::move(rules);
-  for (const text::Weather& weather : scenario.weather()) {
+  for (const text::BackgroundFault& weather : scenario.background_faults()) {
     plan.weather[weather.name()] = weather.value();
   }
   faults::Weather probe;
@@ -166,13 +191,14 @@ Result<Plan> plan_of(const text::Scenario& scenario) {
     TRY(misfortune, misfortune_of(nemesis));
     plan.misfortunes.push_back(std::move(misfortune));
   }
-  if (scenario.has_mishaps()) {
+  if (scenario.has_point_faults()) {
     plan.mishaps.emplace();
-    for (const text::Mishap& mishap : scenario.mishaps().mishap()) {
+    for (const text::PointFault& mishap : scenario.point_faults().fault()) {
       const faults::Entry* entry = faults::find(mishap.kind());
-      if (entry == nullptr) return fail(Code::invalid, "no fault is called " + mishap.kind());
-      plan.mishaps->push_back(
-          {.kind = entry->kind, .where = mishap.where(), .ordinal = mishap.ordinal()});
+      if (entry == nullptr) return unknown_fault(mishap.kind());
+      plan.mishaps->push_back({.kind = entry->kind,
+                               .where = current_host_names(mishap.where()),
+                               .ordinal = mishap.ordinal()});
     }
   }
   return plan;
@@ -192,7 +218,7 @@ void give_settings(const Plan& plan, text::Scenario& scenario) {
     if (given) continue;
     if (name.starts_with("workload.mix.")) {
       text::Mix* mix = scenario.mutable_workload()->add_mix();
-      mix->set_verb(rest.substr(4));
+      mix->set_operation(rest.substr(4));
       mix->set_weight(value);
       continue;
     }
@@ -220,7 +246,7 @@ void give_rules(const Plan& plan, text::Swarm& swarm) {
 
 text::Scenario scenario_of(const Plan& plan) {
   text::Scenario scenario;
-  scenario.set_story(plan.story);
+  scenario.set_description(plan.story);
   for (const std::string& mark : plan.reaches) scenario.add_reaches(mark);
   for (const Plan::Expected& expected : plan.expects) {
     text::Expect* expect = scenario.add_expect();
@@ -235,7 +261,7 @@ text::Scenario scenario_of(const Plan& plan) {
   if (plan.framed_http) scenario.mutable_world()->set_framed_http(*plan.framed_http);
   give_rules(plan, *scenario.mutable_swarm());
   for (const auto& [name, value] : plan.weather) {
-    text::Weather* weather = scenario.add_weather();
+    text::BackgroundFault* weather = scenario.add_background_faults();
     weather->set_name(name);
     weather->set_value(value);
   }
@@ -251,12 +277,12 @@ text::Scenario scenario_of(const Plan& plan) {
   }
   if (plan.mishaps) {
     for (const faults::Mishap& mishap : *plan.mishaps) {
-      text::Mishap* each = scenario.mutable_mishaps()->add_mishap();
+      text::PointFault* each = scenario.mutable_point_faults()->add_fault();
       each->set_kind(std::string(faults::entry(mishap.kind).name));
       each->set_where(mishap.where);
       each->set_ordinal(mishap.ordinal);
     }
-    (void)scenario.mutable_mishaps();  // present although empty
+    (void)scenario.mutable_point_faults();  // present although empty
   }
   return scenario;
 }
@@ -271,11 +297,19 @@ Result<Plan> plan_of_text(std::string name, std::string_view text) {
   if (!parser.ParseFromString(std::string(text), &scenario)) {
     return fail(Code::invalid, name + ":" + error.text());
   }
+  if (const auto upgraded = upgrade_old_fields(scenario); !upgraded) {
+    return fail(Code::invalid, name + ": " + upgraded.error().detail);
+  }
   auto plan = plan_of(scenario);
   if (!plan) return fail(Code::invalid, name + ": " + plan.error().detail);
-  if (plan->story.empty()) return fail(Code::invalid, name + ": a scenario has a story");
+  if (plan->story.empty())
+    return fail(
+        Code::invalid,
+        name + ": 'description' is missing; add one sentence that says what the scenario tests");
   if (plan->reaches.empty() && !plan->seed) {
-    return fail(Code::invalid, name + ": a scenario says which mark it reaches");
+    return fail(Code::invalid, name +
+                                   ": 'reaches' is missing; name a mark that some seed must reach, "
+                                   "such as reaches: \"wal.opened\"");
   }
   plan->name = std::move(name);
   return plan;
@@ -300,15 +334,22 @@ Result<Plan> open_plan(const std::string& name) {
     return plan;
   }
   if (name == every_server) {
-    return Plan{.name = name,
-                .story = "Servers of every kind, one or another by the seed's number.",
-                .kind = name};
+    return Plan{
+        .name = name,
+        .story = "The default mix: the seed number selects one of the built-in server scenarios.",
+        .kind = name};
   }
   for (const ScenarioText& each : scenario_texts()) {
-    if (each.name == name) return plan_of_text(name, each.text);
+    if (each.name == current_scenario_name(name)) {
+      return plan_of_text(std::string(each.name), each.text);
+    }
   }
   std::ifstream file(name);
-  if (!file) return fail(Code::not_found, "no such scenario: " + name);
+  if (!file) {
+    return fail(Code::not_found, fmt::format("'{}' is neither a scenario nor a readable file; `run "
+                                             "--scenario list` prints the scenarios",
+                                             name));
+  }
   const std::string text((std::istreambuf_iterator<char>(file)), {});
   auto plan = plan_of_text(name, text);
   // Workers run elsewhere.

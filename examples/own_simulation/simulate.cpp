@@ -1,12 +1,12 @@
-// The bank under crashes and bad weather: money is neither made nor lost.
+// Simulates the bank under crashes and other faults, and checks that the total balance is kept.
 //
 //     bank_simulation run --seeds 100
-//     bank_simulation run --scenario careless --seeds 20     finds what is wrong with it
+//     bank_simulation run --scenario careless --seeds 20     finds a deliberate bug
 #include <string>
 
 #include "bank.h"
 #include "sim/program.h"
-#include "sim/rehearsal/rehearsal.h"
+#include "sim/simulation_test.h"
 
 namespace sim = perdure::sim;
 namespace sdk = perdure::sdk;
@@ -16,7 +16,7 @@ namespace {
 constexpr int accounts = 4;
 std::string name_of(std::uint64_t account) { return "a" + std::to_string(account); }
 
-class Transfers : public sim::Rehearsal {
+class Transfers : public sim::SimulationTest {
  public:
   explicit Transfers(std::string handler = "transfer") : handler_(std::move(handler)) {}
 
@@ -33,7 +33,7 @@ class Transfers : public sim::Rehearsal {
     }
   }
 
-  void judge(sim::Client& client) override {
+  void check(sim::Client& client) override {
     int total = 0;
     for (int account = 0; account < accounts; ++account) {
       const std::string name = name_of(static_cast<std::uint64_t>(account));
@@ -43,8 +43,9 @@ class Transfers : public sim::Rehearsal {
     }
     constexpr int wanted = accounts * bank::first_balance;
     if (total != wanted) {
-      client.report("money-is-kept", "all accounts",
-                    std::to_string(total) + " where there were " + std::to_string(wanted));
+      client.report(
+          "money-is-kept", "all accounts",
+          "the total balance is " + std::to_string(total) + ", expected " + std::to_string(wanted));
     }
   }
 
@@ -52,7 +53,7 @@ class Transfers : public sim::Rehearsal {
   const std::string handler_;
 };
 
-// Has a bug on purpose: what finds it is worth something.
+// Uses a handler with a deliberate bug, to show that the check can fail.
 class Careless final : public Transfers {
  public:
   Careless() : Transfers("careless") {}
@@ -61,8 +62,10 @@ class Careless final : public Transfers {
 }  // namespace
 
 int main(int argc, char** argv) {
-  return sim::program(argc, argv,
-                      {sim::rehearsal<Transfers>("transfers", "Money is neither made nor lost."),
-                       sim::rehearsal<Careless>(
-                           "careless", "The same, but balances are read first.", "money-is-kept")});
+  return sim::program(
+      argc, argv,
+      {sim::simulation_test<Transfers>("transfers", "Transfers keep the total balance."),
+       sim::simulation_test<Careless>(
+           "careless", "Deliberate bug: a transfer overwrites balances that it read earlier.",
+           "money-is-kept")});
 }

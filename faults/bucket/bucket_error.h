@@ -14,7 +14,8 @@ namespace perdure::faults {
 struct BucketError {
   static constexpr Kind kind = Kind::bucket_error;
   static constexpr std::string_view name = "bucket_error";
-  static constexpr std::string_view story = "The bucket fails, before or after the effect.";
+  static constexpr std::string_view story =
+      "Object store requests fail, before or after taking effect.";
 
   static void apply(Drawer& draw, Weather& weather) {
     weather.bucket_error_before = std::min(0.5, draw.magnitude(0.01, 0.2));

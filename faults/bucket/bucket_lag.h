@@ -11,7 +11,7 @@ namespace perdure::faults {
 struct BucketLag {
   static constexpr Kind kind = Kind::bucket_lag;
   static constexpr std::string_view name = "bucket_lag";
-  static constexpr std::string_view story = "The bucket is slow, and its listings are old.";
+  static constexpr std::string_view story = "The object store is slow, and its listings are stale.";
 
   static void apply(Drawer& draw, Weather& weather) {
     weather.bucket.mean = draw.span(std::chrono::milliseconds(20), std::chrono::seconds(2));

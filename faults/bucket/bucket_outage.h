@@ -10,7 +10,7 @@ namespace perdure::faults {
 struct BucketOutage {
   static constexpr Kind kind = Kind::bucket_outage;
   static constexpr std::string_view name = "bucket_outage";
-  static constexpr std::string_view story = "The bucket is gone for a while.";
+  static constexpr std::string_view story = "The object store is unavailable for a while.";
   static constexpr double per_minute = 1;  // of one node, in a rough run
 
   Duration lasts = {};

@@ -10,7 +10,7 @@ namespace perdure::faults {
 struct ClockStep {
   static constexpr Kind kind = Kind::clock_step;
   static constexpr std::string_view name = "clock_step";
-  static constexpr std::string_view story = "A wall clock jumps, either way.";
+  static constexpr std::string_view story = "A wall clock jumps forward or back.";
   static constexpr double per_minute = 3;  // of one node, in a rough run
 
   std::string host;

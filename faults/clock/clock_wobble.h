@@ -10,7 +10,8 @@ namespace perdure::faults {
 struct ClockWobble {
   static constexpr Kind kind = Kind::clock_wobble;
   static constexpr std::string_view name = "clock_wobble";
-  static constexpr std::string_view story = "A wall clock is set back a little, again and again.";
+  static constexpr std::string_view story =
+      "A wall clock repeatedly jumps back and forward by a small amount.";
   static constexpr double per_minute = 1;  // of one node, in a rough run
 
   std::string host;

@@ -11,7 +11,7 @@ namespace perdure::faults {
 struct BitRot {
   static constexpr Kind kind = Kind::bit_rot;
   static constexpr std::string_view name = "bit_rot";
-  static constexpr std::string_view story = "Bytes that were synced change while nobody looks.";
+  static constexpr std::string_view story = "Bits of synced data flip silently.";
   static constexpr double per_minute = 0.2;  // of one node, in a rough run
   static constexpr bool loses_data = true;   // only within the budget
 

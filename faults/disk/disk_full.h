@@ -10,7 +10,7 @@ namespace perdure::faults {
 struct DiskFull {
   static constexpr Kind kind = Kind::disk_full;
   static constexpr std::string_view name = "disk_full";
-  static constexpr std::string_view story = "A disk has no room for a while.";
+  static constexpr std::string_view story = "A disk has no free space for a while.";
   static constexpr double per_minute = 1;  // of one node, in a rough run
 
   std::string host;

@@ -10,7 +10,7 @@ namespace perdure::faults {
 struct DiskStall {
   static constexpr Kind kind = Kind::disk_stall;
   static constexpr std::string_view name = "disk_stall";
-  static constexpr std::string_view story = "A disk answers nothing for a while, then all at once.";
+  static constexpr std::string_view story = "A disk stalls, then completes all pending requests.";
   static constexpr double per_minute = 1;  // of one node, in a rough run
 
   std::string host;

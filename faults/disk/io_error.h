@@ -11,7 +11,7 @@ namespace perdure::faults {
 struct IoError {
   static constexpr Kind kind = Kind::io_error;
   static constexpr std::string_view name = "io_error";
-  static constexpr std::string_view story = "Reads and writes fail now and then.";
+  static constexpr std::string_view story = "Disk reads and writes fail intermittently.";
 
   static void apply(Drawer& draw, Weather& weather) {
     weather.read_error = draw.magnitude(1e-5, 1e-3);

@@ -12,7 +12,7 @@ namespace perdure::faults {
 struct MisdirectedWrite {
   static constexpr Kind kind = Kind::misdirected_write;
   static constexpr std::string_view name = "misdirected_write";
-  static constexpr std::string_view story = "A disk has written a sector over another one.";
+  static constexpr std::string_view story = "A disk writes a sector to the wrong location.";
   static constexpr double per_minute = 0.2;  // of one node, in a rough run
   static constexpr bool loses_data = true;   // only within the budget
 

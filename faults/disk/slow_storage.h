@@ -12,7 +12,7 @@ namespace perdure::faults {
 struct SlowStorage {
   static constexpr Kind kind = Kind::slow_storage;
   static constexpr std::string_view name = "slow_storage";
-  static constexpr std::string_view story = "Reads, writes and syncs take long.";
+  static constexpr std::string_view story = "Disk reads, writes and syncs have high latency.";
 
   static void apply(Drawer& draw, Weather& weather) {
     weather.disk_read.mean =

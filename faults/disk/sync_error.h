@@ -12,7 +12,8 @@ namespace perdure::faults {
 struct SyncError {
   static constexpr Kind kind = Kind::sync_error;
   static constexpr std::string_view name = "sync_error";
-  static constexpr std::string_view story = "A sync fails now and then; its bytes are in doubt.";
+  static constexpr std::string_view story =
+      "Syncs fail intermittently, and their data may be lost.";
 
   static void apply(Drawer& draw, Weather& weather) {
     weather.sync_error = draw.magnitude(1e-5, 1e-3);

@@ -10,7 +10,7 @@ namespace perdure::faults {
 struct WipeDisk {
   static constexpr Kind kind = Kind::wipe_disk;
   static constexpr std::string_view name = "wipe_disk";
-  static constexpr std::string_view story = "A machine comes back with an empty disk.";
+  static constexpr std::string_view story = "A machine restarts with an empty disk.";
   static constexpr double per_minute = 0.2;  // of one node, in a rough run
   static constexpr bool loses_data = true;   // only within the budget
 

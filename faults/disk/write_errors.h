@@ -10,7 +10,8 @@ namespace perdure::faults {
 struct WriteErrors {
   static constexpr Kind kind = Kind::write_errors;
   static constexpr std::string_view name = "write_errors";
-  static constexpr std::string_view story = "The next writes fail, having written some of it.";
+  static constexpr std::string_view story =
+      "The next writes fail, possibly after writing part of their data.";
   static constexpr double per_minute = 1;  // of one node, in a rough run
 
   std::string host;

@@ -11,7 +11,8 @@ namespace perdure::faults {
 struct Bridge {
   static constexpr Kind kind = Kind::bridge;
   static constexpr std::string_view name = "bridge";
-  static constexpr std::string_view story = "Two halves that only one host can see both of.";
+  static constexpr std::string_view story =
+      "The network splits in two, and only one host reaches both halves.";
   static constexpr double per_minute = 0.5;  // of one node, in a rough run
 
   std::string host;  // the bridge

@@ -11,7 +11,7 @@ namespace perdure::faults {
 struct ConnectionReset {
   static constexpr Kind kind = Kind::connection_reset;
   static constexpr std::string_view name = "connection_reset";
-  static constexpr std::string_view story = "Connections break at any piece of data.";
+  static constexpr std::string_view story = "Connections are reset at random points in the data.";
 
   static void apply(Drawer& draw, Weather& weather) {
     weather.connection_reset = draw.magnitude(1e-5, 1e-2);

@@ -11,7 +11,8 @@ namespace perdure::faults {
 struct Cut {
   static constexpr Kind kind = Kind::cut;
   static constexpr std::string_view name = "cut";
-  static constexpr std::string_view story = "Nothing passes between two hosts, one way or both.";
+  static constexpr std::string_view story =
+      "Traffic between two hosts is blocked, in one or both directions.";
   static constexpr double per_minute = 2;  // of one node, in a rough run
 
   std::string from;

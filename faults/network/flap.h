@@ -10,7 +10,7 @@ namespace perdure::faults {
 struct Flap {
   static constexpr Kind kind = Kind::flap;
   static constexpr std::string_view name = "flap";
-  static constexpr std::string_view story = "A link breaks and mends many times.";
+  static constexpr std::string_view story = "A link goes down and up repeatedly.";
   static constexpr double per_minute = 0.5;  // of one node, in a rough run
 
   std::string from;

@@ -15,7 +15,7 @@ namespace perdure::faults {
 struct FrameDuplicate {
   static constexpr Kind kind = Kind::frame_duplicate;
   static constexpr std::string_view name = "frame_duplicate";
-  static constexpr std::string_view story = "A frame between two nodes comes once more, later.";
+  static constexpr std::string_view story = "A frame between two nodes is delivered again later.";
 
   static void apply(Drawer& draw, Weather& weather) {
     weather.frame_duplicate = draw.magnitude(1e-3, 0.2);

@@ -13,7 +13,7 @@ struct FrameLoss {
   static constexpr Kind kind = Kind::frame_loss;
   static constexpr std::string_view name = "frame_loss";
   static constexpr std::string_view story =
-      "The connection between two nodes ends and loses frames.";
+      "A connection between two nodes breaks and loses frames.";
 
   static void apply(Drawer& draw, Weather& weather) {
     weather.frame_loss = draw.magnitude(1e-4, 0.05);

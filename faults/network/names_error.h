@@ -11,7 +11,7 @@ namespace perdure::faults {
 struct NamesError {
   static constexpr Kind kind = Kind::names_error;
   static constexpr std::string_view name = "names_error";
-  static constexpr std::string_view story = "Name resolution fails now and then.";
+  static constexpr std::string_view story = "Name resolution fails intermittently.";
 
   static void apply(Drawer& draw, Weather& weather) {
     weather.names_error = draw.magnitude(1e-3, 0.1);

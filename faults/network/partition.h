@@ -10,7 +10,7 @@ namespace perdure::faults {
 struct Partition {
   static constexpr Kind kind = Kind::partition;
   static constexpr std::string_view name = "partition";
-  static constexpr std::string_view story = "Some hosts are cut off from all others.";
+  static constexpr std::string_view story = "Some hosts are partitioned from all others.";
   static constexpr double per_minute = 2;  // of one node, in a rough run
 
   std::string side;       // these, "n1 n3", from everybody else

@@ -10,7 +10,7 @@ namespace perdure::faults {
 struct ResetConnections {
   static constexpr Kind kind = Kind::reset_connections;
   static constexpr std::string_view name = "reset_connections";
-  static constexpr std::string_view story = "All connections of two hosts break.";
+  static constexpr std::string_view story = "All connections between two hosts are reset.";
   static constexpr double per_minute = 4;  // of one node, in a rough run
 
   std::string from;

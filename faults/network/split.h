@@ -14,7 +14,8 @@ namespace perdure::faults {
 struct Split {
   static constexpr Kind kind = Kind::split;
   static constexpr std::string_view name = "split";
-  static constexpr std::string_view story = "Reads and writes are cut short, down to one byte.";
+  static constexpr std::string_view story =
+      "Socket reads and writes are partial, down to one byte.";
 
   static void apply(Drawer& draw, Weather& weather) {
     weather.split = std::min(0.9, draw.magnitude(0.01, 0.5));

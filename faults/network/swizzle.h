@@ -11,7 +11,7 @@ struct Swizzle {
   static constexpr Kind kind = Kind::swizzle;
   static constexpr std::string_view name = "swizzle";
   static constexpr std::string_view story =
-      "Hosts fall silent one after the other and come back in another order.";
+      "Hosts are isolated one by one and reconnected in reverse order.";
   static constexpr double per_minute = 0.5;  // of one node, in a rough run
 
   std::string hosts;    // in the order of falling silent; back last one first

@@ -13,7 +13,8 @@ namespace perdure::faults {
 struct CodeSites {
   static constexpr Kind kind = Kind::code_sites;
   static constexpr std::string_view name = "code_sites";
-  static constexpr std::string_view story = "Rare branches of the code are taken often.";
+  static constexpr std::string_view story =
+      "Buggify points are enabled, so rare branches of the code run often.";
 
   static void apply(Drawer&, Weather& weather) { weather.code_sites = 0.25; }
 };

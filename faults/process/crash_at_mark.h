@@ -10,7 +10,7 @@ namespace perdure::faults {
 struct CrashAtMark {
   static constexpr Kind kind = Kind::crash_at_mark;
   static constexpr std::string_view name = "crash_at_mark";
-  static constexpr std::string_view story = "The process dies at a chosen point of the code.";
+  static constexpr std::string_view story = "The process crashes when it reaches a given mark.";
   static constexpr double per_minute = 3;  // of one node, in a rough run
 
   std::string host;

@@ -10,7 +10,7 @@ namespace perdure::faults {
 struct CrashLoop {
   static constexpr Kind kind = Kind::crash_loop;
   static constexpr std::string_view name = "crash_loop";
-  static constexpr std::string_view story = "The process dies again and again while it starts.";
+  static constexpr std::string_view story = "The process crashes repeatedly during startup.";
   static constexpr double per_minute = 1;  // of one node, in a rough run
 
   std::string host;

@@ -10,7 +10,7 @@ namespace perdure::faults {
 struct Pause {
   static constexpr Kind kind = Kind::pause;
   static constexpr std::string_view name = "pause";
-  static constexpr std::string_view story = "The process is not scheduled for a while.";
+  static constexpr std::string_view story = "The process is paused for a while.";
   static constexpr double per_minute = 3;  // of one node, in a rough run
 
   std::string host;

@@ -11,7 +11,8 @@ namespace perdure::faults {
 struct PowerLoss {
   static constexpr Kind kind = Kind::power_loss;
   static constexpr std::string_view name = "power_loss";
-  static constexpr std::string_view story = "The machine dies; unsynced bytes are torn or lost.";
+  static constexpr std::string_view story =
+      "The machine loses power; unsynced writes are torn or lost.";
   static constexpr double per_minute = 6;  // of one node, in a rough run
 
   std::string host;

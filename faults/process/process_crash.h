@@ -11,7 +11,7 @@ namespace perdure::faults {
 struct ProcessCrash {
   static constexpr Kind kind = Kind::process_crash;
   static constexpr std::string_view name = "process_crash";
-  static constexpr std::string_view story = "The process dies; written bytes stay.";
+  static constexpr std::string_view story = "The process crashes; written data survives.";
   static constexpr double per_minute = 6;  // of one node, in a rough run
 
   std::string host;

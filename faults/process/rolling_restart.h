@@ -10,7 +10,7 @@ namespace perdure::faults {
 struct RollingRestart {
   static constexpr Kind kind = Kind::rolling_restart;
   static constexpr std::string_view name = "rolling_restart";
-  static constexpr std::string_view story = "All nodes are told to stop, one after another.";
+  static constexpr std::string_view story = "All nodes receive SIGTERM, one after another.";
   static constexpr double per_minute = 0.5;  // of one node, in a rough run
 
   std::string hosts;  // "n1 n2 n3", in this order
@@ -22,7 +22,7 @@ struct RollingRestart {
   static void fields(Self& self, Visit&& visit) {
     visit("hosts", self.hosts);
     visit("every", self.every);
-    visit("patience", self.patience);
+    visit("kill_after", self.patience);
     visit("restart_after", self.restart_after);
   }
   static RollingRestart draw(Drawer& draw, const Victims& victims) {

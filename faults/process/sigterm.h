@@ -12,7 +12,7 @@ struct Sigterm {
   static constexpr Kind kind = Kind::sigterm;
   static constexpr std::string_view name = "sigterm";
   static constexpr std::string_view story =
-      "The process is told to stop, and killed if it is slow.";
+      "The process receives SIGTERM, and is killed if it exits too slowly.";
   static constexpr double per_minute = 3;  // of one node, in a rough run
 
   std::string host;
@@ -22,7 +22,7 @@ struct Sigterm {
   template <class Self, class Visit>
   static void fields(Self& self, Visit&& visit) {
     visit("host", self.host);
-    visit("patience", self.patience);
+    visit("kill_after", self.patience);
     visit("restart_after", self.restart_after);
   }
   static Sigterm draw(Drawer& draw, const Victims& victims) {

@@ -11,7 +11,7 @@ namespace perdure::faults {
 struct SlowSteps {
   static constexpr Kind kind = Kind::slow_steps;
   static constexpr std::string_view name = "slow_steps";
-  static constexpr std::string_view story = "The processor is slow: queues build up.";
+  static constexpr std::string_view story = "The CPU is slow, so queues build up.";
 
   static void apply(Drawer& draw, Weather& weather) {
     weather.step_cost_most =

@@ -36,9 +36,11 @@ void CopyWords::told(NodeId by, std::string_view frame) {
   const DurableCopies::Copy* const copy = find(look(by).copies(), stored->loglet);
   for (Offset at = settled.next(); at <= stored->durable; at = at.next()) {
     if (copy != nullptr && copy->holds(at)) continue;
-    return fail(by, stored->loglet,
-                fmt::format("says to hold up to {}, and {} is not durable there",
-                            stored->durable.raw(), at.raw()));
+    return fail(
+        by, stored->loglet,
+        fmt::format(
+            "is reported as durable up to offset {}, but offset {} is not durable on this node",
+            stored->durable.raw(), at.raw()));
   }
 }
 
@@ -53,25 +55,24 @@ void CopyWords::answered(NodeId by, std::string_view question, std::string_view 
   const LogletId loglet = seal != nullptr ? seal->loglet : tail->loglet;
   const DurableCopies::Copy* const copy = find(look(by).copies(), loglet);
   if (copy == nullptr || !copy->sealed)
-    fail(by, loglet, "says to be sealed, and no seal is durable");
+    fail(by, loglet, "is reported as sealed, but the seal is not durable");
 }
 
 void CopyWords::durable(NodeId by, wal::Position up_to) {
   const wal::Position end = look(by).end();
   if (end >= up_to) return;
-  report_(
-      {.check = "log-disk",
-       .subject = "durable",
-       .detail = fmt::format("n{}: its log calls all before {}:{} durable, and a start would end "
-                             "at {}:{}",
-                             by.raw(), wal::segment_of(up_to), wal::byte_of(up_to),
-                             wal::segment_of(end), wal::byte_of(end))});
+  report_({.check = "log-disk",
+           .subject = "durable",
+           .detail = fmt::format("n{}: the WAL reports everything before {}:{} as durable, but "
+                                 "recovery would stop at {}:{}",
+                                 by.raw(), wal::segment_of(up_to), wal::byte_of(up_to),
+                                 wal::segment_of(end), wal::byte_of(end))});
 }
 
 void CopyWords::starts_with_rot(NodeId node) {
   report_({.check = "log-disk",
-           .subject = "rot",
-           .detail = fmt::format("n{} starts with a log in whose middle a frame has rotted",
+           .subject = "corruption",
+           .detail = fmt::format("n{} started although a frame in the middle of its WAL is corrupt",
                                  node.raw())});
 }
 
@@ -85,12 +86,12 @@ void CopyWords::lets_go(NodeId by, std::string_view path) {
 void CopyWords::check_gone(NodeId by, LogletId id, const DurableCopies::Copy& with,
                            const DurableCopies::Copy* without) {
   const auto lost = [&](std::string_view what) {
-    fail(by, id, fmt::format("lets a file go, and with it {}", what));
+    fail(by, id, fmt::format("lost {} when a WAL segment was deleted", what));
   };
-  if (without == nullptr) return lost("all that is durable of it");
+  if (without == nullptr) return lost("all of its durable data");
   if (with.sealed && !without->sealed) return lost("its seal");
   if (with.trim_point > without->trim_point) return lost("its trim point");
-  if (with.last > without->last) return lost("its end");
+  if (with.last > without->last) return lost("its last offset");
   for (const auto& [first, last] : with.records.intervals()) {
     for (Offset at = std::max(Offset(first), with.trim_point.next()); at <= Offset(last);
          at = at.next()) {

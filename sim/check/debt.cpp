@@ -20,7 +20,7 @@ constexpr std::chrono::milliseconds sweeping_at_most = std::chrono::minutes(1);
 std::string_view pending(RowKind kind) {
   switch (kind) {
     case RowKind::lock: return "locks";
-    case RowKind::outbox: return "messages to be sent";
+    case RowKind::outbox: return "outbox messages";
     case RowKind::timer: return "timers";
     default: return "";
   }
@@ -42,7 +42,7 @@ void Debt::see(std::string_view family, std::string_view key) {
     case RowKind::kept:
     case RowKind::long_kept:
       if (tables::end_of(tables::in_bucket(key).bucket) + sweeping_at_most < now_) {
-        what = "rows kept too long";
+        what = "expired rows";
       }
       remains_.emplace(key.substr(1 + sizeof(tables::Bucket), id_bytes));
       break;
@@ -56,7 +56,7 @@ std::string Debt::text() const {
   for (const auto& [what, count] : counts_) text += fmt::format("{} {}; ", what, count);
   const auto of_nobody = std::ranges::count_if(
       remains_, [this](const std::string& id) { return !known_.contains(id); });
-  if (of_nobody > 0) text += fmt::format("remains of nobody {}; ", of_nobody);
+  if (of_nobody > 0) text += fmt::format("{} invocations have orphaned rows; ", of_nobody);
   return text;
 }
 

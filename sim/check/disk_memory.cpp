@@ -32,21 +32,24 @@ void DiskMemory::check(NodeId node, const wal::Wal& wal, const Loglet& known,
   // Who had not heard of that may have sealed it since: then it is there again, and empty.
   const bool is_empty = !now || now->last == Offset(0);
   if (is_empty && may_be_dropped) return;
-  if (!now) return fail(node, known, "is forgotten, and no later one is known");
-  if (before.sealed && !now->sealed) fail(node, known, "was sealed and is not");
+  if (!now)
+    return fail(node, known, "is missing after the restart, and the node knows no later loglet");
+  if (before.sealed && !now->sealed) fail(node, known, "lost its seal in the restart");
   if (may_be_dropped && now->sealed && !is_named(before.loglet)) return;
   if (now->trim_point < before.trim_point) {
     fail(node, known,
-         fmt::format("was trimmed up to {}, is up to {}", before.trim_point.raw(),
-                     now->trim_point.raw()));
+         fmt::format("had trim point {} before the restart and has {} after it",
+                     before.trim_point.raw(), now->trim_point.raw()));
   }
   if (now->last < before.last) {
-    fail(node, known, fmt::format("ended at {}, ends at {}", before.last.raw(), now->last.raw()));
+    fail(node, known,
+         fmt::format("ended at offset {} before the restart and ends at {} after it",
+                     before.last.raw(), now->last.raw()));
   }
   for (const auto& [first, last] : known.held.intervals()) {
     for (Offset at(first); at <= Offset(last); at = at.next()) {
       if (at <= now->trim_point || wal.holds(before.loglet, at)) continue;
-      return fail(node, known, fmt::format("had {} and lacks it", at.raw()));
+      return fail(node, known, fmt::format("lost record {} in the restart", at.raw()));
     }
   }
 }

@@ -64,7 +64,7 @@ void History::returned(std::size_t number, Nanos now, Fate fate, std::string ans
     case Verb::await:
     case Verb::spread:
       if (operation.answer != operation.token) {
-        fail("stable-answers", operation, "answered '" + operation.answer + "'");
+        fail("stable-answers", operation, "unexpected response '" + operation.answer + "'");
       }
       return;
     case Verb::add:
@@ -78,14 +78,14 @@ void History::returned(std::size_t number, Nanos now, Fate fate, std::string ans
 void History::check_position(const Operation& operation) {
   const auto position = number_in(operation.answer);
   if (!position || *position == 0) {
-    return fail("stable-answers", operation, "answered '" + operation.answer + "'");
+    return fail("stable-answers", operation, "unexpected response '" + operation.answer + "'");
   }
   const auto self = static_cast<std::size_t>(&operation - operations_.data());
   auto& taken = operation.verb == Verb::add ? counts_ : positions_;
   const auto [place, fresh] = taken.emplace(std::pair(operation.key, *position), self);
   if (!fresh) {
     return fail("exactly-once", operation,
-                fmt::format("position {} was given to {} too", *position,
+                fmt::format("position {} was also returned to {}", *position,
                             operations_[place->second].token));
   }
   if (place != taken.begin()) {
@@ -93,14 +93,16 @@ void History::check_position(const Operation& operation) {
     const auto before = std::prev(place);
     const Operation& other = operations_[before->second];
     if (before->first.first == operation.key && other.invoked > operation.returned) {
-      fail("per-key-order", operation, other.token + " came later, but stands before");
+      fail("per-key-order", operation,
+           other.token + " was sent after this operation returned, but precedes it in the list");
     }
   }
   if (const auto after = std::next(place);
       after != taken.end() && after->first.first == operation.key &&
       operations_[after->second].returned < operation.invoked) {
     fail("per-key-order", operation,
-         operations_[after->second].token + " was answered earlier, but stands behind");
+         operations_[after->second].token +
+             " returned before this operation was sent, but follows it in the list");
   }
 }
 
@@ -108,7 +110,7 @@ void History::answered_again(std::size_t number, std::string_view answer) {
   const Operation& operation = operations_[number];
   if (operation.fate == Fate::answered && operation.answer != answer) {
     fail("stable-answers", operation,
-         fmt::format("answered '{}', then '{}'", operation.answer, answer));
+         fmt::format("the response was '{}' at first and '{}' later", operation.answer, answer));
   }
 }
 
@@ -124,10 +126,12 @@ void History::check_counter(std::string_view key, std::uint64_t count) {
   }
   if (last == nullptr) return;
   if (count < least) {
-    fail("acked-is-durable", *last, fmt::format("{} adds were answered, {} counted", least, count));
+    fail("acked-is-durable", *last,
+         fmt::format("{} adds were acknowledged, but the counter is {}", least, count));
   }
   if (count > most) {
-    fail("exactly-once", *last, fmt::format("at most {} adds were sent, {} counted", most, count));
+    fail("exactly-once", *last,
+         fmt::format("at most {} adds were sent, but the counter is {}", most, count));
   }
 }
 
@@ -139,9 +143,10 @@ void History::check_list(std::string_view key, const std::vector<std::string>& i
   std::map<std::string_view, std::vector<std::uint64_t>> places;
   for (std::size_t i = 0; i < items.size(); ++i) {
     if (!sent.contains(items[i])) {
-      return report_({.check = "nothing-invented",
-                      .subject = "append",
-                      .detail = fmt::format("{} holds '{}', which nobody sent", key, items[i])});
+      return report_(
+          {.check = "nothing-invented",
+           .subject = "append",
+           .detail = fmt::format("{} contains '{}', which no client sent", key, items[i])});
     }
     places[items[i]].push_back(i + 1);
   }
@@ -149,19 +154,21 @@ void History::check_list(std::string_view key, const std::vector<std::string>& i
     const std::vector<std::uint64_t>& at = places[token];
     const std::uint64_t most = operation->idempotent ? 1 : operation->attempts;
     if (operation->fate == Fate::refused && !at.empty()) {
-      fail("stable-answers", *operation, "it was refused, but it is there");
+      fail("stable-answers", *operation, "the request was rejected, but its item is in the list");
     }
     if (operation->fate == Fate::answered && at.empty()) {
-      fail("acked-is-durable", *operation, "it was answered, but is not there");
+      fail("acked-is-durable", *operation,
+           "the request was acknowledged, but its item is not in the list");
     }
     if (at.size() > most)
-      fail("exactly-once", *operation, fmt::format("it is there {} times", at.size()));
+      fail("exactly-once", *operation, fmt::format("its item is in the list {} times", at.size()));
     const auto told = number_in(operation->answer);
     const bool told_a_place =
         operation->fate == Fate::answered && answers_position(operation->verb);
     if (told_a_place && told && std::ranges::find(at, *told) == at.end() && !at.empty()) {
       fail("per-key-order", *operation,
-           fmt::format("it was told {}, but stands at {}", *told, at[0]));
+           fmt::format("the response gave position {}, but the item is at position {}", *told,
+                       at[0]));
     }
   }
 }

@@ -77,7 +77,8 @@ void LogHistory::acknowledged(PartitionId partition, const log::Loglet& loglet, 
   if (const auto tail = state.tails.find(loglet.id);
       tail != state.tails.end() && lsn >= tail->second) {
     fail("log-sealed", "acknowledgement",
-         fmt::format("partition {}: {} of loglet {} was acknowledged, its tail is {}",
+         fmt::format("partition {}: LSN {} of loglet {} was acknowledged, but the loglet was "
+                     "sealed with tail {}",
                      partition.raw(), lsn.raw(), loglet.id.raw(), tail->second.raw()));
   }
   committed(partition, lsn, bytes, loglet.id, true);
@@ -99,8 +100,10 @@ void LogHistory::check_quorum(const log::Loglet& loglet, Lsn lsn, std::string_vi
   }
   if (enough(loglet, holders, needless)) return;
   fail("log-quorum", "record",
-       fmt::format("{} of loglet {} {} and is durable on {} disks, which are not {}", lsn.raw(),
-                   loglet.id.raw(), what, holders.size(), log::to_text(loglet.replication)));
+       fmt::format("LSN {} of loglet {} {}, but it is durable on only {} disks, which does not "
+                   "satisfy replication {}",
+                   lsn.raw(), loglet.id.raw(), what, holders.size(),
+                   log::to_text(loglet.replication)));
 }
 
 void LogHistory::wiped(NodeId node) {
@@ -129,12 +132,12 @@ void LogHistory::check_end(PartitionId partition, const log::Loglet& loglet, Lsn
     const auto given = given_.find({loglet.id, lsn});
     if (given == given_.end()) {
       fail("log-invented", "tail",
-           fmt::format("partition {}: loglet {} ends at {}, nobody appended {}", partition.raw(),
-                       loglet.id.raw(), tail.raw(), lsn.raw()));
+           fmt::format("partition {}: loglet {} has tail {}, but no writer appended LSN {}",
+                       partition.raw(), loglet.id.raw(), tail.raw(), lsn.raw()));
       continue;
     }
     const auto& [bytes, append] = *given->second;
-    check_quorum(loglet, lsn, bytes, append, gone_since(append), "lies below its tail");
+    check_quorum(loglet, lsn, bytes, append, gone_since(append), "is below the sealed tail");
   }
 }
 
@@ -145,21 +148,24 @@ void LogHistory::committed(PartitionId partition, Lsn lsn, std::string_view byte
   const auto append = appends_.find(bytes);
   if (append == appends_.end()) {
     return fail("log-invented", "record",
-                fmt::format("partition {} has '{}' at {}, which nobody appended", partition.raw(),
-                            start_of(bytes), lsn.raw()));
+                fmt::format("partition {} has record '{}' at LSN {}, which no writer appended",
+                            partition.raw(), start_of(bytes), lsn.raw()));
   }
   if (append->second.partition != partition || append->second.lsn != lsn) {
-    return fail("log-invented", "place",
-                fmt::format("'{}' is at {} of partition {}, it was given {} of {}", start_of(bytes),
-                            lsn.raw(), partition.raw(), append->second.lsn.raw(),
-                            append->second.partition.raw()));
+    return fail(
+        "log-invented", "place",
+        fmt::format(
+            "record '{}' is at LSN {} of partition {}, but was assigned LSN {} of partition {}",
+            start_of(bytes), lsn.raw(), partition.raw(), append->second.lsn.raw(),
+            append->second.partition.raw()));
   }
   Slot& slot = partitions_[partition].committed[lsn];
   const std::uint64_t hash = hash64(bytes);
   if (slot.hash != 0 && slot.hash != hash) {
-    return fail("log-single-history", "record",
-                fmt::format("partition {}: {} is '{}' now and was another", partition.raw(),
-                            lsn.raw(), start_of(bytes)));
+    return fail(
+        "log-single-history", "record",
+        fmt::format("partition {}: LSN {} now holds '{}', but held a different record before",
+                    partition.raw(), lsn.raw(), start_of(bytes)));
   }
   slot.hash = hash;
   slot.acknowledged = slot.acknowledged || acknowledged;
@@ -177,7 +183,7 @@ void LogHistory::read(std::uint64_t reader, Lsn lsn, std::string_view bytes) {
   Cursor& cursor = readers_.at(reader);
   if (lsn != cursor.next) {
     fail("log-reader-order", "read",
-         fmt::format("reader {} of partition {} got {}, {} was next", reader,
+         fmt::format("reader {} of partition {} received LSN {}, expected {}", reader,
                      cursor.partition.raw(), lsn.raw(), cursor.next.raw()));
   }
   cursor.next = lsn.next();
@@ -189,8 +195,9 @@ void LogHistory::gap(std::uint64_t reader, Lsn to) {
   const Lsn allowed = partitions_[cursor.partition].may_trim;
   if (to > allowed) {
     fail("log-reader-order", "gap",
-         fmt::format("reader {} of partition {} met a gap up to {}, trimmed is up to {}", reader,
-                     cursor.partition.raw(), to.raw(), allowed.raw()));
+         fmt::format("reader {} of partition {} received a gap up to LSN {}, but the log may be "
+                     "trimmed only up to {}",
+                     reader, cursor.partition.raw(), to.raw(), allowed.raw()));
   }
   cursor.next = std::max(cursor.next, to.next());
 }
@@ -207,8 +214,8 @@ void LogHistory::chain_changed(PartitionId partition, std::uint64_t version,
   Partition& state = partitions_[partition];
   if (version != state.version + 1) {
     fail("log-chain", "version",
-         fmt::format("partition {}: version {} follows {}", partition.raw(), version,
-                     state.version));
+         fmt::format("partition {}: chain version {} directly follows version {}", partition.raw(),
+                     version, state.version));
   }
   state.version = version;
   if (const auto checked = log::check_chain(after); !checked) {
@@ -220,13 +227,13 @@ void LogHistory::chain_changed(PartitionId partition, std::uint64_t version,
     for (const log::Member& member : loglet.nodeset) all.insert(member.node);
     if (enough(loglet, all, /*needless=*/{}) && all.size() == loglet.nodeset.size()) continue;
     fail("log-chain", "nodeset",
-         fmt::format("partition {}: the nodeset of loglet {} cannot hold {}", partition.raw(),
-                     loglet.id.raw(), log::to_text(loglet.replication)));
+         fmt::format("partition {}: the nodeset of loglet {} cannot satisfy replication {}",
+                     partition.raw(), loglet.id.raw(), log::to_text(loglet.replication)));
   }
   if (after.trim_point > state.may_trim) {
     fail("log-trim", "chain",
-         fmt::format("partition {} is trimmed up to {}, allowed was {}", partition.raw(),
-                     after.trim_point.raw(), state.may_trim.raw()));
+         fmt::format("partition {} is trimmed up to LSN {}, but trimming was allowed only up to {}",
+                     partition.raw(), after.trim_point.raw(), state.may_trim.raw()));
   }
   for (std::size_t i = 0; i < after.loglets.size(); ++i) {
     const Lsn tail = log::tail_of(after, i);
@@ -249,13 +256,14 @@ void LogHistory::tail_published(PartitionId partition, const log::Loglet& ended,
   if (!fresh) {
     if (known->second == tail) return;
     return fail("log-sealed", "tail",
-                fmt::format("partition {}: loglet {} ends at {} now, {} before", partition.raw(),
-                            loglet.raw(), tail.raw(), known->second.raw()));
+                fmt::format("partition {}: the sealed tail of loglet {} is now {}, but was {}",
+                            partition.raw(), loglet.raw(), tail.raw(), known->second.raw()));
   }
   for (auto slot = state.committed.lower_bound(tail); slot != state.committed.end(); ++slot) {
     if (slot->second.loglet != loglet || !slot->second.acknowledged) continue;
     fail("log-acked-lost", "tail",
-         fmt::format("partition {}: {} of loglet {} was acknowledged, and it ends at {}",
+         fmt::format("partition {}: LSN {} of loglet {} was acknowledged, but the loglet was then "
+                     "sealed with tail {}",
                      partition.raw(), slot->first.raw(), loglet.raw(), tail.raw()));
   }
   check_end(partition, ended, tail);

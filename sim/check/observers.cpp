@@ -15,7 +15,8 @@ void Journals::started(std::string_view invocation, std::string_view told) {
   if (!fresh && known->second != told) {
     report_({.check = "start-differs",
              .subject = "replay",
-             .detail = fmt::format("{}: {}, then {}", invocation, known->second, told)});
+             .detail = fmt::format("{} was started with {}, and on a later attempt with {}",
+                                   invocation, known->second, told)});
   }
 }
 
@@ -24,8 +25,8 @@ void Journals::seeded(std::string_view invocation, std::uint64_t random_seed) {
   if (fresh || known->second == invocation) return;
   report_({.check = "seeds-differ",
            .subject = "replay",
-           .detail =
-               fmt::format("{} and {} both draw from {}", known->second, invocation, random_seed)});
+           .detail = fmt::format("invocations {} and {} have the same random seed, {}",
+                                 known->second, invocation, random_seed)});
 }
 
 bool Journals::may_go_on(std::string_view token) {
@@ -63,8 +64,8 @@ void Journals::check_pace(std::string_view invocation, std::string_view frames) 
   if (++pace.alike != attempts_most) return;
   report_({.check = "busy-loop",
            .subject = "replay",
-           .detail = fmt::format("{} was begun {} times within {} ms, and got nowhere", invocation,
-                                 pace.alike, (now_() - pace.since) / 1'000'000)});
+           .detail = fmt::format("{} was attempted {} times within {} ms without progress",
+                                 invocation, pace.alike, (now_() - pace.since) / 1'000'000)});
 }
 
 void Journals::replayed(std::string_view invocation, std::string_view frames) {
@@ -76,7 +77,8 @@ void Journals::replayed(std::string_view invocation, std::string_view frames) {
   if (!grew && !std::string_view(longest).starts_with(frames)) {
     report_({.check = "journal-prefix",
              .subject = "replay",
-             .detail = fmt::format("{}: {} bytes now, {} before, and neither begins the other",
+             .detail = fmt::format("{}: the journal has {} bytes now and had {} before, and "
+                                   "neither is a prefix of the other",
                                    invocation, frames.size(), longest.size())});
   }
   if (!grew) return;
@@ -98,7 +100,7 @@ void Journals::check_told_once(std::string_view invocation, std::string_view fra
     if (told.emplace(notification->id.index(), number).second) continue;
     report_({.check = "journal-twice",
              .subject = "replay",
-             .detail = fmt::format("{}: {} {} stands twice in the journal", invocation,
+             .detail = fmt::format("{}: {} {} appears twice in the journal", invocation,
                                    completion != nullptr ? "completion" : "signal", number)});
   }
 }
@@ -116,7 +118,8 @@ void Journals::awakeable(std::string_view token, std::string_view id) {
   if (!fresh && known->second != id) {
     report_({.check = "stable-answers",
              .subject = "awakeable",
-             .detail = fmt::format("{} is {} and {}", token, known->second, id)});
+             .detail = fmt::format("the awakeable of {} has two IDs, {} and {}", token,
+                                   known->second, id)});
   }
 }
 
@@ -129,7 +132,7 @@ void Journals::began(std::string_view invocation, std::string_view service, std:
   if (earliest != earliest_.end() && now_ && now_() < earliest->second) {
     report_({.check = "timer-early",
              .subject = "began",
-             .detail = fmt::format("{} began {} ms too early", place,
+             .detail = fmt::format("{} started {} ms too early", place,
                                    (earliest->second - now_()) / 1'000'000)});
   }
   if (lives_again_.contains(service)) many_lives_.emplace(invocation);
@@ -140,7 +143,8 @@ void Journals::began(std::string_view invocation, std::string_view service, std:
   if (!holder.empty() && holder != invocation && !over_.contains(holder)) {
     report_({.check = "per-key-exclusion",
              .subject = std::string(service),
-             .detail = fmt::format("{} begins while {} has {}", invocation, holder, object)});
+             .detail = fmt::format("{} started while {} held the lock of {}", invocation, holder,
+                                   object)});
   }
   holder = invocation;
 }
@@ -159,15 +163,16 @@ void Epochs::attach(Recorder& recorder) {
     if (epoch <= last) {
       report_({.check = "epochs-grow",
                .subject = "partition",
-               .detail = fmt::format("partition {} was led by {} in epoch {}, and is led in {}",
-                                     partition, host, last, epoch)});
+               .detail = fmt::format(
+                   "partition {} was led by {} in epoch {}, but a later leader has epoch {}",
+                   partition, host, last, epoch)});
     }
     last = std::max(last, epoch);
     const auto [before, first] = announced_.emplace(std::pair(partition, epoch), host);
     if (!first) {
       report_({.check = "epoch-unique",
                .subject = "partition",
-               .detail = fmt::format("partition {} is led in epoch {} by {}, and was by {}",
+               .detail = fmt::format("partition {} has two leaders in epoch {}: {} and {}",
                                      partition, epoch, host, before->second)});
     }
     std::string& leader = leader_[partition];

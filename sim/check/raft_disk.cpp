@@ -28,15 +28,16 @@ std::string RaftDisk::lacks_entry(const raft::Raft& raft) {
   if (!has_entry(raft)) read_on();
   if (has_entry(raft)) return "";
   const Index last = raft.durable_last();
-  return fmt::format("counts {}/t{} as on its disk, and a power loss would take it", last.raw(),
+  return fmt::format("treats entry {}/t{} as durable, but a power loss would lose it", last.raw(),
                      raft.term_of(last).value_or(Term(0)).raw());
 }
 
 std::string RaftDisk::lacks_ballot(const raft::Envelope& said) {
   if (!has_ballot(said)) read_on();
   if (has_ballot(said)) return "";
-  return fmt::format("speaks to n{} in t{}, and its disk says t{}, vote for n{}", said.to.raw(),
-                     said.term.raw(), ballot_.term.raw(), ballot_.vote.value_or(NodeId(0)).raw());
+  return fmt::format(
+      "sent a message to n{} in term {}, but its disk has term {} and a vote for n{}",
+      said.to.raw(), said.term.raw(), ballot_.term.raw(), ballot_.vote.value_or(NodeId(0)).raw());
 }
 
 bool RaftDisk::has_entry(const raft::Raft& raft) const {

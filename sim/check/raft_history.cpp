@@ -31,7 +31,7 @@ void RaftGroup::leads(const TraceEvent& event) {
   const auto [known, first] = leaders_.emplace(term, event.host);
   if (!first && known->second != event.host) {
     return fail("raft-election-safety", event.host,
-                fmt::format("leads term {}, and so did {}", term, known->second));
+                fmt::format("became leader of term {}, which {} also led", term, known->second));
   }
   const Member& leader = members_[std::string(event.host)];
   for (const auto& [index, entry] : committed_) {
@@ -40,8 +40,8 @@ void RaftGroup::leads(const TraceEvent& event) {
     const auto has = leader.log.find(index);
     if (has != leader.log.end() && (has->second == entry.term || has->second == unseen)) continue;
     return fail("raft-leader-completeness", event.host,
-                fmt::format("leads term {} and lacks {}/t{}, which {} applied", term, index,
-                            entry.term, entry.entry.who));
+                fmt::format("became leader of term {} without entry {}/t{}, which {} applied", term,
+                            index, entry.term, entry.entry.who));
   }
 }
 
@@ -52,9 +52,10 @@ void RaftGroup::stands_at(const TraceEvent& event) {
   const auto [known, first] = entries_.emplace(std::pair(index, term), stands);
   if (!first && (known->second.hash != stands.hash || known->second.after != stands.after)) {
     fail("raft-log-matching", event.host,
-         fmt::format("{}/t{} follows t{} here and t{} on {}, hashes {:x} and {:x}", index, term,
-                     stands.after, known->second.after, known->second.who, stands.hash,
-                     known->second.hash));
+         fmt::format(
+             "entry {}/t{} follows term {} here, but term {} on {}; the hashes are {:x} and {:x}",
+             index, term, stands.after, known->second.after, known->second.who, stands.hash,
+             known->second.hash));
   }
   Member& member = members_[std::string(event.host)];
   member.log.erase(member.log.lower_bound(index), member.log.end());
@@ -86,11 +87,13 @@ void RaftGroup::applied(const TraceEvent& event) {
   const Stands& before = known->second.entry;
   if (known->second.term != term || before.hash != stands.hash) {
     fail("raft-state-machine", event.host,
-         fmt::format("applied {}/t{} with hash {:x}, {} applied t{} with hash {:x}", index, term,
-                     stands.hash, before.who, known->second.term, before.hash));
+         fmt::format(
+             "applied entry {}/t{} with hash {:x}, but {} applied one of term {} with hash {:x}",
+             index, term, stands.hash, before.who, known->second.term, before.hash));
   } else if (before.state != stands.state) {
     fail("raft-state-machine", event.host,
-         fmt::format("has other objects after {}/t{} than {}", index, term, before.who));
+         fmt::format("its state after entry {}/t{} differs from that of {}", index, term,
+                     before.who));
   }
 }
 
@@ -110,8 +113,8 @@ void RaftGroup::restored(const TraceEvent& event) {
   const bool forgot_vote = term == member.term && member.vote != 0 && vote != member.vote;
   if (term < member.term || forgot_vote || last < member.durable) {
     fail("raft-durability", event.host,
-         fmt::format("promised t{}, vote for n{}, entries to {}; after the crash t{}, vote for "
-                     "n{}, entries to {}",
+         fmt::format("had persisted term {}, a vote for n{} and entries up to {}, but restarted "
+                     "with term {}, a vote for n{} and entries up to {}",
                      member.term, member.vote, member.durable, term, vote, last));
   }
   member.log.erase(member.log.upper_bound(last), member.log.end());
@@ -135,8 +138,8 @@ void RaftGroup::answered_read(std::string_view who, const AnsweredRead& read) {
   const std::uint64_t applied = members_[std::string(who)].applied;
   if (applied >= read.applied_most && read.version >= read.newest) return;
   fail("raft-reads", who,
-       fmt::format("answers with version {} from what it had applied, up to {}; when it was asked "
-                   "version {} was there, and {} applied by somebody",
+       fmt::format("stale read: returned version {} at applied index {}, but version {} existed "
+                   "and index {} was applied when the read began",
                    read.version, applied, read.newest, read.applied_most));
 }
 
@@ -164,10 +167,12 @@ void RegisterHistory::watched(const std::string& key, std::uint64_t known, std::
                               const std::string& value) {
   const std::string& before = versions_.emplace(std::pair(key, version), value).first->second;
   if (version > known && before == value) return;
-  report_({.check = "metadata-register",
-           .subject = key,
-           .detail = fmt::format("who knew version {} is told of {}, '{}', which was '{}'", known,
-                                 version, value, before)});
+  report_(
+      {.check = "metadata-register",
+       .subject = key,
+       .detail = fmt::format(
+           "a client that had seen version {} read version {} with value '{}'; its value was '{}'",
+           known, version, value, before)});
 }
 
 std::size_t RegisterHistory::in_doubt() const {
@@ -200,7 +205,7 @@ std::string line_of_call(const RegisterCall& call) {
                      call.is_read                              ? "read"
                      : call.end == RegisterCall::End::done     ? "write after"
                      : call.end == RegisterCall::End::conflict ? "conflict after"
-                                                               : "in doubt after",
+                                                               : "write with unknown outcome after",
                      call.version, call.value);
 }
 
@@ -208,13 +213,13 @@ std::string line_of_call(const RegisterCall& call) {
 std::string story_of_calls(const std::string& key, const CallsOfKey& calls,
                            const LinearityResult& result) {
   constexpr std::size_t fitting_most = 12, others_most = 8;
-  std::string story =
-      fmt::format("{} calls on '{}', no order fits; the longest that does:\n", calls.size(), key);
+  std::string story = fmt::format(
+      "{} calls on '{}' are not linearizable; the longest valid order is:\n", calls.size(), key);
   const std::size_t from = std::max(result.order.size(), fitting_most) - fitting_most;
   for (std::size_t i = from; i < result.order.size(); ++i) {
     story += line_of_call(*calls[result.order[i]]);
   }
-  story += "not in it:\n";
+  story += "calls that do not fit that order:\n";
   std::size_t told = 0;
   for (std::size_t n = 0; n < calls.size() && told < others_most; ++n) {
     if (std::ranges::find(result.order, n) != result.order.end()) continue;

@@ -71,7 +71,7 @@ void RaftRules::begins(NodeId node, const raft::Raft& raft) {
   const bool invented = member.commit > Index(0) && !committed_.contains(member.commit);
   if (invented) {
     fail("raft-commit", node,
-         fmt::format("begins with a snapshot up to {}, which nobody committed",
+         fmt::format("started with a snapshot up to {}, which was never committed",
                      place(member.commit, raft.term_of(member.commit))));
   }
   look_at(node);
@@ -83,8 +83,9 @@ void RaftRules::look_at(NodeId node) {
   raft.check_invariants();
   if (raft.term() < member.term || raft.commit() < member.commit) {
     fail("raft-terms", node,
-         fmt::format("goes back from t{}, commit {}, to t{}, commit {}", member.term.raw(),
-                     member.commit.raw(), raft.term().raw(), raft.commit().raw()));
+         fmt::format("went back from term {} and commit index {} to term {} and commit index {}",
+                     member.term.raw(), member.commit.raw(), raft.term().raw(),
+                     raft.commit().raw()));
   }
   const bool campaigned = raft.role() == raft::Role::candidate || raft.role() == raft::Role::leader;
   if (campaigned && raft.term() != member.term) look_at_campaign(node, member);
@@ -104,8 +105,8 @@ void RaftRules::look_at_campaign(NodeId node, const Member& member) {
   const std::set<NodeId> would = asked == would_vote_.end() ? std::set<NodeId>() : asked->second;
   if (member.appointed || is_majority(raft.configuration(), would, node)) return;
   fail("raft-votes", node,
-       fmt::format("begins t{}, and only {} others would vote for it", raft.term().raw(),
-                   would.size()));
+       fmt::format("started an election for term {} with only {} pre-votes from other members",
+                   raft.term().raw(), would.size()));
 }
 
 void RaftRules::look_at_leader(NodeId node, const Member& member) {
@@ -120,27 +121,31 @@ void RaftRules::look_at_leader(NodeId node, const Member& member) {
     if (different.size() <= 1 && !open && raft.term_of(raft.commit()) == term) return;
     return fail(
         "raft-members", node,
-        fmt::format("{} voters change at {} in t{}, commit {}, the change before at {}",
+        fmt::format("{} voters changed at index {} in term {}, with commit {} and the previous "
+                    "change at index {}; a change must affect one voter and wait for the previous "
+                    "change and an entry of this term to commit",
                     different.size(), raft.configured_at().raw(), term.raw(),
                     place(raft.commit(), raft.term_of(raft.commit())), member.configured_at.raw()));
   }
   const auto [known, first] = leaders_.emplace(term, node);
   if (!first && known->second != node) {
     fail("raft-election-safety", node,
-         fmt::format("leads t{}, and so did n{}", term.raw(), known->second.raw()));
+         fmt::format("became leader of term {}, which n{} also led", term.raw(),
+                     known->second.raw()));
   }
   if (!is_majority(raft.configuration(), have_voted_[{term, node}], node)) {
     fail("raft-votes", node,
-         fmt::format("leads t{} with {} votes of others", term.raw(),
+         fmt::format("became leader of term {} with only {} votes from other members", term.raw(),
                      have_voted_[{term, node}].size()));
   }
   for (const auto& [index, committed] : committed_) {
     const std::optional<Term> ours = raft.term_of(index);
     const bool has = index <= raft.last() && (!ours || *ours == committed.term);
     if (has || committed.by >= term) continue;
-    return fail("raft-leader-completeness", node,
-                fmt::format("leads t{} and lacks {}, committed in t{}", term.raw(),
-                            place(index, committed.term), committed.by.raw()));
+    return fail(
+        "raft-leader-completeness", node,
+        fmt::format("became leader of term {} without entry {}, which was committed in term {}",
+                    term.raw(), place(index, committed.term), committed.by.raw()));
   }
 }
 
@@ -152,20 +157,20 @@ void RaftRules::look_at_commit(NodeId node, const Member& member) {
                    (member.role == raft::Role::leader && member.term == raft.term());
   if (led) {
     if (raft.term_of(commit) != raft.term()) {
-      fail(
-          "raft-commit", node,
-          fmt::format("commits {} in t{}", place(commit, raft.term_of(commit)), raft.term().raw()));
+      fail("raft-commit", node,
+           fmt::format("committed entry {}, which is not from its own term {}",
+                       place(commit, raft.term_of(commit)), raft.term().raw()));
     }
     // A change of members may have come since.
     if (!is_on_majority(node, raft.configuration(), commit) &&
         !is_on_majority(node, member.configuration, commit)) {
       fail("raft-commit", node,
-           fmt::format("commits {}, which is not on a majority's disks",
+           fmt::format("committed entry {}, which is not durable on a majority",
                        place(commit, raft.term_of(commit))));
     }
   } else if (committed_.empty() || commit > committed_.rbegin()->first) {
     fail("raft-commit", node,
-         fmt::format("takes {} for committed, and no leader has committed it",
+         fmt::format("treats entry {} as committed, but no leader has committed it",
                      place(commit, raft.term_of(commit))));
   }
   for (Index i = member.commit.next(); i <= commit; i = i.next()) {
@@ -174,8 +179,8 @@ void RaftRules::look_at_commit(NodeId node, const Member& member) {
     const auto [known, first] = committed_.emplace(i, Committed{.term = *term, .by = raft.term()});
     if (first || known->second.term == *term) continue;
     return fail("raft-state-machine", node,
-                fmt::format("takes {} for committed, which was {}", place(i, *term),
-                            place(i, known->second.term)));
+                fmt::format("treats entry {} as committed, but the committed entry is {}",
+                            place(i, *term), place(i, known->second.term)));
   }
 }
 
@@ -212,18 +217,19 @@ void RaftRules::heard(NodeId node, const raft::Envelope& e) {
   // Whoever hears a leader does not listen to candidates (T4.2.3).
   if (e.term > raft.term() && !std::holds_alternative<raft::VoteRequest>(e.message)) {
     fail("raft-terms", node,
-         fmt::format("hears n{} in t{} and stays in t{}", e.from.raw(), e.term.raw(),
-                     raft.term().raw()));
+         fmt::format("received a message from n{} in term {}, but stayed in term {}", e.from.raw(),
+                     e.term.raw(), raft.term().raw()));
   }
   if (raft.nonsense() > 0) {
     fail("raft-nonsense", node,
-         fmt::format("makes no sense of n{}: {}", e.from.raw(), wire::show(e).substr(0, 300)));
+         fmt::format("rejected a message from n{} as invalid: {}", e.from.raw(),
+                     wire::show(e).substr(0, 300)));
   }
   const bool lost = raft.last() < member.last || raft.durable_last() < member.durable;
   if (std::holds_alternative<raft::Append>(e.message) && !member.contradicted && lost) {
     fail("raft-follower", node,
-         fmt::format("held entries to {}, to {} on its disk; after a message of n{} that "
-                     "contradicts none to {}, to {}",
+         fmt::format("had entries up to {} (durable up to {}); after a non-conflicting append from "
+                     "n{} it has entries up to {} (durable up to {})",
                      member.last.raw(), member.durable.raw(), e.from.raw(), raft.last().raw(),
                      raft.durable_last().raw()));
   }
@@ -248,7 +254,8 @@ void RaftRules::says(NodeId node, const raft::Envelope& e) {
       },
       [&](const raft::Append&) {
         if (leaders_.emplace(e.term, node).first->second == node) return;
-        fail("raft-election-safety", node, fmt::format("speaks as leader of t{}", e.term.raw()));
+        fail("raft-election-safety", node,
+             fmt::format("sent an append in term {}, which has another leader", e.term.raw()));
       },
       [&](const raft::AppendReply& reply) {
         if (reply.agrees) agrees(node, e.term, reply);
@@ -261,12 +268,13 @@ void RaftRules::votes(NodeId node, Term term, NodeId candidate) {
   const auto [known, first] = voted_.emplace(std::pair(term, node), candidate);
   if (!first && known->second != candidate) {
     fail("raft-votes", node,
-         fmt::format("votes for n{} in t{}, and did for n{}", candidate.raw(), term.raw(),
+         fmt::format("voted for n{} in term {} after voting for n{}", candidate.raw(), term.raw(),
                      known->second.raw()));
   }
   if (candidate != node && !may_vote_.contains({term, node, candidate})) {
     fail("raft-votes", node,
-         fmt::format("votes in t{} for n{}, which lacks what it has", term.raw(), candidate.raw()));
+         fmt::format("voted in term {} for n{}, whose log is less up to date than its own",
+                     term.raw(), candidate.raw()));
   }
 }
 
@@ -283,8 +291,8 @@ void RaftRules::agrees(NodeId node, Term term, const raft::AppendReply& reply) {
   const std::optional<Term> one = ours.term_of(reply.matched), two = theirs.term_of(reply.matched);
   if (reply.matched <= theirs.last() && (!one || !two || *one == *two)) return;
   fail("raft-follower", node,
-       fmt::format("says that {} is also n{}'s, which has {} there", place(reply.matched, one),
-                   leads->second.raw(), place(reply.matched, two)));
+       fmt::format("reported that entry {} matches the log of n{}, which has {} at that index",
+                   place(reply.matched, one), leads->second.raw(), place(reply.matched, two)));
 }
 
 }  // namespace perdure::sim

@@ -125,17 +125,19 @@ class Replicas::View final : public processor::Witness {
         [&rows](const std::string& key, const std::string& value) { rows.set(key, &value); });
     const Shadow::After* expected = all_.shadow(owner).at(applied);
     if (expected == nullptr && applied.raw() > 0) {
-      return all_.fail("state-equals-replay", owner,
-                       fmt::format("the tables of {} say that {} is applied, but nobody did that",
-                                   host_.name(), applied.raw()));
+      return all_.fail(
+          "state-equals-replay", owner,
+          fmt::format("the tables of {} have applied LSN {}, but no replica applied that record",
+                      host_.name(), applied.raw()));
     }
     // Tables with a damaged block serve until it is read: what they hold, we cannot know either.
     if (!whole && host_.disk().damaged()) return void(rows_.erase(owner.partition));
     const std::uint64_t digest = expected != nullptr ? expected->rows : 0;
     if (rows.digest() != digest) {
-      all_.fail("state-equals-replay", owner,
-                fmt::format("{} opens tables at {} that hold something else than they did then",
-                            host_.name(), applied.raw()));
+      all_.fail(
+          "state-equals-replay", owner,
+          fmt::format("{} opened tables at LSN {} whose content differs from the state at that LSN",
+                      host_.name(), applied.raw()));
     }
   }
 
@@ -153,8 +155,8 @@ class Replicas::View final : public processor::Witness {
     ++all_.compared_;
     if (rows.digest() == shadow.at(lsn)->rows) return;
     all_.fail("state-equals-replay", owner,
-              fmt::format("after {} the rows of {} are others than those of the shadow, the first "
-                          "at {}",
+              fmt::format("after LSN {} the rows of {} differ from the reference replay; the first "
+                          "difference is at {}",
                           lsn.raw(), host_.name(), first_difference(rows, shadow)));
   }
 
@@ -171,13 +173,14 @@ class Replicas::View final : public processor::Witness {
     if (const Shadow::After* before = shadow.at(lsn)) {
       if (before->record == hash64(bytes)) return true;
       all_.fail("log-single-history", shadow.owner,
-                fmt::format("{} applies another record {} than was applied before", host_.name(),
-                            lsn.raw()));
+                fmt::format(
+                    "{} applied a record at LSN {} that differs from the one applied there before",
+                    host_.name(), lsn.raw()));
       return false;
     }
     if (lsn.raw() != shadow.applied() + 1) {
       all_.fail("log-single-history", shadow.owner,
-                fmt::format("{} applies {} when {} was the last", host_.name(), lsn.raw(),
+                fmt::format("{} applied LSN {} directly after LSN {}", host_.name(), lsn.raw(),
                             shadow.applied()));
       return false;
     }
@@ -191,20 +194,20 @@ class Replicas::View final : public processor::Witness {
     const std::size_t least = std::min<std::size_t>(all_.copies_, 1);
     if (copies < least || copies + lost < all_.copies_) {
       all_.fail("acked-is-durable", shadow.owner,
-                fmt::format("{} applies {}, which a power loss could take: {} of {} copies are "
-                            "durable",
+                fmt::format("{} applied LSN {}, which a power loss could still lose: only {} of {} "
+                            "copies are durable",
                             host_.name(), lsn.raw(), copies, all_.copies_));
       return false;
     }
     if (const Result<void> done = shadow.apply(bytes); !done) {
       all_.fail("apply-is-pure", shadow.owner,
-                fmt::format("{} applied {}, the shadow says: {}", host_.name(), lsn.raw(),
-                            done.error().detail));
+                fmt::format("{} applied LSN {}, but the reference replay failed: {}", host_.name(),
+                            lsn.raw(), done.error().detail));
       return false;
     }
     if (!shadow.broken.empty()) {
       all_.fail("rows-belong-together", shadow.owner,
-                fmt::format("after {} {}", lsn.raw(), shadow.broken));
+                fmt::format("after LSN {}, {}", lsn.raw(), shadow.broken));
       return false;
     }
     return true;

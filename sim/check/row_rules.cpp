@@ -153,7 +153,7 @@ std::string RowRules::broken_after(const wire::Record& record, const std::set<st
     if (std::string wrong = of_invocation(id); !wrong.empty()) return id.text() + " " + wrong;
   }
   for (const std::string& lock : locks_) {
-    if (std::string wrong = of_lock(lock); !wrong.empty()) return "an object " + wrong;
+    if (std::string wrong = of_lock(lock); !wrong.empty()) return "the lock of an object " + wrong;
     touched_.insert(at_lock_[lock].begin(), at_lock_[lock].end());
   }
   for (const Id& id : touched_) {
@@ -236,21 +236,22 @@ bool RowRules::runs(const Id& id) const {
 
 std::string RowRules::of_changes(const Id& id) const {
   if (runs(id) != told_to_run_.contains(id)) {
-    return runs(id) ? "runs, and the leader was not told"
-                    : "does not run, and the leader was not told";
+    return runs(id) ? "is running, but the leader was not notified"
+                    : "stopped running, but the leader was not notified";
   }
   const auto rows = timers_.find(id), told = told_timers_.find(id);
   if (rows == timers_.end() || rows->second.empty()) return "";
   const bool knows =
       told != told_timers_.end() && std::ranges::includes(told->second, rows->second);
-  return knows ? "" : "has a timer of which the leader was not told";
+  return knows ? "" : "has a timer that the leader was not notified of";
 }
 
 std::string RowRules::of_resting() const {
   for (const auto& [id, commands] : rested_) {
     const tables::InvocationRow* const alive = live(id);
-    if (alive == nullptr) return id.text() + " rested, and an attempt has ended it";
-    if (alive->journal.commands != commands) return id.text() + " rested, and an attempt was heard";
+    if (alive == nullptr) return id.text() + " was not running, but an attempt completed it";
+    if (alive->journal.commands != commands)
+      return id.text() + " was not running, but an attempt added to its journal";
   }
   return "";
 }
@@ -258,14 +259,14 @@ std::string RowRules::of_resting() const {
 std::string RowRules::of_invocation(const Id& id) {
   const tables::InvocationRow* const alive = live(id);
   const auto ended = decoded<tables::EndedRow>(row(tables::ended_key(id)));
-  if (alive != nullptr && ended) return "lives, and has ended";
+  if (alive != nullptr && ended) return "is recorded as both live and completed";
   if (std::string wrong = of_timers(id, alive); !wrong.empty()) return wrong;
   if (ended) return of_ended(id, *ended);
   if (alive == nullptr) return "";
-  if (is<std::monostate>(*alive)) return "lives, and has no status";
+  if (is<std::monostate>(*alive)) return "is live but has no status";
   if (const auto* suspended = std::get_if<tables::Suspended>(&alive->status)) {
     if (got(suspended->awaiting, alive->journal) != Got::nothing) {
-      return "is suspended on what is there";
+      return "is suspended on a result that it already has";
     }
   }
   return of_journal(id, *alive);
@@ -284,7 +285,7 @@ std::string RowRules::of_timers(const Id& id, const tables::InvocationRow* alive
   const auto there = timers_.find(id);
   const std::size_t count = there == timers_.end() ? 0 : there->second.size();
   if (count == expected.size() && (count == 0 || there->second == expected)) return "";
-  return fmt::format("needs {} timers and has {}, or others", expected.size(), count);
+  return fmt::format("has the wrong timers: {} expected, {} stored", expected.size(), count);
 }
 
 RowRules::Journal RowRules::read_journal(const Id& id, const std::string* tail) const {
@@ -304,12 +305,14 @@ std::string RowRules::of_journal(const Id& id, const tables::InvocationRow& aliv
   const tables::JournalRow& said = alive.journal;
   if (journal.entries != said.entries || journal.commands != said.commands ||
       journal.chunks != said.chunks) {
-    return fmt::format("has {} entries, {} commands and {} chunks, and says {}, {} and {}",
-                       journal.entries, journal.commands, journal.chunks, said.entries,
-                       said.commands, said.chunks);
+    return fmt::format(
+        "has {} entries, {} commands and {} chunks in its journal, but its row records {}, {} and "
+        "{}",
+        journal.entries, journal.commands, journal.chunks, said.entries, said.commands,
+        said.chunks);
   }
   if (journal.completions != said.completions || journal.failures != said.failures) {
-    return "knows of other completions than its journal has";
+    return "records completions that differ from those in its journal";
   }
   std::size_t calls = 0, sleeps = 0;
   for (const auto& [command, completion] : journal.asking) {
@@ -320,8 +323,9 @@ std::string RowRules::of_journal(const Id& id, const tables::InvocationRow& aliv
     if (!wrong.empty()) return wrong;
   }
   if (calls == alive.open_calls.size() && sleeps == alive.open_sleeps.size()) return "";
-  return fmt::format("has {} open calls and {} open sleeps, and says {} and {}", calls, sleeps,
-                     alive.open_calls.size(), alive.open_sleeps.size());
+  return fmt::format(
+      "has {} open calls and {} open sleeps in its journal, but its row records {} and {}", calls,
+      sleeps, alive.open_calls.size(), alive.open_sleeps.size());
 }
 
 // It has no completion yet: then somebody must be there who will give it one.
@@ -331,7 +335,7 @@ std::string RowRules::of_open_command(const Id& id, const tables::InvocationRow&
   const auto is_it = [&](const auto& open) { return open.completion_id == completion; };
   std::optional<Id> whom;
   if (command.header.type == sleep_command) {
-    return std::ranges::any_of(alive.open_sleeps, is_it) ? "" : "will not wake up of " + what;
+    return std::ranges::any_of(alive.open_sleeps, is_it) ? "" : "has no open sleep for " + what;
   }
   if (command.header.type == get_promise_command) {
     const auto get = wire::decode<wire::PromiseCommand>(command.payload);
@@ -341,27 +345,30 @@ std::string RowRules::of_open_command(const Id& id, const tables::InvocationRow&
                        std::ranges::any_of(promise->waiters, [&](const wire::Waiter& waiter) {
                          return waiter.invocation == id && waiter.completion_id == completion;
                        });
-    return waits ? "" : "waits for a promise that does not know it: " + what;
+    return waits ? "" : "is not registered with the promise that it awaits: " + what;
   }
   if (command.header.type == call_command) {
     const auto call = std::ranges::find_if(alive.open_calls, is_it);
-    if (call == alive.open_calls.end()) return "has an open call that it does not know: " + what;
+    if (call == alive.open_calls.end())
+      return "has a pending call that its row does not list: " + what;
     whom = call->callee;
   } else if (command.header.type == attach_invocation_command) {
     const auto attach = wire::decode<wire::AttachCommand>(command.payload);
     if (attach) whom = processor::target_of(*attach);
-    if (!whom) return "is not told that nobody is meant by " + what;
+    if (!whom) return "received no error for the invalid target of " + what;
   } else if (command.header.type == get_invocation_output_command) {
     const auto look = wire::decode<wire::AttachCommand>(command.payload);
     if (look) whom = processor::target_of(*look);
     if (whom && !owner_.owns(whom->partition_key)) return "";
-    return "is not answered at once: " + what;
+    return "has a command that should have completed immediately: " + what;
   } else {
-    return "is not answered at once: " + what;
+    return "has a command that should have completed immediately: " + what;
   }
   if (!owner_.owns(whom->partition_key)) return "";  // on its way, there or back
   waited_for_.emplace(*whom, id);
-  return listens(*whom, id, completion) ? "" : "waits for one that does not know it: " + what;
+  return listens(*whom, id, completion)
+             ? ""
+             : "is not registered with the invocation that it awaits: " + what;
 }
 
 bool RowRules::listens(const Id& whom, const Id& waiter, std::uint32_t completion) const {
@@ -377,22 +384,22 @@ std::string RowRules::of_ended(const Id& id, const tables::EndedRow& ended) cons
   const tables::Bucket hour = tables::bucket_of(ended.kept_until);
   if (!partition || dropped(hour)) return "";
   const auto result = decoded<tables::CompletedRow>(row(tables::completed_key(hour, id)));
-  if (!result) return "has ended without a result";
-  if (result->invocation.output.index() == 0) return "has ended with an empty result";
-  if (result->kept_until != ended.kept_until) return "is kept until two different times";
+  if (!result) return "completed without a stored result";
+  if (result->invocation.output.index() == 0) return "completed with an empty result";
+  if (result->kept_until != ended.kept_until) return "has two different retention deadlines";
   if (!ended.journal_until || dropped(tables::bucket_of(*ended.journal_until))) return "";
   const std::string* const tail =
       row(tables::kept_key(tables::bucket_of(*ended.journal_until), id));
   const Journal journal = read_journal(id, tail);
   const auto hour_of_journal = tables::bucket_of(*ended.journal_until);
   if (ended.chunks > 0 && row(tables::long_kept_key(hour_of_journal, id)) == nullptr) {
-    return "has a long journal that nobody will sweep";
+    return "has a retained journal that is not scheduled for cleanup";
   }
   if (tail != nullptr && journal.chunks == ended.chunks &&
       journal.entries == result->invocation.journal.entries) {
     return "";
   }
-  return fmt::format("has ended with {} entries, of which {} are kept",
+  return fmt::format("completed with {} journal entries, but {} are stored",
                      result->invocation.journal.entries, journal.entries);
 }
 
@@ -401,20 +408,24 @@ std::string RowRules::of_lock(const std::string& key) const {
   std::set<Id> expected = found == at_lock_.end() ? std::set<Id>() : found->second;
   const std::string* const bytes = row(key);
   if (bytes == nullptr) {
-    return expected.empty() ? "" : "is free, and " + expected.begin()->text() + " needs it";
+    return expected.empty()
+               ? ""
+               : "is free, but " + expected.begin()->text() + " is waiting for it or running";
   }
   const tables::LockView lock(*bytes);
   const auto holder = lock.holder();
-  if (!holder) return "has a queue and no holder";
-  if (expected.erase(*holder) == 0) return "is held by " + holder->text() + ", who is not there";
+  if (!holder) return "has a queue but no holder";
+  if (expected.erase(*holder) == 0)
+    return "is held by " + holder->text() + ", which is not a live invocation of that object";
   for (auto item = lock.next(); item; item = lock.after(*item)) {
     if (item->kind != tables::Waiting::invocation) continue;
     const auto id = Id::from_bytes(item->bytes);
-    if (!id || expected.erase(*id) == 0) return "has somebody in its queue who does not wait there";
+    if (!id || expected.erase(*id) == 0)
+      return "has a queue entry for an invocation that is not waiting for it";
     if (!is<tables::Active>(*live(*id)))
-      return "has " + id->text() + " in its queue, who has begun";
+      return "has " + id->text() + " in its queue, which has already started";
   }
-  return expected.empty() ? "" : "has no place for " + expected.begin()->text();
+  return expected.empty() ? "" : "has no queue entry for " + expected.begin()->text();
 }
 
 std::string RowRules::of_outbox(const tables::PartitionRow& partition) const {
@@ -422,9 +433,10 @@ std::string RowRules::of_outbox(const tables::PartitionRow& partition) const {
   for (auto message = rows_.lower_bound(std::string_view(tables::outbox_key(0)));
        message != rows_.end() && static_cast<RowKind>(message->first.front()) == RowKind::outbox;
        ++message) {
-    if (tables::seq_in_outbox(message->first) != next++) return "the outbox has a gap, or too much";
+    if (tables::seq_in_outbox(message->first) != next++)
+      return "the outbox has a missing or an extra message";
   }
-  return next == partition.outbox_next ? "" : "the outbox has lost its end";
+  return next == partition.outbox_next ? "" : "the last messages of the outbox are missing";
 }
 
 }  // namespace perdure::sim

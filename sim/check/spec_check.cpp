@@ -25,7 +25,7 @@ std::optional<Finding> check_counter(std::span<const Operation> operations, cons
     if (operation.fate == Fate::open || operation.fate == Fate::unknown) ++spare;
     if (operation.fate != Fate::answered) continue;
     const auto count = number_in(operation.answer);
-    if (!count) return differs("add", operation.token + " was told '" + operation.answer + "'");
+    if (!count) return differs("add", operation.token + " returned '" + operation.answer + "'");
     told.emplace_back(*count, &operation);
   }
   std::ranges::sort(told);
@@ -41,14 +41,14 @@ std::optional<Finding> check_counter(std::span<const Operation> operations, cons
     fill_up_to(count - 1);
     const std::string result = spec::apply_to(state, add);
     if (result != operation->answer) {
-      return differs("add", fmt::format("{} {} was told {}, the spec server says {}", read.key,
-                                        operation->token, operation->answer, result));
+      return differs("add", fmt::format("{} {} returned {}, but the reference model returns {}",
+                                        read.key, operation->token, operation->answer, result));
     }
   }
   fill_up_to(number_in(read.value).value_or(0));
   const std::string result = spec::apply_to(state, get);
   if (result == read.value) return std::nullopt;
-  return differs("get", fmt::format("{} is {} at the end, the spec server says {}", read.key,
+  return differs("get", fmt::format("{} is {} at the end, but the reference model has {}", read.key,
                                     read.value, result));
 }
 
@@ -71,20 +71,21 @@ std::optional<Finding> check_list(std::span<const Operation> operations, const F
                                                       .expected = {}});
     const auto found = by_token.find(item);
     if (found == by_token.end()) {
-      return differs("append", fmt::format("{} holds '{}', which nobody sent", read.key, item));
+      return differs("append",
+                     fmt::format("{} contains '{}', which no client sent", read.key, item));
     }
     const Operation& operation = *found->second;
     const bool told_a_place = operation.fate == Fate::answered && answers_position(operation.verb);
     if (++times[item] == 1 && told_a_place && operation.idempotent && operation.answer != result) {
-      return differs("append", fmt::format("{} {} was told {}, the spec server says {}", read.key,
-                                           item, operation.answer, result));
+      return differs("append", fmt::format("{} {} returned {}, but the reference model returns {}",
+                                           read.key, item, operation.answer, result));
     }
   }
   const std::string items = spec::apply_to(
       state, {.act = spec::Act::list_items, .key = read.key, .input = {}, .expected = {}});
   if (items == read.value) return std::nullopt;
-  return differs("items",
-                 fmt::format("{} is '{}', the spec server says '{}'", read.key, read.value, items));
+  return differs("items", fmt::format("{} is '{}', but the reference model has '{}'", read.key,
+                                      read.value, items));
 }
 
 }  // namespace

@@ -31,7 +31,8 @@ void StateModel::answered(const std::string& object, const std::string& change,
   const auto [end, error] = std::from_chars(answer.data(), answer.data() + answer.size(), number);
   Turn turn = {.change = change, .answer = std::string(answer), .state = {}};
   if (error != std::errc() || end == answer.data() + answer.size() || *end != '|') {
-    return fail("stable-answers", object, fmt::format("'{}' was answered by '{}'", change, answer));
+    return fail("stable-answers", object,
+                fmt::format("'{}' returned the malformed response '{}'", change, answer));
   }
   std::string_view rest(end + 1, static_cast<std::size_t>(answer.data() + answer.size() - end - 1));
   while (!rest.empty()) {
@@ -43,9 +44,9 @@ void StateModel::answered(const std::string& object, const std::string& change,
   auto& turns = turns_[object];
   const auto [place, fresh] = turns.emplace(number, std::move(turn));
   if (!fresh) {
-    return fail(
-        "exactly-once", object,
-        fmt::format("turn {} was given to '{}' and to '{}'", number, place->second.change, change));
+    return fail("exactly-once", object,
+                fmt::format("sequence number {} was returned to both '{}' and '{}'", number,
+                            place->second.change, change));
   }
   static const Turn nothing;
   if (number == 1) compare(object, nothing, number, place->second);
@@ -61,8 +62,8 @@ void StateModel::compare(const std::string& object, const Turn& before, std::uin
                          const Turn& turn) {
   if (after(before.state, turn.change) == turn.state) return;
   fail("state-model", object,
-       fmt::format("turn {}: '{}' after '{}' gave '{}'", number, turn.change, before.answer,
-                   turn.answer));
+       fmt::format("update {}: applying '{}' to state '{}' gave the wrong state '{}'", number,
+                   turn.change, before.answer, turn.answer));
 }
 
 std::uint64_t StateModel::last_turn(const std::string& object) const {

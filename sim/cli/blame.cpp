@@ -23,9 +23,11 @@ namespace {
 class Blame final : public Verb {
  public:
   explicit Blame(CLI::App& command) {
-    command.add_option("what", what_, "A token, or a schedule that fails")->required();
-    command.add_option("--tries", tries_, "Runs for each moment")->capture_default_str();
-    command.add_flag("--force", force_, "Also a token of another build");
+    command.add_option("token", what_, "A replay token from `run`, or a schedule file")->required();
+    command.add_option("--tries", tries_, "Number of runs at each step of the bisection")
+        ->type_name("N")
+        ->capture_default_str();
+    command.add_flag("--force", force_, "Accept a token from another build; the run may differ");
   }
 
   int run() override {
@@ -36,7 +38,7 @@ class Blame final : public Verb {
     }
     const ChildRun first = run_in_child(seed->plan, {.seed = seed->token.seed});
     if (first.result.outcome == Outcome::passed) {
-      std::cout << "it passes: there is nothing to blame\n";
+      std::cout << "the seed passes, so there is no failure to locate\n";
       return all_passed;
     }
     // The schedule stays; chance is what changes.
@@ -44,7 +46,7 @@ class Blame final : public Verb {
     plan.mishaps.reset();
     identity_ = identity_of(first.result);
     const Nanos found = first.result.sim_ms * millisecond + millisecond;
-    std::cout << fmt::format("fails: {}, found at {:.3f} s\n", identity_, seconds(found));
+    std::cout << fmt::format("failure: {}, detected at {:.3f} s\n", identity_, seconds(found));
     Nanos open = 0, decided = found;
     const double base = told(plan, open);
     while (decided - open > std::max<Nanos>(found / 200, 5 * millisecond)) {
@@ -52,7 +54,7 @@ class Blame final : public Verb {
       (told(plan, middle) >= (1 + base) / 2 ? decided : open) = middle;
     }
     std::cout << fmt::format(
-        "decided between {:.3f} s and {:.3f} s: what is drawn later no longer matters\n",
+        "the failure became inevitable between {:.3f} s and {:.3f} s of simulated time\n",
         seconds(open), seconds(decided));
     return all_passed;
   }
@@ -69,8 +71,8 @@ class Blame final : public Verb {
       const bool fails = run.result.outcome != Outcome::passed;
       same += fails && identity_of(run.result) == identity_ ? 1 : 0;
     }
-    std::cout << fmt::format("  drawn anew from {:>9.3f} s: {:>2} of {} fail\n", seconds(from),
-                             same, tries_)
+    std::cout << fmt::format("  new random choices from {:>9.3f} s: {:>2} of {} runs fail\n",
+                             seconds(from), same, tries_)
               << std::flush;
     return static_cast<double>(same) / static_cast<double>(tries_);
   }

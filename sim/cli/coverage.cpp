@@ -22,11 +22,13 @@ struct Reached {
 class Coverage final : public Verb {
  public:
   explicit Coverage(CLI::App& command) {
-    command.add_option("files", files_, "What run --json wrote")
+    command.add_option("files", files_, "Files written by `run --json`")
         ->required()
         ->check(CLI::ExistingFile);
-    command.add_option("--require", required_, "Marks that must be there");
-    command.add_flag("--scenarios", scenarios_, "Also those that any scenario file means to reach");
+    command.add_option("--require", required_, "Marks that some seed must have reached")
+        ->type_name("MARK...");
+    command.add_flag("--scenarios", scenarios_,
+                     "Also require every mark that a built-in scenario file names");
   }
 
   int run() override {
@@ -37,7 +39,9 @@ class Coverage final : public Verb {
       for (std::string line; std::getline(in, line);) {
         const auto result = from_json(line);
         if (!result) {
-          std::cerr << file << ": is not what run --json writes\n";
+          std::cerr
+              << file
+              << " has a line that is not a seed result; give a file written by `run --json`\n";
           return bad_usage;
         }
         ++seeds;
@@ -70,7 +74,8 @@ class Coverage final : public Verb {
       ++missed;
       std::cout << "never reached: " << mark << "\n";
     }
-    std::cout << fmt::format("{} marks in {} seeds, {} missed\n", marks.size(), seeds, missed);
+    std::cout << fmt::format("{} marks reached in {} seeds; {} required marks not reached\n",
+                             marks.size(), seeds, missed);
     return missed == 0 ? all_passed : mark_missed;
   }
 

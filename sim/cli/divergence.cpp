@@ -27,9 +27,9 @@ constexpr int tries = 3;  // what address randomisation does is another thing ea
 Result<trace::Story> run_side(Twin twin, const std::string& scenario, std::uint64_t seed,
                               std::uint64_t folds_max) {
   const int file = ::memfd_create("story", 0);
-  if (file < 0) return fail(Code::failed, "no memory for a story");
+  if (file < 0) return fail(Code::failed, "cannot create an in-memory file for the trace");
   const pid_t child = ::fork();
-  if (child < 0) return fail(Code::failed, "cannot fork");
+  if (child < 0) return fail(Code::failed, "cannot start a process to trace the seed");
   if (child == 0) {
     become(twin);
     const std::string descriptor = std::to_string(file), number = std::to_string(seed),
@@ -44,7 +44,7 @@ Result<trace::Story> run_side(Twin twin, const std::string& scenario, std::uint6
   const ssize_t count = ::pread(file, bytes.data(), bytes.size(), 0);
   ::close(file);
   if (status != 0 || count != static_cast<ssize_t>(bytes.size())) {
-    return fail(Code::failed, "the run that was to be told did not end well");
+    return fail(Code::failed, "cannot locate the difference: the traced run did not finish");
   }
   return trace::from_bytes(bytes);
 }
@@ -59,11 +59,11 @@ bool same(const trace::Story& a, const trace::Moment& in_a, const trace::Story& 
 }
 
 std::string side(std::string_view name, const trace::Story& story, std::uint64_t number) {
-  if (number > story.size()) return fmt::format("{}: nothing more happened\n", name);
+  if (number > story.size()) return fmt::format("{}: no further events\n", name);
   constexpr std::size_t links = 8;
   const trace::Moment& moment = story.moment(number);
   return fmt::format("{}: fiber {}, payload {:016x}\n{}", name, moment.fiber, moment.payload,
-                     trace::why(story, number, links, false, false));
+                     trace::why(story, number, links, /*all=*/true, false));
 }
 
 }  // namespace
@@ -91,14 +91,14 @@ std::string tell_difference(const trace::Story& plain, const trace::Story& pertu
   if (number == 0) return "";
   const trace::Story& longer = plain.size() >= number ? plain : perturbed;
   std::string text =
-      fmt::format("they part in event {}, at {:.9f} s; before it both had\n",
+      fmt::format("the runs diverge at event {}, at {:.9f} s; the last entries that they share:\n",
                   longer.moment(number).event, static_cast<double>(longer.moment(number).at) / 1e9);
   constexpr std::uint64_t common = 5;
   for (std::uint64_t before = number > common ? number - common : 1; before < number; ++before) {
     text += trace::line_of(plain, before, false) + "\n";
   }
-  return text + side("plain twin", plain, number) + side("perturbed twin", perturbed, number) +
-         "perturbed: " + perturbations();
+  return text + side("normal run", plain, number) + side("re-run", perturbed, number) +
+         "environment of the re-run: " + perturbations();
 }
 
 Result<std::string> locate(const std::string& scenario, std::uint64_t seed, std::uint64_t block) {
@@ -109,9 +109,11 @@ Result<std::string> locate(const std::string& scenario, std::uint64_t seed, std:
     std::string text = tell_difference(plain, perturbed);
     if (!text.empty()) return text;
   }
-  return fail(Code::not_found, fmt::format("it did not show again in {} more pairs of runs, told "
-                                           "up to the end of block {}",
-                                           tries, block));
+  return fail(
+      Code::not_found,
+      fmt::format(
+          "the difference did not recur in {} more pairs of runs, traced to the end of block {}",
+          tries, block));
 }
 
 int tell_to(int descriptor, const std::string& scenario_name, std::uint64_t seed,

@@ -60,14 +60,15 @@ class Examination {
                   wrong.push_back(result);
                 }
               });
-    const std::string what = !hides_a_bug ? fmt::format("{} seeds twice", seeds_)
+    const std::string what = !hides_a_bug ? fmt::format("ran {} seeds twice", seeds_)
                              : found.empty()
-                                 ? fmt::format("planted bug NOT found by {} seeds", last)
-                                 : fmt::format("planted bug found, by seed {}", first(found));
+                                 ? fmt::format("deliberate bug NOT found in {} seeds", last)
+                                 : fmt::format("deliberate bug found by seed {}", first(found));
     const bool located = scenario.must_find != drift || is_located(found);
     const bool holds = (!hides_a_bug || !found.empty()) && located;
     simulator_holds_ &= holds;
-    note(scenario.name, what + (located ? "" : ", but NOT located"), wrong.empty() && holds);
+    note(scenario.name, what + (located ? "" : ", but the first differing event was NOT located"),
+         wrong.empty() && holds);
     for (const SeedResult& each : wrong) tell(each);
     wrong_.insert(wrong_.end(), wrong.begin(), wrong.end());
   }
@@ -86,16 +87,19 @@ class Examination {
     }
     if (archives.empty() || !fs::exists(gate, error)) {
       simulator_holds_ = false;
-      return note("symbols", fmt::format("no archives below {}: build it first", tree), false);
+      return note(
+          "symbols",
+          fmt::format("no engine libraries in {}/build/release; run ./dev build there first", tree),
+          false);
     }
     const int status = std::system(("python3 '" + gate.string() + "'" + archives + " >&2").c_str());
     const bool clean = WIFEXITED(status) && WEXITSTATUS(status) == 0;
     simulator_holds_ &= clean;
-    note("symbols", "the engine reaches the world through engine/io only", clean);
+    note("symbols", "the engine uses the operating system only through engine/io", clean);
   }
 
   int finish() const {
-    std::cout << "perturbed: " << perturbations() << "\n"
+    std::cout << "environment of each second run: " << perturbations() << "\n"
               << fmt::format("{} passed, {} failed\n", passed_, failed_);
     return simulator_holds_ ? exit_code_of(wrong_) : harness_error;
   }
@@ -106,7 +110,7 @@ class Examination {
   }
   static bool is_located(const std::vector<SeedResult>& results) {
     return std::ranges::any_of(results, [](const SeedResult& result) {
-      return result.detail.find("they part in event") != result.detail.npos;
+      return result.detail.find("the runs diverge at event") != result.detail.npos;
     });
   }
 
@@ -130,11 +134,18 @@ class Examination {
 class Doctor final : public Verb {
  public:
   explicit Doctor(CLI::App& command) {
-    command.add_option("--seeds", seeds_, "That each scenario runs twice")->capture_default_str();
-    command.add_option("--jobs", jobs_, "Processes")
+    command.add_option("--seeds", seeds_, "Number of seeds for each scenario")
+        ->type_name("N")
+        ->capture_default_str();
+    command.add_option("--jobs", jobs_, "Number of worker processes, 1 to 64")
+        ->type_name("N")
         ->check(CLI::Range(1, 64))
         ->capture_default_str();
-    command.add_option("--tree", tree_, "A built source tree, for the symbol gate");
+    command
+        .add_option("--tree", tree_,
+                    "Also check that the engine built in this source tree reaches\nthe operating "
+                    "system only through engine/io")
+        ->type_name("DIR");
   }
   int run() override {
     Examination examination(seeds_, jobs_);

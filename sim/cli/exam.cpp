@@ -36,7 +36,7 @@ struct ExamOptions {
 // Planted beside all others: an examiner that misses it is blind, whatever it says.
 constexpr std::string_view canary_text = R"(
 id: "canary"  class: EASY  expect: "acked-is-durable"  kind: STMT  scenario: "journal"
-story: "The self-test's journal writes the last byte of each batch over."
+description: "The self-test's journal overwrites the last byte of each batch."
 edit {
   file: "sim/selftest/journal.cpp"
   old: "tail_ += bytes.size();"
@@ -112,7 +112,7 @@ class Exam {
 
  private:
   int broken(const std::string& why) const {
-    std::cerr << "the exam cannot be held: " << why << "\n";
+    std::cerr << "cannot run mutation testing: " << why << "\n";
     return harness_error;
   }
 
@@ -144,10 +144,12 @@ class Exam {
       }
     }
     for (const std::string& id : only) {
-      if (!known.contains(id)) return fail(Code::invalid, "no plant is called " + id);
+      if (!known.contains(id))
+        return fail(Code::invalid,
+                    fmt::format("--only: no mutant in {} has the id '{}'", where.string(), id));
     }
     if (options_.only_check) {
-      std::cout << fmt::format("{} plants fit\n", plants_.size());
+      std::cout << fmt::format("{} mutants apply to the source\n", plants_.size());
       for (const exam::Plant& plant : plants_) {
         results_.push_back({.plant = plant, .verdict = exam::Verdict::fits});
       }
@@ -156,7 +158,7 @@ class Exam {
     auto canary = exam::parse_plant(canary_text);
     if (!canary) return fail(Code::invalid, canary.error().detail);
     if (const auto why = exam::misfit(*canary, site.source)) {
-      return fail(Code::invalid, "the canary: " + *why);
+      return fail(Code::invalid, "the built-in mutant 'canary' does not apply: " + *why);
     }
     plants_.push_back(std::move(*canary));
     return {};
@@ -222,12 +224,15 @@ class Exam {
     std::uint64_t noise = 0;
     for (const exam::PlantResult& result : results_) noise += result.noise;
     if (noise > 0) {
-      std::cout << fmt::format("{} findings did not count: the same seed fails without the plant\n",
-                               noise);
+      std::cout << fmt::format(
+          "{} failures were ignored because the same seed also fails without the mutant\n", noise);
     }
-    if (!canary_sang_) std::cout << "the canary was not reported: this exam proves nothing\n";
+    if (!canary_sang_)
+      std::cout << "the built-in mutant 'canary' was not detected, so these results are invalid\n";
     std::cout << fmt::format("{} passed, {} failed\n", passed, failed);
-    if (!kept_) std::cerr << "cannot write " << options_.json << "\n";
+    if (!kept_)
+      std::cerr << "cannot write " << options_.json
+                << "; check that its directory exists, is writable and has free space\n";
     if (!canary_sang_ || !kept_) return harness_error;
     return failed == 0 ? all_passed : check_failed;
   }
@@ -242,20 +247,36 @@ class Exam {
 class ExamVerb final : public Verb {
  public:
   explicit ExamVerb(CLI::App& command) {
-    command.add_option("--plants", options_.plants,
-                       "Folder of *.txtpb, or one file; default tests/plants");
-    command.add_option("--only", options_.only, "Only these ids")->delimiter(',');
-    command.add_option("--seeds", options_.seeds, "At most, for each plant")->capture_default_str();
-    command.add_option("--jobs", options_.jobs, "Processes")
+    command
+        .add_option("--mutants", options_.plants,
+                    "A mutant file, or a directory of them (default: tests/plants)")
+        ->type_name("PATH");
+    command.add_option("--only", options_.only, "Test only the mutants with these ids")
+        ->type_name("ID,...")
+        ->delimiter(',');
+    command.add_option("--seeds", options_.seeds, "Maximum number of seeds for each mutant")
+        ->type_name("N")
+        ->capture_default_str();
+    command.add_option("--jobs", options_.jobs, "Number of parallel processes, 1 to 64")
+        ->type_name("N")
         ->check(CLI::Range(1, 64))
         ->capture_default_str();
-    command.add_option("--json", options_.json, "Write the results as JSON");
-    command.add_option("--source", options_.source, "The tree; default: that of this program");
-    command.add_option("--build", options_.build, "Its build; default: that of this program");
-    command.add_option("--work", options_.work,
-                       "Where to build plants; default: below the temporary folder");
-    auto* check = command.add_flag("--check", options_.only_check, "Only whether every plant fits");
-    command.add_flag("--only-build", options_.only_build, "Only whether every plant compiles")
+    command.add_option("--json", options_.json, "Write the results as JSON")->type_name("FILE");
+    command
+        .add_option("--source", options_.source,
+                    "The source tree (default: the one this program was built from)")
+        ->type_name("DIR");
+    command
+        .add_option("--build", options_.build,
+                    "Its build directory (default: the one that holds this program)")
+        ->type_name("DIR");
+    command
+        .add_option("--work", options_.work,
+                    "Where to build the mutants (default: a temporary directory)")
+        ->type_name("DIR");
+    auto* check = command.add_flag("--check", options_.only_check,
+                                   "Only check that each mutant applies to the source");
+    command.add_flag("--only-build", options_.only_build, "Only check that each mutant compiles")
         ->excludes(check);
   }
   int run() override { return Exam(options_).run(); }

@@ -17,11 +17,14 @@ namespace {
 class Expand final : public Verb {
  public:
   explicit Expand(CLI::App& command) {
-    command.add_option("what", what_, "A token, a scenario's name, or a scenario file")->required();
-    command.add_option("--seed", seed_, "Of a scenario; a token has its own");
-    command.add_flag("--mishaps", mishaps_,
-                     "Also write down each small misfortune that the weather's chances brought");
-    command.add_flag("--force", force_, "Also a token of another build");
+    command.add_option("source", what_, "A replay token, a scenario name or a scenario file")
+        ->required();
+    command.add_option("--seed", seed_, "The seed, if the source has none of its own")
+        ->type_name("N");
+    command.add_flag("--point-faults", mishaps_,
+                     "Also list each point fault, such as one lost frame or one failed\nread, "
+                     "instead of leaving them to the background fault rates");
+    command.add_flag("--force", force_, "Accept a token from another build; the run may differ");
   }
 
   int run() override {
@@ -36,9 +39,11 @@ class Expand final : public Verb {
       return harness_error;
     }
     if (!mishaps_) run.plan->mishaps.reset();
-    std::cout << fmt::format("# {}, seed {}, build {}: {}\n# drawn: {}\n", plan->name,
-                             run.result.seed, build_id(), name_of(run.result.outcome),
-                             run.result.drawn)
+    std::cout << fmt::format(
+                     "# {}, seed {}, build {}: {}\n"
+                     "# setup: {}\n",
+                     plan->name, run.result.seed, build_id(), name_of(run.result.outcome),
+                     run.result.drawn)
               << text_of_plan(*run.plan);
     return all_passed;
   }

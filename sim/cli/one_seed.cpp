@@ -12,16 +12,19 @@ namespace perdure::sim::cli {
 Result<OneSeed> find_seed(const std::string& text, bool force) {
   if (!text.starts_with("S1-")) {
     TRY(plan, open_plan(text));
-    if (!plan.seed) return fail(Code::invalid, text + ": not a token, and no schedule (no seed)");
+    if (!plan.seed)
+      return fail(Code::invalid, text +
+                                     " is a scenario without a seed; give a replay token from "
+                                     "`run`, or a schedule from `expand` or `shrink`");
     const Token token = {.build = build_id(), .scenario = plan.name, .seed = *plan.seed};
     return OneSeed{.token = token, .plan = std::move(plan)};
   }
   TRY(token, Token::from_text(text));
   TRY(plan, open_plan(token.scenario));
   if (token.build != build_id() && !force) {
-    return fail(Code::invalid,
-                fmt::format("the token is of build {}, this is {}; --force runs it anyway",
-                            token.build, build_id()));
+    return fail(Code::invalid, fmt::format("the token is from build {}, but this is build {}; use "
+                                           "that build, or pass --force (the run may differ)",
+                                           token.build, build_id()));
   }
   return OneSeed{.token = std::move(token), .plan = std::move(plan)};
 }
@@ -36,9 +39,10 @@ Verdict OneSeed::run(Config config) const {
 }
 
 int print_verdict(const trace::About& about) {
-  std::cout << fmt::format("drawn: {}\n{} events, {:.3f} simulated seconds, digest {}\n",
-                           about.drawn, about.events, static_cast<double>(about.time) / 1e9,
-                           about.digest);
+  std::cout << fmt::format(
+      "setup: {}\n"
+      "{} events, {:.3f} simulated seconds, digest {}\n",
+      about.drawn, about.events, static_cast<double>(about.time) / 1e9, about.digest);
   if (about.passed()) {
     std::cout << "passed\n1 passed, 0 failed\n";
     return all_passed;

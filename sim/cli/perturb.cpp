@@ -19,8 +19,8 @@ void become(Twin twin) {
 }
 
 std::string perturbations() {
-  return "no address randomisation, memory filled with 0xa5, time zone Pacific/Auckland, a longer "
-         "environment, working directory /";
+  return "address randomisation off, heap filled with a pattern, time zone Pacific/Auckland, more "
+         "environment variables, working directory /";
 }
 
 }  // namespace perdure::sim::cli

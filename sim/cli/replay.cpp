@@ -20,11 +20,15 @@ namespace {
 class Replay final : public Verb {
  public:
   explicit Replay(CLI::App& command) {
-    command.add_option("token", token_)->required();
-    command.add_option("--break-at", break_at_, "Raise SIGTRAP before this event, as event:N");
-    command.add_option("--history", history_, "Write what clients did, as JSON lines")
+    command.add_option("token", token_, "A replay token from `run`, or a schedule file")
+        ->required();
+    command
+        .add_option("--break-at", break_at_,
+                    "Raise SIGTRAP for a debugger before this event, given as event:N")
+        ->type_name("EVENT");
+    command.add_option("--history", history_, "Write the client operations as JSON lines")
         ->type_name("FILE");
-    command.add_flag("--force", force_, "Also for a token of another build");
+    command.add_flag("--force", force_, "Accept a token from another build; the run may differ");
   }
 
   int run() override {
@@ -59,7 +63,9 @@ class Replay final : public Verb {
   Result<void> keep_history(const std::string& lines) const {
     if (history_.empty()) return {};
     if (lines.empty()) {
-      return fail(Code::invalid, "no history: the scenario keeps none, or the run did not end");
+      return fail(Code::invalid,
+                  "cannot write --history: this scenario records no client history, or the run did "
+                  "not finish");
     }
     return trace::write_file(history_, lines);
   }

@@ -113,7 +113,9 @@ void Report::print_sums(double wall_seconds) const {
 ExitCode Report::finish(double wall_seconds) {
   if (options_.progress) std::cerr << "\r\033[K";
   for (const auto& [identity, count] : by_identity_) {
-    if (count > 3) std::cout << fmt::format("{}: {} seeds in all\n", identity, count);
+    if (count > 3)
+      std::cout << fmt::format("{}: {} seeds failed; the first 3 are shown above\n", identity,
+                               count);
   }
   std::vector<std::string> missed;
   for (const auto& [mark, hits_min] : options_.marks) {
@@ -121,14 +123,21 @@ ExitCode Report::finish(double wall_seconds) {
     const std::uint64_t hits = found == marks_.end() ? 0 : found->second;
     if (hits >= hits_min || all_.passed + all_.failed == 0) continue;
     missed.push_back(mark);
-    std::cout << fmt::format("reached {} of {} times: {}\n", hits, hits_min, mark);
+    std::cout << fmt::format(
+        "required mark {2} was reached {0} times, expected at least {1}; run more seeds or adjust "
+        "the scenario\n",
+        hits, hits_min, mark);
   }
   print_sums(wall_seconds);
   std::cout << fmt::format("{} passed, {} failed\n", all_.passed, all_.failed) << std::flush;
   json_.flush();
   const bool junit = options_.junit.empty() || write_junit();
-  if (!can_write()) std::cerr << "cannot write " << options_.json << "\n";
-  if (!junit) std::cerr << "cannot write " << options_.junit << "\n";
+  if (!can_write())
+    std::cerr << "cannot write " << options_.json
+              << "; check that its directory exists, is writable and has free space\n";
+  if (!junit)
+    std::cerr << "cannot write " << options_.junit
+              << "; check that its directory exists, is writable and has free space\n";
   if (!can_write() || !junit) return harness_error;
   if (!failures_.empty()) return exit_code_of(failures_);
   return missed.empty() ? all_passed : mark_missed;

@@ -48,10 +48,12 @@ SeedResult result_of_death(std::uint64_t seed, int status, const std::string& wo
                        .outcome = Outcome::harness,
                        .check = out_of_time ? "harness.timeout" : "harness.crash",
                        .subject = "process"};
-  result.detail = (out_of_time           ? std::string("used up its processor time")
-                   : WIFSIGNALED(status) ? "killed by signal " + std::to_string(WTERMSIG(status))
-                                         : "exited with " + std::to_string(WEXITSTATUS(status))) +
-                  "\n" + words;
+  result.detail =
+      (out_of_time ? std::string("the seed's process exceeded its CPU time limit")
+       : WIFSIGNALED(status)
+           ? "the seed's process was killed by signal " + std::to_string(WTERMSIG(status))
+           : "the seed's process exited with code " + std::to_string(WEXITSTATUS(status))) +
+      "\n" + words;
   const std::size_t check = words.rfind(": check failed: ");
   if (check == words.npos) return result;
   const std::size_t line = words.rfind('\n', check) + 1;
@@ -94,7 +96,8 @@ std::string to_json(const SeedResult& result) {
 
 Result<SeedResult> from_json(std::string_view line) {
   const auto json = nlohmann::json::parse(line, nullptr, false);
-  if (!json.is_object() || !json.contains("seed")) return fail(Code::invalid, "not a result");
+  if (!json.is_object() || !json.contains("seed"))
+    return fail(Code::invalid, "the line is not a JSON object with a 'seed' field");
   SeedResult result = {.seed = json["seed"],
                        .scenario = json.value("scenario", ""),
                        .check = json.value("check", ""),

@@ -25,45 +25,61 @@ class Run final : public Verb {
   explicit Run(CLI::App& command) {
     auto* scenario =
         command
-            .add_option("--scenario", scenario_,
-                        "What each seed runs: a name, or a scenario file; \"list\" names them")
+            .add_option("--scenario", scenario_, "A scenario name or file; `list` prints the names")
+            ->type_name("NAME")
             ->capture_default_str();
-    command.add_option("--schedule", schedule_, "Run a schedule, once")->excludes(scenario);
-    auto* seeds = command.add_option("--seeds", seeds_, "Seeds 1 to N")->capture_default_str();
-    command.add_option("--seed-range", range_, "Seeds A to B - 1, as A:B")->excludes(seeds);
-    command.add_option("--from-commit", commit_,
-                       "Seeds that follow from this hash, --seeds of them");
-    command.add_option("--time-budget", budget_, "Begin no seed after so long: 90s, 10m, 2h")
+    command.add_option("--schedule", schedule_, "Run this schedule once, with its own seed")
+        ->type_name("FILE")
+        ->excludes(scenario);
+    auto* seeds = command.add_option("--seeds", seeds_, "Run seeds 1 to N")
+                      ->type_name("N")
+                      ->capture_default_str();
+    command.add_option("--seed-range", range_, "Run these seeds instead; 100:200 means 100 to 199")
+        ->type_name("RANGE")
+        ->excludes(seeds);
+    command.add_option("--from-commit", commit_, "Derive the first seed from this commit hash")
+        ->type_name("HASH");
+    command
+        .add_option("--time-budget", budget_,
+                    "Start no new seed after this time, such as 90s, 10m or 2h")
+        ->type_name("TIME")
         ->transform(CLI::AsNumberWithUnit(
             std::map<std::string, std::uint64_t>{{"s", 1}, {"m", 60}, {"h", 3600}},
             CLI::AsNumberWithUnit::CASE_INSENSITIVE, "TIME"));
-    command.add_option("--jobs", jobs_, "Processes")
+    command.add_option("--jobs", jobs_, "Number of worker processes, 1 to 64")
+        ->type_name("N")
         ->check(CLI::Range(1, 64))
         ->capture_default_str();
-    command.add_option("--junit", junit_, "Write a JUnit file");
-    command.add_option("--json", json_, "Write a line of JSON for each seed");
-    command.add_option("--require", marks_, "Marks that some seed must reach");
-    command.add_option("--twins-one-in", twins_one_in_, "Run one seed in N twice; 0: none")
+    command.add_option("--junit", junit_, "Write a JUnit XML report")->type_name("FILE");
+    command.add_option("--json", json_, "Write one line of JSON for each seed")->type_name("FILE");
+    command.add_option("--require", marks_, "Exit with code 5 unless some seed reaches each mark")
+        ->type_name("MARK...");
+    command
+        .add_option("--rerun-one-in", twins_one_in_,
+                    "Run one seed in N twice to check determinism; 0 disables")
+        ->type_name("N")
         ->capture_default_str();
-    command.add_flag("--shrink", shrink_, "Shrink the first failure, once all seeds have run");
+    command.add_flag("--shrink", shrink_, "Shrink the first failure after all seeds have run");
     command.add_flag("--keep-going,!--fail-fast", keep_going_,
-                     "Run all seeds whatever fails, or stop at the first failure");
+                     "Continue after a failure (the default), or stop at the first");
   }
 
   int run() override {
     auto seeds = numbers();
     if (!seeds) {
-      std::cerr << "--seed-range wants A:B\n";
+      std::cerr << "invalid --seed-range '" << range_
+                << "'; give FIRST:END with FIRST <= END, for example 100:200\n";
       return bad_usage;
     }
     if (scenario_ == "list") return list();
     const auto plan = open_plan(schedule_.empty() ? scenario_ : schedule_);
     if (!plan) {
-      std::cerr << plan.error().detail << "; --scenario list names those there are\n";
+      std::cerr << plan.error().detail << "\n";
       return bad_usage;
     }
     if (!schedule_.empty() && !plan->seed) {
-      std::cerr << schedule_ << ": is no schedule, it has no seed\n";
+      std::cerr << schedule_
+                << " has no 'seed' field, so it is not a schedule; run it with --scenario\n";
       return bad_usage;
     }
     if (plan->seed) seeds = std::vector{*plan->seed};
@@ -76,7 +92,8 @@ class Run final : public Verb {
                    .marks = marks,
                    .progress = ::isatty(STDERR_FILENO) != 0});
     if (!report.can_write()) {
-      std::cerr << "cannot write " << json_ << "\n";
+      std::cerr << "cannot write " << json_
+                << "; check that its directory exists, is writable and has free space\n";
       return harness_error;
     }
     const auto start = std::chrono::steady_clock::now();

@@ -25,10 +25,15 @@ std::string sizes(const Plan& plan) {
     return found == plan.settings.end() ? 0 : found->second;
   };
   const std::uint64_t operations = number("workload.clients") * number("workload.operations");
-  return fmt::format("{} misfortunes, {} mishaps, {} unfair weathers, {} operations",
-                     plan.misfortunes.size(), plan.mishaps ? plan.mishaps->size() : 0,
-                     plan.weather.size(),
-                     operations - std::min<std::uint64_t>(operations, plan.skipped.size()));
+  const auto counted = [](std::uint64_t count, std::string_view noun) {
+    return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+  };
+  return fmt::format(
+      "{}, {}, {}, {}", counted(plan.misfortunes.size(), "scheduled fault"),
+      counted(plan.mishaps ? plan.mishaps->size() : 0, "point fault"),
+      plan.weather.empty() ? "no background faults"
+                           : counted(plan.weather.size(), "background fault rate"),
+      counted(operations - std::min<std::uint64_t>(operations, plan.skipped.size()), "operation"));
 }
 
 class Shrinking {
@@ -41,29 +46,34 @@ class Shrinking {
   int run() {
     const ChildRun first = run_in_child(seed_.plan, {.seed = seed_.token.seed});
     if (first.result.outcome == Outcome::passed) {
-      std::cout << "it passes: there is nothing to shrink\n";
+      std::cout << "the seed passes, so there is nothing to shrink\n";
       return all_passed;
     }
     if (!first.plan) {
-      std::cerr << "it fails before its chaos begins: there is nothing to take away\n"
+      std::cerr << "cannot shrink: the seed fails before fault injection starts; inspect it with "
+                   "`replay`\n"
                 << first.result.check << ": " << first.result.detail << "\n";
       return check_failed;
     }
     identity_ = identity_of(first.result);
-    std::cout << fmt::format("fails: {}\nbefore: {}\n", identity_, sizes(*first.plan));
+    std::cout << fmt::format(
+        "failure: {}\n"
+        "before: {}\n",
+        identity_, sizes(*first.plan));
     Plan plan = *first.plan;
     if (!fails(plan)) {
       // Written out it does not fail: too much of it hangs on a chance that is not kept.
       plan.mishaps.reset();
       if (!fails(plan)) {
-        std::cerr << "the schedule written out does not fail in the same way\n";
+        std::cerr << "cannot shrink: the seed's explicit schedule does not fail the same check; "
+                     "inspect the seed with `replay`\n";
         return harness_error;
       }
     }
     Shrinker shrinker(
         plan, [this](const Plan& candidate) { return fails(candidate); },
         [this](const std::string& step, const Plan& smaller) {
-          std::cout << fmt::format("{:>5} tries  {}: {}\n", tries_, step, sizes(smaller))
+          std::cout << fmt::format("  run {:>4}, {}: {}\n", tries_, step, sizes(smaller))
                     << std::flush;
         });
     const Plan small = shrinker.shrink();
@@ -90,18 +100,26 @@ class Shrinking {
     const std::string detail = last_.detail.substr(0, last_.detail.find('\n'));
     std::ofstream out(file);
     out << fmt::format(
-               "# Fails: {}\n# {}\n#\n# Found by {}, seed {}.\n# before: {}\n# after:  {}\n"
-               "# ({} tries)   perdure-sim run --schedule {}\n",
+               "# Failure: {}\n"
+               "# {}\n"
+               "#\n"
+               "# Shrunk from {}, seed {}.\n"
+               "# before: {}\n"
+               "# after:  {}\n"
+               "# Shrinking took {} runs. To reproduce: perdure-sim run --schedule {}\n",
                identity_, detail, seed_.plan.name, seed_.token.seed, sizes(before), sizes(small),
                tries_, file)
         << text_of_plan(small);
     if (!out.flush()) {
-      std::cerr << "cannot write " << file << "\n";
+      std::cerr << "cannot write " << file
+                << "; check that its directory exists, is writable and has free space\n";
       return harness_error;
     }
     std::cout << fmt::format(
-        "after:  {}\n{} ({} tries); look at it with\n  perdure-sim replay {}\n"
-        "when it is fixed, give it a story and a mark it reaches, and keep it in scenarios/found\n",
+        "after:  {}\n"
+        "wrote {} after {} runs; inspect it with\n"
+        "  perdure-sim replay {}\n"
+        "to keep it as a regression test, edit its description and move it to scenarios/found\n",
         sizes(small), file, tries_, file);
     return all_passed;
   }
@@ -117,15 +135,23 @@ class Shrinking {
 class Shrink final : public Verb {
  public:
   explicit Shrink(CLI::App& command) {
-    command.add_option("what", what_, "A token, or a schedule that fails")->required();
-    command.add_option("--budget", options_.seconds, "Try nothing new after so long: 90s, 5m")
+    command.add_option("token", what_, "A replay token from `run`, or a schedule file")->required();
+    command
+        .add_option("--budget", options_.seconds,
+                    "Stop after this time: seconds, or with a unit as in 5m")
+        ->type_name("TIME")
         ->transform(CLI::AsNumberWithUnit(
             std::map<std::string, std::uint64_t>{{"s", 1}, {"m", 60}, {"h", 3600}},
             CLI::AsNumberWithUnit::CASE_INSENSITIVE, "TIME"))
         ->capture_default_str();
-    command.add_option("--tries", options_.tries, "Try at most so many")->capture_default_str();
-    command.add_option("--out", options_.out, "The file; else fail-<scenario>-<seed>.txtpb");
-    command.add_flag("--force", force_, "Also a token of another build");
+    command.add_option("--tries", options_.tries, "Stop after this many runs")
+        ->type_name("N")
+        ->capture_default_str();
+    command
+        .add_option("--out", options_.out,
+                    "Where to write the schedule (default: fail-SCENARIO-SEED.txtpb)")
+        ->type_name("FILE");
+    command.add_flag("--force", force_, "Accept a token from another build; the run may differ");
   }
 
   int run() override {

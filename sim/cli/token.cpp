@@ -13,7 +13,13 @@ namespace perdure::sim::cli {
 std::string Token::text() const { return fmt::format("S1-{}-{}-{}", build, scenario, seed); }
 
 Result<Token> Token::from_text(std::string_view text) {
-  const auto bad = [&] { return fail(Code::invalid, "not a token: " + std::string(text)); };
+  const auto bad = [&] {
+    return fail(
+        Code::invalid,
+        fmt::format(
+            "invalid replay token '{}'; expected S1-BUILD-SCENARIO-SEED, as `run` prints it",
+            text));
+  };
   if (!text.starts_with("S1-")) return bad();
   const std::size_t build_end = text.find('-', 3);
   const std::size_t seed_at = text.rfind('-');

@@ -105,7 +105,9 @@ Result<std::uint64_t> event_number(const std::string& text) {
   const std::string_view digits =
       text.starts_with("event:") ? std::string_view(text).substr(6) : std::string_view(text);
   const auto number = number_in(digits);
-  if (!number) return fail(Code::invalid, "not an event: '" + text + "'; say event:812345");
+  if (!number)
+    return fail(Code::invalid,
+                "invalid event '" + text + "'; give its number, for example event:812345");
   return *number;
 }
 

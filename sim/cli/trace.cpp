@@ -16,6 +16,7 @@
 #include "sim/cli/report.h"
 #include "sim/cli/told.h"
 #include "sim/cli/verbs.h"
+#include "sim/old_names.h"
 #include "sim/trace/page.h"
 #include "sim/trace/perfetto.h"
 #include "sim/trace/story_file.h"
@@ -27,20 +28,34 @@ namespace {
 class Trace final : public Verb {
  public:
   explicit Trace(CLI::App& command) {
-    command.add_option("token", token_, "A token, or a file that --out wrote")->required();
-    command.add_option("--node", nodes_, "Only of this host; may be given more than once");
-    command.add_option("--kind", kinds_, "Only these, as send,arrive,apply; or all");
-    command.add_option("--around", around_, "Only events near this one, as event:N");
-    command.add_option("--span", choice_.span, "How near, in events")->capture_default_str();
-    command.add_option("--follow", follow_,
-                       "Only what mentions this invocation, token or key, and the causes "
-                       "between; as invocation:inv_..., or any text");
-    command.add_option("--name", choice_.name, "Only lines with this text");
-    command.add_option("--html", html_, "Write a page to look at, one file");
-    command.add_option("--perfetto", perfetto_, "Write Chrome trace JSON, for ui.perfetto.dev");
-    command.add_option("--out", out_, "Write the whole story into a file, to be read again");
-    command.add_flag("--json", json_, "Print a line of JSON for each moment");
-    command.add_flag("--force", force_, "Also for a token of another build");
+    command.add_option("token", token_, "A replay token, a schedule file, or a file from --out")
+        ->required();
+    command.add_option("--node", nodes_, "Show only entries of these hosts")->type_name("HOST...");
+    command
+        .add_option("--kind", kinds_, "Show only these kinds, such as send,arrive,apply; or all")
+        ->type_name("KINDS");
+    command.add_option("--around", around_, "Show only entries near this event, given as event:N")
+        ->type_name("EVENT");
+    command.add_option("--span", choice_.span, "Number of events on each side of --around")
+        ->type_name("N")
+        ->capture_default_str();
+    command
+        .add_option("--follow", follow_,
+                    "Show entries that mention this invocation ID, key or other text,\nand the "
+                    "causes that connect them")
+        ->type_name("TEXT");
+    command.add_option("--name", choice_.name, "Show only entries that contain this text")
+        ->type_name("TEXT");
+    command.add_option("--html", html_, "Write a self-contained HTML timeline")->type_name("FILE");
+    command
+        .add_option("--perfetto", perfetto_, "Write Chrome trace JSON, which ui.perfetto.dev opens")
+        ->type_name("FILE");
+    command
+        .add_option("--out", out_,
+                    "Save the whole trace; `trace` and `why` of any build can read it")
+        ->type_name("FILE");
+    command.add_flag("--json", json_, "Print one line of JSON for each entry");
+    command.add_flag("--force", force_, "Accept a token from another build; the run may differ");
   }
 
   int run() override {
@@ -60,7 +75,7 @@ class Trace final : public Verb {
   }
 
   Result<void> make_choice() {
-    choice_.nodes.insert(nodes_.begin(), nodes_.end());
+    for (const std::string& node : nodes_) choice_.nodes.insert({node, current_host_names(node)});
     TRY_VOID(trace::choose_kinds(choice_, kinds_));
     if (!around_.empty()) {
       TRY(event, event_number(around_));
@@ -97,7 +112,7 @@ class Trace final : public Verb {
     for (const std::uint64_t number : numbers) {
       std::cout << trace::line_of(story, number, colour) << "\n";
     }
-    std::cout << fmt::format("{} of {} moments\n", numbers.size(), story.size())
+    std::cout << fmt::format("{} of {} trace entries shown\n", numbers.size(), story.size())
               << trace::verdict_of(story);
   }
 

@@ -28,6 +28,8 @@ struct VerbEntry {
   std::string_view name;
   std::string_view story;                            // for --help; empty: not shown
   std::unique_ptr<Verb> (*make)(CLI::App& command);  // adds its options to `command`
+  std::string_view details = {};   // shown below the options in the subcommand's --help
+  std::string_view examples = {};  // one command a line, each indented by two spaces
 };
 
 std::span<const VerbEntry> verbs();

@@ -20,11 +20,17 @@ namespace {
 class Why final : public Verb {
  public:
   explicit Why(CLI::App& command) {
-    command.add_option("token", token_, "A token, or a file that trace --out wrote")->required();
-    command.add_option("event", event_, "As event:N; without it, where the run failed");
-    command.add_option("--links", links_, "How many causes to go back")->capture_default_str();
-    command.add_flag("--all", all_, "Also turns and steps that say nothing new");
-    command.add_flag("--force", force_, "Also for a token of another build");
+    command
+        .add_option("token", token_,
+                    "A replay token, a schedule file, or a file from `trace --out`")
+        ->required();
+    command.add_option("event", event_, "The event to explain, as event:N (default: the failure)");
+    command.add_option("--links", links_, "Maximum number of lines")
+        ->type_name("N")
+        ->capture_default_str();
+    command.add_flag("--all", all_,
+                     "Also show scheduler steps: fiber switches, timers and loop turns");
+    command.add_flag("--force", force_, "Accept a token from another build; the run may differ");
   }
 
   int run() override {
@@ -43,11 +49,18 @@ class Why final : public Verb {
     }
     TRY(story, find_story(token_, force_));
     if (!event && story->about.passed()) {
-      return fail(Code::invalid, "the run passed; say which event, as event:N");
+      return fail(Code::invalid,
+                  "the run passed, so there is no failure to explain; name an event, as event:N");
     }
     const std::uint64_t moment =
         trace::face_of_event(*story, event.value_or(story->about.found_at_event));
-    if (moment == 0) return fail(Code::invalid, "the run has no such event");
+    if (moment == 0) {
+      return fail(Code::invalid,
+                  fmt::format("event {} does not exist; the run has {} events",
+                              event.value_or(story->about.found_at_event), story->about.events));
+    }
+    std::cout << fmt::format("{:>12} {:>8}  {}\n", "time (s)", "event",
+                             "what happened, latest first");
     std::cout << trace::why(*story, moment, links_, all_, ::isatty(STDOUT_FILENO) != 0);
     return {};
   }

@@ -87,7 +87,8 @@ class Worker {
       buffer_.erase(0, end + 1);
       const auto took = WallClock::now() - since_;
       const std::uint64_t seed = std::exchange(job_, std::nullopt)->seed;
-      if (!result) return broken(seed, "harness.worker", "the worker said something odd");
+      if (!result)
+        return broken(seed, "harness.worker", "the worker process sent a malformed result");
       result->wall_us = static_cast<std::uint64_t>(
           std::chrono::duration_cast<std::chrono::microseconds>(took).count());
       return *result;
@@ -101,7 +102,7 @@ class Worker {
     const std::uint64_t seed = std::exchange(job_, std::nullopt)->seed;
     bury();
     launch();
-    return broken(seed, "harness.timeout", "the seed took too long in real time");
+    return broken(seed, "harness.timeout", "the seed exceeded its wall-clock time limit");
   }
 
  private:
@@ -260,12 +261,13 @@ class Crew {
   }
 
   std::string differ(const SeedResult& first, const SeedResult& second) const {
-    std::string text = fmt::format("{} after {} events, then {} after {}\n", first.digest,
-                                   first.events, second.digest, second.events);
+    std::string text = fmt::format(
+        "two runs of this seed differ: digest {} after {} events, then digest {} after {} events\n",
+        first.digest, first.events, second.digest, second.events);
     const auto block = first_different_block(first.blocks, second.blocks);
-    text += block ? fmt::format("the first block that differs is number {}, folds {} to {}\n",
+    text += block ? fmt::format("the first difference is in digest block {} (updates {} to {})\n",
                                 *block, *block * Digest::block, (*block + 1) * Digest::block - 1)
-                  : std::string("all full blocks are equal, so it is in the last\n");
+                  : std::string("the first difference is in the last, partial digest block\n");
     const auto where =
         locate(order_.scenario, first.seed, block.value_or(first.blocks.size() / digits_of_block));
     return text + (where ? *where : where.error().detail);

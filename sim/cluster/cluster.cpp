@@ -185,7 +185,7 @@ Verdict cluster(const Config& config) {
   } else {
     verdict = experiment->verdict();
   }
-  verdict.drawn += fmt::format("; {} nodes, {} copies, {} elections, {} moves of leaders",
+  verdict.drawn += fmt::format("; {} nodes, replication {}, {} elections, {} leader changes",
                                shape.nodes, shape.copies, group.elections(), epochs.moves());
   // A check that never looked proves nothing.
   verdict.marks["check.replicas.compared"] = replicas.compared();

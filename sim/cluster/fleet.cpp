@@ -23,9 +23,10 @@ std::string unbalanced(const control::Plan& plan) {
     if (line.frozen || line.pinned) continue;
     for (const NodeId replica : line.replicas) {
       if (led[*line.leader] < led[replica] + 2) continue;
-      return fmt::format("n{} leads {} partitions, and n{}, which has partition {} too, leads {}",
-                         line.leader->raw(), led[*line.leader], replica.raw(), line.partition.raw(),
-                         led[replica]);
+      return fmt::format(
+          "leaders are unbalanced: n{} leads {} partitions, while n{}, also a replica of partition "
+          "{}, leads {}",
+          line.leader->raw(), led[*line.leader], replica.raw(), line.partition.raw(), led[replica]);
     }
   }
   return {};
@@ -136,7 +137,7 @@ std::vector<Fleet::Seen> Fleet::look() const {
 std::string Fleet::unformed() const {
   const std::vector<Seen> servers = look();
   if (servers.size() < hosts_.size()) {
-    return fmt::format("{} of {} servers stand", servers.size(), hosts_.size());
+    return fmt::format("only {} of {} servers are running", servers.size(), hosts_.size());
   }
   std::map<NodeId, const Seen*> by_node;
   for (const Seen& server : servers) {
@@ -146,18 +147,22 @@ std::string Fleet::unformed() const {
     for (const Seen& other : servers) {
       const control::NodeEntry* const entry = nodes.find(other.node());
       if (entry == nullptr || entry->state != control::NodeState::active) {
-        return fmt::format("{} is no active node to {}", other.host->name(), server.host->name());
+        return fmt::format("{} is not an active node in the view of {}", other.host->name(),
+                           server.host->name());
       }
       if (!group.is_voter(other.node())) {
-        return fmt::format("{} is no voter to {}", other.host->name(), server.host->name());
+        return fmt::format("{} is not a voter in the view of {}", other.host->name(),
+                           server.host->name());
       }
     }
     if (group.voters.size() != hosts_.size()) {
-      return fmt::format("{} voters to {}", group.voters.size(), server.host->name());
+      return fmt::format("the metadata group has {} voters in the view of {}", group.voters.size(),
+                         server.host->name());
     }
   }
   const control::Plan& plan = Seen::latest_plan(servers);
-  if (plan.lines.size() < servers.front().first().layout.partitions) return "there is no plan";
+  if (plan.lines.size() < servers.front().first().layout.partitions)
+    return "the partitions have no placement";
   for (const control::PlanLine& line : plan.lines) {
     const std::string which = fmt::format("partition {}", line.partition.raw());
     if (line.replicas.size() != shape_.copies) {
@@ -167,13 +172,15 @@ std::string Fleet::unformed() const {
     std::set<std::string> zones;
     for (const NodeId node : line.replicas) {
       const auto server = by_node.find(node);
-      if (server == by_node.end()) return fmt::format("{} is on n{}", which, node.raw());
+      if (server == by_node.end())
+        return fmt::format("{} is placed on n{}, which is not running", which, node.raw());
       const node::Replica* const replica = server->second->replica(line.partition);
       const std::string where = which + " on " + server->second->host->name();
-      if (replica == nullptr || replica->partition() == nullptr) return where + " is not made";
-      if (replica->partition()->broken()) return where + " is broken";
+      if (replica == nullptr || replica->partition() == nullptr) return where + " is not open";
+      if (replica->partition()->broken()) return where + " has failed";
       if (replica->partition()->leads() != (node == line.leader)) {
-        return where + (node == line.leader ? " does not lead" : " leads");
+        return where + (node == line.leader ? " is the placed leader but does not lead"
+                                            : " leads but is not the placed leader");
       }
       zones.insert(server->second->first().options.zone);
     }
@@ -195,9 +202,10 @@ std::string Fleet::unrest() const {
       const Lsn here = server.replica(id)->partition()->applied();
       const auto [there, first] = applied.emplace(id, Applied{here, server.host});
       if (there->second.lsn == here) continue;
-      return fmt::format("of partition {} {} has applied {}, {} {}", id.raw(),
-                         there->second.host->name(), there->second.lsn.raw(), server.host->name(),
-                         here.raw());
+      return fmt::format(
+          "replicas of partition {} differ: {} has applied LSN {}, and {} has applied LSN {}",
+          id.raw(), there->second.host->name(), there->second.lsn.raw(), server.host->name(),
+          here.raw());
     }
   }
   return {};
@@ -205,12 +213,12 @@ std::string Fleet::unrest() const {
 
 std::string Fleet::unled() const {
   const std::vector<Seen> servers = look();
-  if (servers.empty()) return "nobody stands";
+  if (servers.empty()) return "no server is running";
   for (const control::PlanLine& line : Seen::latest_plan(servers).lines) {
     if (line.frozen) continue;  // an operator wants it so
     const bool is_led = std::ranges::any_of(
         servers, [&](const Seen& server) { return server.leads(line.partition); });
-    if (!is_led) return fmt::format("nobody leads partition {}", line.partition.raw());
+    if (!is_led) return fmt::format("partition {} has no leader", line.partition.raw());
   }
   return {};
 }

@@ -143,8 +143,8 @@ bool LeaderTrouble::leads_on_unheard_by_one() {
   }
   loop.report({.check = "raft-disturbed",
                .subject = "leader",
-               .detail = fmt::format("n{} led well in t{}, and was replaced because n{} alone did "
-                                     "not hear it{}",
+               .detail = fmt::format("n{} was a healthy leader in term {}, but was deposed because "
+                                     "n{} alone could not receive its messages{}",
                                      leader.raw(), term.raw(), deaf.raw(), rules_.show())});
   return false;
 }
@@ -168,9 +168,9 @@ bool LeaderTrouble::is_replaced() {
   if (replaced || loop.stopped()) return replaced;
   loop.report({.check = "liveness.stuck",
                .subject = "election",
-               .detail = fmt::format("n{} fell {} in t{}, and nobody leads {} election "
-                                     "timeouts later{}",
-                                     silent.raw(), is_deaf ? "deaf" : "silent", term.raw(),
+               .detail = fmt::format("leader n{} stopped {} in term {}, and there is still no "
+                                     "leader {} election timeouts later{}",
+                                     silent.raw(), is_deaf ? "receiving" : "responding", term.raw(),
                                      patience_timeouts, rules_.show())});
   return false;
 }

@@ -154,14 +154,15 @@ void check_what_is_kept(Experiment& experiment, const LogArena& arena) {
       if (chain == chains.end() || state.loglet >= chain->second.chain.loglets.back().id) continue;
       const auto& named = chain->second.chain.loglets;
       if (std::ranges::find(named, state.loglet, &log::Loglet::id) != named.end()) continue;
-      report("loglet", node,
-             fmt::format("loglet {} is kept and no chain names it", state.loglet.raw()));
+      report(
+          "loglet", node,
+          fmt::format("loglet {} is still stored, but no chain refers to it", state.loglet.raw()));
     }
     const std::uint64_t most = 4 * stream->live_bytes() + 8 * arena.wal.segment_bytes;
     if (stream->disk_bytes() > most) {
       report("bytes", node,
-             fmt::format("{} bytes of files, of which {} are wanted", stream->disk_bytes(),
-                         stream->live_bytes()));
+             fmt::format("the WAL files hold {} bytes, of which only {} are live",
+                         stream->disk_bytes(), stream->live_bytes()));
     }
   }
 }
@@ -182,9 +183,10 @@ void rest(Experiment& experiment, LogArena& arena, std::uint64_t hosts, Duration
   const std::uint64_t most =
       events_of_an_idle_host * hosts * static_cast<std::uint64_t>(lasts / seconds(1));
   if (events <= most) return;
-  experiment.report({.check = "liveness.busy_while_idle",
-                     .subject = "rest",
-                     .detail = fmt::format("{} events, {} are expected at most", events, most)});
+  experiment.report(
+      {.check = "liveness.busy_while_idle",
+       .subject = "rest",
+       .detail = fmt::format("the idle cluster ran {} events, expected at most {}", events, most)});
 }
 
 }  // namespace

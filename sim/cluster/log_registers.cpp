@@ -48,7 +48,7 @@ Result<std::vector<std::uint64_t>> LogChains::swap(const std::vector<log::ChainC
   TRY_VOID(travel());
   const double coin = static_cast<double>(world_.random.draw("registers.lose") >> 11) * 0x1.0p-53;
   if (coin < registers_.lose_answers) {
-    return fail(Code::timed_out, "the answer was lost, and nobody knows");
+    return fail(Code::timed_out, "the response was lost; outcome unknown");
   }
   return swapped;
 }

@@ -35,10 +35,10 @@ void OneCopyAway::run() {
   experiment_.report(
       {.check = "liveness.one_copy_away",
        .subject = "writer",
-       .detail =
-           fmt::format("loglet {} of {}: n{} is away, the others could hold copies, and {}",
-                       struck_->loglet.id.raw(), log::to_text(struck_->loglet.replication),
-                       struck_->away.raw(), ended_ ? *ended_ : "nothing is committed any more")});
+       .detail = fmt::format("loglet {} with replication {}: only n{} is down and the other nodes "
+                             "could store the copies, but {}",
+                             struck_->loglet.id.raw(), log::to_text(struck_->loglet.replication),
+                             struck_->away.raw(), ended_ ? *ended_ : "commits have stopped")});
 }
 
 // Between two events, and in the turn in which the records were given their places.

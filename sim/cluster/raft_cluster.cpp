@@ -283,7 +283,8 @@ Verdict raft_cluster(const Config& config) {
   if (healed && !universe.loop.stopped()) (void)trouble.drill();
   Verdict verdict = experiment->verdict();
   verdict.drawn += fmt::format(
-      "; {} voters, {} spares, {} operators; {} terms, {} entries, {} calls, {} in doubt",
+      "; {} voters, {} spares, {} operators; {} terms, {} entries, {} calls, {} with unknown "
+      "outcome",
       plan.voters, plan.spares, operators, witnesses.group.elections(), witnesses.group.committed(),
       history.size(), history.in_doubt());
   if (history.undecided() > 0) verdict.marks["metadata-register.undecided"] = history.undecided();

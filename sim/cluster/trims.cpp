@@ -48,11 +48,11 @@ Trims::Trims(Universe& universe, History::Report report, std::uint32_t copies)
 void Trims::look_at_snapshot(Host& host, PartitionId partition, Lsn says) {
   const Lsn holds = laid_down(host, fmt::format("partition-{}", partition.raw()));
   if (host.dying() || says <= holds) return;
-  report_(
-      {.check = "log-trim",
-       .subject = "snapshot",
-       .detail = fmt::format("{} takes a snapshot of partition {} at {}, of tables that hold {}",
-                             host.name(), partition.raw(), says.raw(), holds.raw())});
+  report_({.check = "log-trim",
+           .subject = "snapshot",
+           .detail = fmt::format(
+               "{} took a snapshot of partition {} labelled LSN {} from tables at LSN {}",
+               host.name(), partition.raw(), says.raw(), holds.raw())});
 }
 
 // Whoever begins to lead finds a log that others trimmed: long ago, maybe.
@@ -71,7 +71,7 @@ void Trims::look_at_logs(Host& leader, bool is_new) {
       }
       std::string tables = too_few(id, all);
       if (rooms->state->is_alone()) tables += too_few_snapshots(id, leader);
-      if (!tables.empty()) report(id, leader.name() + " trims it", tables);
+      if (!tables.empty()) report(id, leader.name() + " trimmed it", tables);
     }
   }
 }
@@ -99,7 +99,7 @@ void Trims::look_at_plan() {
     if (replicas.size() < line.replicas.size()) continue;  // nobody ever saw one of them
     ++looked_;
     const std::string tables = too_few(line.partition, replicas);
-    if (!tables.empty()) report(line.partition, "a plan gives it to others", tables);
+    if (!tables.empty()) report(line.partition, "the placement moved it to other nodes", tables);
   }
 }
 
@@ -130,11 +130,11 @@ std::string Trims::too_few_snapshots(PartitionId partition, Host& host) const {
 }
 
 void Trims::report(PartitionId partition, std::string_view what, std::string_view tables) {
-  report_(
-      {.check = "log-trim",
-       .subject = "partition",
-       .detail = fmt::format("partition {} has lost its log through {}, {}, and tables hold: {}",
-                             partition.raw(), trimmed_[partition].raw(), what, tables)});
+  report_({.check = "log-trim",
+           .subject = "partition",
+           .detail = fmt::format("partition {} is trimmed through LSN {} ({}), but too few "
+                                 "replicas have checkpointed that far: {}",
+                                 partition.raw(), trimmed_[partition].raw(), what, tables)});
 }
 
 }  // namespace perdure::sim

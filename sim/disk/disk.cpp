@@ -177,7 +177,7 @@ Result<std::vector<std::string>> SimDisk::list(std::string_view path) {
 Result<std::uint64_t> SimDisk::bytes_free() {
   Calls calls(shard_);
   return calls.perform<std::uint64_t>(
-      "ask for room", {}, 0, calls.takes(calls.weather().disk_read),
+      "query free space", {}, 0, calls.takes(calls.weather().disk_read),
       [&]() -> Result<std::uint64_t> { return calls.store().bytes_free(shard_.loop().now()); });
 }
 

@@ -1,103 +1,69 @@
 #include "sim/exam/plant.h"
 
 #include <fmt/format.h>
+#include <google/protobuf/io/tokenizer.h>
+#include <google/protobuf/text_format.h>
 
 #include <algorithm>
 #include <fstream>
 #include <iterator>
 #include <set>
 
-#include "sim/exam/text_message.h"
+#include "sim/exam/mutant.pb.h"
+#include "sim/exam/relaxed_syntax.h"
 
 namespace perdure::sim::exam {
 
 namespace {
 
-std::unexpected<Error> wrong(const TextField& field, std::string_view what) {
-  return fail(Code::invalid, fmt::format("line {}: {}: {}", field.line, field.name, what));
+namespace pb = google::protobuf;
+
+// Protobuf counts lines from 0.
+std::unexpected<Error> wrong(int line, std::string_view what) {
+  return fail(Code::invalid, fmt::format("line {}: {}", line + 1, what));
 }
 
-Result<std::string> text_of(const TextField& field) {
-  if (const auto* text = std::get_if<std::string>(&field.value)) return *text;
-  return wrong(field, "a text is wanted, not a message");
+class FirstSyntaxError final : public pb::io::ErrorCollector {
+ public:
+  void AddError(int line, pb::io::ColumnNumber, const std::string& message) override {
+    if (error) return;
+    error = wrong(line, message + " The format is defined in sim/exam/mutant.proto.").error();
+  }
+  std::optional<Error> error;
+};
+
+Class class_of(text::Mutant::Class value) {
+  switch (value) {
+    case text::Mutant::EASY: return Class::easy;
+    case text::Mutant::HARD: return Class::hard;
+    case text::Mutant::CONTROL: return Class::control;
+    case text::Mutant::MEDIUM: break;
+  }
+  return Class::medium;
 }
 
-Result<Class> class_of(const TextField& field) {
-  TRY(word, text_of(field));
-  if (word == "E" || word == "EASY") return Class::easy;
-  if (word == "M" || word == "MEDIUM") return Class::medium;
-  if (word == "H" || word == "HARD") return Class::hard;
-  if (word == "C" || word == "CONTROL") return Class::control;
-  return wrong(field, "one of EASY, MEDIUM, HARD, CONTROL, not " + word);
+PlantKind kind_of(text::Mutant::Kind value) {
+  switch (value) {
+    case text::Mutant::EXPR: return PlantKind::expression;
+    case text::Mutant::STMT: return PlantKind::statement;
+    case text::Mutant::PATCH: break;
+  }
+  return PlantKind::patch;
 }
 
-Result<PlantKind> kind_of(const TextField& field) {
-  TRY(word, text_of(field));
-  if (word == "EXPR") return PlantKind::expression;
-  if (word == "STMT") return PlantKind::statement;
-  if (word == "PATCH") return PlantKind::patch;
-  return wrong(field, "one of EXPR, STMT, PATCH, not " + word);
-}
-
-Result<Edit> edit_of(const TextField& field) {
-  const auto* message = std::get_if<TextMessage>(&field.value);
-  if (message == nullptr) return wrong(field, "a message is wanted: edit { file old new }");
-  Edit edit;
-  std::set<std::string> seen;
-  for (const TextField& part : *message) {
-    if (!seen.insert(part.name).second) return wrong(part, "it stands twice in one edit");
-    TRY(text, text_of(part));
-    if (part.name == "file") {
-      edit.file = text;
-    } else if (part.name == "old") {
-      edit.old_text = text;
-    } else if (part.name == "new") {
-      edit.new_text = text;
-    } else {
-      return wrong(part, "no such field; an edit has file, old, new");
-    }
+Result<Edit> edit_of(const text::Mutant::Edit& edit, int line) {
+  if (!edit.has_file()) return wrong(line, "the edit has no 'file' field");
+  if (!edit.has_old()) return wrong(line, "the edit has no 'old' field");
+  if (!edit.has_new_()) return wrong(line, "the edit has no 'new' field");
+  if (std::filesystem::path(edit.file()).is_absolute() || edit.file().contains("..")) {
+    return wrong(
+        line,
+        fmt::format(
+            "invalid file '{}': give a path relative to the root of the source tree, without '..'",
+            edit.file()));
   }
-  for (const char* name : {"file", "old", "new"}) {
-    if (!seen.contains(name)) return wrong(field, fmt::format("'{}' is missing", name));
-  }
-  const std::filesystem::path path(edit.file);
-  if (path.is_absolute() || edit.file.find("..") != edit.file.npos) {
-    return wrong(field, "the file is named from the root of the tree");
-  }
-  if (edit.old_text.empty()) return wrong(field, "'old' is empty");
-  return edit;
-}
-
-Result<void> set_field(Plant& plant, const TextField& field) {
-  if (field.name == "edit") {
-    TRY(edit, edit_of(field));
-    plant.edits.push_back(std::move(edit));
-    return {};
-  }
-  if (field.name == "class") {
-    TRY(value, class_of(field));
-    plant.expected_within = value;
-    return {};
-  }
-  if (field.name == "kind") {
-    TRY(value, kind_of(field));
-    plant.kind = value;
-    return {};
-  }
-  TRY(text, text_of(field));
-  if (field.name == "id") {
-    plant.id = text;
-  } else if (field.name == "expect") {
-    plant.expect = text;
-  } else if (field.name == "story") {
-    plant.story = text;
-  } else if (field.name == "scenario") {
-    plant.scenarios.push_back(text);
-  } else {
-    return wrong(field,
-                 "no such field; a plant has id, class, expect, story, kind, scenario, edit");
-  }
-  return {};
+  if (edit.old().empty()) return wrong(line, "'old' is empty; give the text to replace");
+  return Edit{.file = edit.file(), .old_text = edit.old(), .new_text = edit.new_()};
 }
 
 Result<std::string> read_file(const std::filesystem::path& path) {
@@ -144,23 +110,47 @@ std::string_view name_of(PlantKind kind) {
 }
 
 Result<Plant> parse_plant(std::string_view text) {
-  TRY(message, parse_text_message(text));
-  Plant plant;
-  std::set<std::string> seen;
-  for (const TextField& field : message) {
-    const bool fresh = seen.insert(field.name).second;
-    if (!fresh && field.name != "edit" && field.name != "scenario") {
-      return wrong(field, "it stands twice");
-    }
-    TRY_VOID(set_field(plant, field));
+  text::Mutant mutant;
+  FirstSyntaxError syntax;
+  pb::TextFormat::ParseInfoTree places;
+  pb::TextFormat::Parser parser;
+  parser.RecordErrorsTo(&syntax);
+  parser.WriteLocationsTo(&places);
+  if (!parser.ParseFromString(to_strict_syntax(text), &mutant)) {
+    return std::unexpected(syntax.error.value_or(Error{Code::invalid, "not protobuf text"}));
   }
-  for (const char* name : {"id", "class", "kind", "edit"}) {
-    if (!seen.contains(name)) return fail(Code::invalid, fmt::format("'{}' is missing", name));
+  const auto line_of = [&](const std::string& field, int index = -1) {
+    return places.GetLocation(text::Mutant::descriptor()->FindFieldByName(field), index).line;
+  };
+  if (mutant.has_story() && mutant.has_description()) {
+    return wrong(line_of("story"),
+                 "'story' is the former name of 'description'; give only 'description'");
+  }
+  Plant plant = {.id = mutant.id(),
+                 .expected_within = class_of(mutant.class_()),
+                 .expect = mutant.expect(),
+                 .story = mutant.has_story() ? mutant.story() : mutant.description(),
+                 .kind = kind_of(mutant.kind()),
+                 .scenarios = {mutant.scenario().begin(), mutant.scenario().end()}};
+  for (int i = 0; i < mutant.edit_size(); ++i) {
+    TRY(edit, edit_of(mutant.edit(i), line_of("edit", i)));
+    plant.edits.push_back(std::move(edit));
+  }
+  const char* missing = !mutant.has_id()       ? "id"
+                        : !mutant.has_class_() ? "class"
+                        : !mutant.has_kind()   ? "kind"
+                        : plant.edits.empty()  ? "edit"
+                                               : nullptr;
+  if (missing != nullptr) {
+    return fail(Code::invalid, fmt::format("the required field '{}' is missing", missing));
   }
   const bool fine = !plant.id.empty() && std::ranges::all_of(plant.id, [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '_' || c == '-' || c == '.';
   });
-  if (!fine) return fail(Code::invalid, "an id is letters, digits, '_', '-' and '.'");
+  if (!fine) {
+    return wrong(line_of("id"),
+                 fmt::format("invalid id '{}': use letters, digits, '_', '-' and '.'", plant.id));
+  }
   return plant;
 }
 
@@ -182,7 +172,9 @@ Result<Plants> load_plants(const std::filesystem::path& where) {
       TRY(text, read_file(file));
       TRY(read, parse_plant(text));
       if (!ids.insert(read.id).second) {
-        return fail(Code::invalid, fmt::format("its id {} is taken by another", read.id));
+        return fail(
+            Code::invalid,
+            fmt::format("another file already uses the id '{}'; choose a unique one", read.id));
       }
       return read;
     }();
@@ -192,24 +184,26 @@ Result<Plants> load_plants(const std::filesystem::path& where) {
       plants.refused.push_back(fmt::format("{}: {}", file.string(), plant.error().detail));
     }
   }
-  if (files.empty()) return fail(Code::invalid, "no *.txtpb in " + where.string());
+  if (files.empty())
+    return fail(Code::invalid, "found no mutant files (*.txtpb) in " + where.string());
   return plants;
 }
 
 std::optional<std::string> misfit(const Plant& plant, const std::filesystem::path& root) {
   for (const Edit& edit : plant.edits) {
     const auto text = read_file(root / edit.file);
-    if (!text) return "there is no file " + edit.file;
+    if (!text) return "the source tree has no file " + edit.file;
     const std::size_t times = count(*text, edit.old_text);
     if (times != 1) {
-      return fmt::format("{} has its old text {} times, not once: {}", edit.file, times,
-                         edit.old_text);
+      return fmt::format(
+          "{} contains the 'old' text {} times; edit the mutant so that it occurs exactly once: {}",
+          edit.file, times, edit.old_text);
     }
     for (const Edit& other : plant.edits) {
       if (&other == &edit || other.file != edit.file) continue;
       const std::size_t here = text->find(edit.old_text), there = text->find(other.old_text);
       if (there != text->npos && here <= there && there < here + edit.old_text.size()) {
-        return "two of its edits overlap in " + edit.file;
+        return "merge the two edits that overlap in " + edit.file;
       }
     }
   }

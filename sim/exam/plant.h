@@ -4,7 +4,7 @@
 // protobuf text each:
 //
 //     id: "L12"  class: EASY  expect: "LOG-5"  kind: EXPR
-//     story: "The first offset of a loglet maps one Lsn too far."
+//     description: "The first offset of a loglet maps one Lsn too far."
 //     edit { file: "engine/log/chain.cpp"  old: "base + 1"  new: "base + 2" }
 //
 // Fields other than these (and `scenario`) are refused, so that a misspelt one cannot

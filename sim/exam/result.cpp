@@ -143,16 +143,17 @@ std::string PlantResult::gap() const {
 }
 
 std::string table_head() {
-  return fmt::format("{:5}{:14} {:8} {:5} {:>6} {:>6}  {:24} {:>9} {:>9} {:>7}", "", "plant",
-                     "class", "kind", "first", "median", "by", "reached", "mattered", "seconds");
+  return fmt::format("{:5}{:14} {:8} {:5} {:>6} {:>6}  {:24} {:>9} {:>9} {:>7}", "", "mutant",
+                     "class", "kind", "seed", "median", "detected by", "executed", "differed",
+                     "seconds");
 }
 
 std::string table_line(const PlantResult& result) {
   const auto first = std::ranges::find_if(result.ranges, &Range::found);
   const bool found = first != result.ranges.end();
-  std::string by = result.verdict == Verdict::unfit ? "unfit: " + result.why
+  std::string by = result.verdict == Verdict::unfit ? "cannot apply: " + result.why
                    : found ? first->check + (result.by_expected() ? "" : " (unexpected)")
-                   : result.verdict == Verdict::clean ? "nobody, as it should be"
+                   : result.verdict == Verdict::clean ? "no check, as expected"
                                                       : result.gap();
   const auto median = result.median();
   // Where sides cannot be compared, in how many seeds the run went otherwise.

@@ -57,7 +57,7 @@ Result<Site> find_site(const std::optional<fs::path>& source, const std::optiona
     if (!found_tree || !is_tree(*found_tree)) found_tree = upwards(fs::current_path(), is_tree);
   }
   if (!found_tree || !is_tree(*found_tree)) {
-    return fail(Code::not_found, "no source tree here; name it by --source");
+    return fail(Code::not_found, "cannot find the Perdure source tree; pass --source DIR");
   }
   site.source = fs::canonical(*found_tree);
   if (!build && found_build && tree_of(*found_build) != site.source) found_build.reset();
@@ -72,9 +72,13 @@ Result<Site> find_site(const std::optional<fs::path>& source, const std::optiona
   }
   const std::string inside = fs::relative(site.work, site.source).string();
   const bool ours = !inside.starts_with("..") && !inside.starts_with("build");
-  if (ours) return fail(Code::invalid, "--work must lie outside of the source tree");
+  if (ours)
+    return fail(Code::invalid, "--work " + site.work.string() +
+                                   " is inside the source tree; choose a directory outside it");
   fs::create_directories(site.work, error);
-  if (error) return fail(Code::failed, "cannot make " + site.work.string());
+  if (error)
+    return fail(Code::failed, "cannot create " + site.work.string() + ": " + error.message() +
+                                  "; choose another directory with --work");
   if (!found_build) {
     site.build = site.work / "normal";
     const Ran configured =

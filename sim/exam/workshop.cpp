@@ -64,7 +64,7 @@ std::string first_error(const std::string& words) {
   while (std::getline(lines, line)) {
     if (line.find("error") != line.npos || line.find("undefined") != line.npos) return line;
   }
-  return "no reason was given";
+  return "the build printed no error message";
 }
 
 bool is_object(const std::string& path) { return path.ends_with(".o"); }
@@ -85,10 +85,11 @@ Result<void> Workshop::prepare() {
       fmt::format("ninja -C {} -j{} ", shell_word(site_.build.string()), site_.jobs);
   const Ran up_to_date = run_command(ninja + "-n " + std::string(target));
   if (!up_to_date.ok() || up_to_date.output.find("no work to do") == std::string::npos) {
-    say_("bringing the normal build up to date");
+    say_("updating the unmutated build");
     const Ran built = run_with_progress(ninja + std::string(target), say_);
     if (!built.ok())
-      return fail(Code::failed, "the tree does not build: " + first_error(built.output));
+      return fail(Code::failed,
+                  "the unmutated source does not build: " + first_error(built.output));
   }
   plain_program_ = site_.build / target;
   TRY_VOID(learn_objects());
@@ -115,7 +116,8 @@ Result<void> Workshop::learn_objects() {
     }
   }
   if (units_.empty() || link_command_.empty()) {
-    return fail(Code::failed, "cannot tell how the simulator is built in " + site_.build.string());
+    return fail(Code::failed,
+                "cannot find Ninja's commands for perdure-sim in " + site_.build.string());
   }
   return {};
 }
@@ -158,7 +160,8 @@ Result<void> Workshop::learn_link() {
     words.erase(words.begin(), words.begin() + 2);
   if (words.size() >= 2 && words.back() == ":") words.resize(words.size() - 2);
   const auto output = std::ranges::find(words, "-o");
-  if (output == words.end()) return fail(Code::failed, "cannot read the link line");
+  if (output == words.end())
+    return fail(Code::failed, "cannot find -o in the link command of perdure-sim");
   *std::next(output) = "%OUT%";
   const auto first = std::ranges::find_if(words, is_object);
   words.insert(first, "%OBJECTS%");
@@ -296,7 +299,7 @@ Workshop::Outcome Workshop::make(const std::vector<Product>& products) const {
   }
   for (const Product& product : products) {
     if (!ran.ok() && !fs::exists(product.output)) {
-      outcome.failed.emplace(product.output, "was not made");
+      outcome.failed.emplace(product.output, "was not built");
     }
   }
   return outcome;
@@ -525,7 +528,8 @@ void Workshop::build_batch(const std::vector<Plant>& plants, std::vector<Planted
     if (outcome.failed.empty()) {
       each.program = folder / target;
     } else {
-      each.why_not = "the batch does not build: " + outcome.failed.begin()->second;
+      each.why_not =
+          "the binary shared by the mutants does not build: " + outcome.failed.begin()->second;
     }
   }
 }
@@ -569,7 +573,7 @@ void Workshop::build_alone(const std::vector<Plant>& plants, std::vector<Planted
       if (found == plant_of.end()) continue;
       Planted& each = planted[found->second];
       each.program.clear();
-      if (said != "was not made" || each.why_not.empty())
+      if (said != "was not built" || each.why_not.empty())
         each.why_not = "does not compile: " + said;
     }
   }
@@ -582,7 +586,7 @@ std::vector<Planted> Workshop::build(const std::vector<Plant>& plants) {
     planted[i].number = static_cast<std::uint32_t>(i + 1);
     for (const Edit& edit : plants[i].edits) {
       if (affected({edit.file}).empty()) {
-        planted[i].why_not = fmt::format("is not part of the simulator: {}", edit.file);
+        planted[i].why_not = fmt::format("is not compiled into the simulator: {}", edit.file);
       }
     }
   }
@@ -590,14 +594,14 @@ std::vector<Planted> Workshop::build(const std::vector<Plant>& plants) {
   const auto is_grafted = [](const Planted& each) {
     return each.form != Form::replacement && each.why_not.empty();
   };
-  say_(fmt::format("planting {} of {} into one program", std::ranges::count_if(planted, is_grafted),
-                   plants.size()));
+  say_(fmt::format("compiling {} of {} mutants into one binary",
+                   std::ranges::count_if(planted, is_grafted), plants.size()));
   weed_batch(plants, planted);
   if (std::ranges::any_of(planted, is_grafted)) build_batch(plants, planted);
   const auto alone = std::ranges::count_if(planted, [](const Planted& each) {
     return each.form == Form::replacement && each.why_not.empty();
   });
-  if (alone > 0) say_(fmt::format("planting {} into programs of their own", alone));
+  if (alone > 0) say_(fmt::format("compiling {} mutants into separate binaries", alone));
   build_alone(plants, planted);
   return planted;
 }

@@ -99,8 +99,9 @@ void Dialogue::check_head() const {
   }
   watch_.mismatched(
       start_.debug_id,
-      fmt::format("the head of its request is for {} and key '{}', not '{}'",
-                  id == nullptr ? "nobody" : *id, key == nullptr ? "" : *key, start_.key));
+      fmt::format(
+          "the request headers name invocation {} and key '{}', but the start message has key '{}'",
+          id == nullptr ? "(none)" : *id, key == nullptr ? "" : *key, start_.key));
 }
 
 std::string Dialogue::header(std::string_view name) const {
@@ -187,7 +188,8 @@ Result<std::optional<Dialogue::Replayed>> Dialogue::replay(
   Replayed next = std::move(journal_.front());
   journal_.pop_front();
   if (std::ranges::find(types, next.type) == types.end()) {
-    watch_.mismatched(start_.debug_id, fmt::format("{} met {}", what, wire::name_of(next.type)));
+    watch_.mismatched(start_.debug_id, fmt::format("the handler issued {}, but the journal has {}",
+                                                   what, wire::name_of(next.type)));
     return over("journal mismatch");
   }
   return std::optional(std::move(next));
@@ -204,7 +206,8 @@ Result<std::optional<std::string>> Dialogue::get(std::string_view key) {
   if (replayed && replayed->type == MessageType::get_eager_state_command) {
     auto stored = wire::decode<wire::GetEagerStateCommand>(replayed->payload);
     if (!stored || stored->key != key) {
-      watch_.mismatched(start_.debug_id, "get of another key");
+      watch_.mismatched(start_.debug_id,
+                        "the handler read a different state key than the journal has");
       return over("journal mismatch");
     }
     const auto* value = std::get_if<wire::Value>(&stored->result);

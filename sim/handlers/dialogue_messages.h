@@ -28,8 +28,10 @@ Result<bool> Dialogue::command(std::string_view what, wire::MessageType type,
   }
   if (replayed->payload != wire::encode(message)) {
     auto stored = wire::decode<Message>(replayed->payload);
-    watch_.mismatched(start_.debug_id, fmt::format("{} met {}", wire::show(message),
-                                                   stored ? wire::show(*stored) : "garbage"));
+    watch_.mismatched(
+        start_.debug_id,
+        fmt::format("the handler issued {}, but the journal has {}", wire::show(message),
+                    stored ? wire::show(*stored) : "an undecodable entry"));
     return over("journal mismatch");
   }
   return false;

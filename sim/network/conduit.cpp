@@ -261,7 +261,7 @@ Result<std::string> Conduit::read(Side side, std::size_t bytes_max, Instant dead
 
 // Tells the writer that there is room again.
 void Conduit::give_back(Side side, std::size_t bytes) {
-  send(side, "room", bytes, bytes, [this, to = other(side), bytes] {
+  send(side, "window update", bytes, bytes, [this, to = other(side), bytes] {
     if (!alive(to)) return;
     at(to).shard->post([network = &network_, id = id_, to, bytes] {
       Conduit* conduit = network->find_conduit(id);

@@ -164,7 +164,7 @@ void PeerLinks::judge(WireId wire, const Place& from, Place at,
   }
   if (before && before->state == State::up) {
     wires_.erase(before->wire);  // of which the dialer knows already that it is over
-    lost(*before, dialer, "it connected anew");
+    lost(*before, dialer, "peer dialed again");
   }
   wires_[wire] = {.ends = {from, at}};
   const Nanos arrival = network_.arrival(*at.host, *from.host);
@@ -192,7 +192,7 @@ void PeerLinks::fence_older(const Place& at, NodeId node, std::uint64_t incarnat
     End* const end = find(at, peer);
     if (!end || end->state != State::up) continue;
     wires_.erase(end->wire);
-    lost(*end, peer, "a later incarnation of it is there");
+    lost(*end, peer, "a newer incarnation of it is there");
   }
 }
 
@@ -414,7 +414,7 @@ void PeerLinks::break_between(const Host& a, const Host& b, std::string_view why
 }
 
 void PeerLinks::silence(const Host& a, const Host& b) {
-  break_between(a, b, "nothing was heard for too long");
+  break_between(a, b, "no data received: peer timeout");
 }
 
 void PeerLinks::silence(const Host& host) {
@@ -437,7 +437,7 @@ void PeerLinks::host_died(const Host& host, Death death) {
     const bool powered = death != Death::power_loss;
     const Nanos delay = powered ? notice() : nanos(host::silence_max) + notice();
     tell_later(wire.ends[other], wire.ends[1 - other].self, id, delay,
-               powered ? "connection was reset" : "nothing was heard for too long");
+               powered ? "connection was reset" : "no data received: peer timeout");
   }
 }
 

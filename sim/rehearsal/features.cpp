@@ -140,7 +140,9 @@ class Features final : public Rehearsal {
     for (const auto& item : items) ++times[item.get<std::string>()];
     for (const auto& [token, count] : times) {
       if (count > 1) client.report("cancelled-once", token, std::to_string(count) + " times");
-      if (!stopped_.contains(token)) client.report("cancelled-by-somebody", token, "by nobody");
+      if (!stopped_.contains(token))
+        client.report("cancelled-by-somebody", token,
+                      "the invocation was cancelled, but no client asked for that");
     }
   }
 
@@ -162,7 +164,9 @@ class Features final : public Rehearsal {
     }
     const Client::Answer answer = client.attach("Flow", token);
     if (accepted.size() != 1) {
-      client.report("promise-is-once", token, fmt::format("{} were accepted", accepted.size()));
+      client.report(
+          "promise-is-once", token,
+          fmt::format("{} completions of the promise were accepted, expected 1", accepted.size()));
     } else if (answer.body != quoted(token + " " + accepted.front())) {
       client.report("promise-is-kept", token, answer.body);
     }

@@ -119,7 +119,7 @@ void play(Rehearsal& rehearsal, Experiment& experiment, Host& node, Stage& stage
 
   node.crash(Death::power_loss);  // so that nothing is only in memory
   node.restart();
-  universe.add_host({.name = "judge", .helper = true}).start(on_shard_0([&](io::World& world) {
+  universe.add_host({.name = "checker", .helper = true}).start(on_shard_0([&](io::World& world) {
     Client client(experiment, world, "judge");
     rehearsal.judge(client);
     stage.judged = true;

@@ -285,16 +285,17 @@ void judge(Experiment& experiment, const Known& known, std::uint64_t clients,
   for (const std::uint64_t value : *known.fetched) {
     const std::uint64_t name = value >> 32, number = value & 0xFFFFFFFF;
     if (name >= 1 && name <= clients && number >= 1 && number <= values) continue;
-    return experiment.report({.check = "nothing-invented",
-                              .subject = "value",
-                              .detail = fmt::format("value {:016x} was never sent", value)});
+    return experiment.report(
+        {.check = "nothing-invented",
+         .subject = "value",
+         .detail = fmt::format("value {:016x} is stored, but no client sent it", value)});
   }
   for (const std::uint64_t value : known.acked) {
     if (known.fetched->contains(value)) continue;
     return experiment.report(
         {.check = "acked-is-durable",
          .subject = "value",
-         .detail = fmt::format("value {} of client {} was answered, but is gone",
+         .detail = fmt::format("value {} of client {} was acknowledged but is lost",
                                value & 0xFFFFFFFF, value >> 32)});
   }
 }

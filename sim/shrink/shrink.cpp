@@ -7,6 +7,8 @@
 
 #include "faults/catalogue.h"
 
+#include "sim/old_names.h"
+
 namespace perdure::sim {
 
 using std::chrono::duration_cast;
@@ -37,11 +39,11 @@ Plan Shrinker::shrink() {
 void Shrinker::drop_kinds() {
   Plan bare = plan_;
   bare.misfortunes.clear();
-  if (!plan_.misfortunes.empty()) accept("without misfortunes", bare);
+  if (!plan_.misfortunes.empty()) accept("without scheduled faults", bare);
   bare = plan_;
   if (bare.mishaps && !bare.mishaps->empty()) {
     bare.mishaps->clear();
-    accept("without mishaps", bare);
+    accept("without point faults", bare);
   }
   std::set<faults::Kind> kinds;
   for (const auto& each : plan_.misfortunes) kinds.insert(kind_of(each.fault));
@@ -65,12 +67,12 @@ void Shrinker::calm_weather() {
   if (plan_.weather.empty()) return;
   Plan fair = plan_;
   fair.weather.clear();
-  if (accept("in fair weather", std::move(fair))) return;
+  if (accept("without background faults", std::move(fair))) return;
   const auto names = plan_.weather;
   for (const auto& [name, value] : names) {
     Plan candidate = plan_;
     candidate.weather.erase(name);
-    accept("with ordinary " + name, std::move(candidate));
+    accept("with default " + name, std::move(candidate));
   }
 }
 
@@ -78,12 +80,12 @@ void Shrinker::simplify_world() {
   if (plan_.pick != Pick::first) {
     Plan candidate = plan_;
     candidate.pick = Pick::first;
-    accept("fibers in their order", std::move(candidate));
+    accept("fibers in FIFO order", std::move(candidate));
   }
   if (plan_.framed_http != false) {
     Plan candidate = plan_;
     candidate.framed_http = false;
-    accept("http at message level", std::move(candidate));
+    accept("HTTP as whole messages", std::move(candidate));
   }
   const auto settings = plan_.settings;
   for (const auto& [name, value] : settings) {
@@ -98,7 +100,7 @@ void Shrinker::fewer_operations() {
   if (plan_.settings.contains("tour.tourists") && plan_.settings["tour.tourists"] > 0) {
     Plan candidate = plan_;
     candidate.settings["tour.tourists"] = 0;
-    accept("without tourists", std::move(candidate));
+    accept("without the feature workload", std::move(candidate));
   }
   // Fewer clients first: halves what there is to leave out.
   while (plan_.settings.contains("workload.clients") && plan_.settings["workload.clients"] > 1) {
@@ -129,7 +131,7 @@ void Shrinker::fewer_operations() {
   const auto kept = minimal<std::string>(
       tokens, [&](const std::vector<std::string>& some) { return fails_(without_others(some)); });
   if (kept.size() < tokens.size()) {
-    accept(fmt::format("{} operations", kept.size()), without_others(kept));
+    accept(fmt::format("fewer operations (keeping {})", kept.size()), without_others(kept));
   }
 }
 
@@ -142,7 +144,7 @@ void Shrinker::fewer_misfortunes() {
   const auto kept = minimal<faults::Misfortune>(
       plan_.misfortunes, [&](const faults::Schedule& some) { return fails_(with(some)); });
   if (kept.size() < plan_.misfortunes.size()) {
-    accept(fmt::format("{} misfortunes", kept.size()), with(kept));
+    accept(fmt::format("fewer scheduled faults (keeping {})", kept.size()), with(kept));
   }
 }
 
@@ -156,7 +158,7 @@ void Shrinker::fewer_mishaps() {
   const auto kept = minimal<faults::Mishap>(
       *plan_.mishaps, [&](const std::vector<faults::Mishap>& some) { return fails_(with(some)); });
   if (kept.size() < plan_.mishaps->size()) {
-    accept(fmt::format("{} mishaps", kept.size()), with(kept));
+    accept(fmt::format("fewer point faults (keeping {})", kept.size()), with(kept));
   }
 }
 
@@ -166,10 +168,10 @@ void Shrinker::smaller_numbers() {
       Plan candidate = plan_;
       std::uint64_t& value = candidate.settings[name];
       value = std::max(least, value / 2);
-      if (accept("less " + name, std::move(candidate))) continue;
+      if (accept("lower " + current_setting_name(name), std::move(candidate))) continue;
       candidate = plan_;
       --candidate.settings[name];
-      if (!accept("less " + name, std::move(candidate))) return;
+      if (!accept("lower " + current_setting_name(name), std::move(candidate))) return;
     }
   };
   lower("cluster.nodes", 1);
@@ -196,7 +198,7 @@ void Shrinker::shorter() {
   while (plan_.settings.contains("time.chaos_ms") && plan_.settings["time.chaos_ms"] > 200) {
     Plan candidate = plan_;
     candidate.settings["time.chaos_ms"] /= 2;
-    if (!accept("a shorter chaos", std::move(candidate))) return;
+    if (!accept("shorter fault phase", std::move(candidate))) return;
   }
 }
 
@@ -208,7 +210,7 @@ void Shrinker::round() {
       const Duration whole = milliseconds(at / milliseconds(grain_ms) * grain_ms);
       if (whole == at) break;
       at = whole;
-      if (accept("at a round time", std::move(candidate))) break;
+      if (accept("rounded fault time", std::move(candidate))) break;
     }
   }
 }

@@ -216,7 +216,7 @@ class MemFamily final : public io::Family {
 
 Result<std::unique_ptr<io::Family>> MemTables::open(std::string_view family) {
   if (shard_.host().tables().rotten.contains(family)) {
-    return fail(Code::corrupt, std::string(family) + " has rotted");
+    return fail(Code::corrupt, std::string(family) + " is corrupt");
   }
   const bool opened_once = open_.insert(std::string(family)).second;
   CHECK(opened_once);

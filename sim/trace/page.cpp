@@ -98,7 +98,7 @@ class PageData {
       const auto index = static_cast<std::size_t>(what);
       out[index] = true;
       total -= counts[index];
-      left_out_ += (left_out_.empty() ? "left out, there were too many: " : ", ") +
+      left_out_ += (left_out_.empty() ? "omitted to limit the page size: " : ", ") +
                    std::string(name_of(what));
     }
     for (std::uint64_t number = 1; number <= story_.size(); ++number) {

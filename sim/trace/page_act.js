@@ -10,16 +10,16 @@ const signOf = (i) => (SIGNS[D.kinds[what[i]]] || ['·'])[0];
   document.title = `${failed ? '✘' : '✔'} ${a.scenario} ${a.seed}`;
   $('chip').textContent = failed ? 'failed' : 'passed';
   $('chip').classList.toggle('failed', failed);
-  $('headline').textContent = failed ? `${a.check} · ${a.subject}` : 'Every check held';
+  $('headline').textContent = failed ? `${a.check} · ${a.subject}` : 'All checks passed';
   $('detail').textContent = failed ? a.detail : a.tale;
   $('to-verdict').hidden = D.verdict < 0;
   const facts = [
-    ['what ran', `${esc(a.scenario)}: ${esc(a.tale)}`],
-    ['drawn', esc(a.drawn)],
+    ['scenario', `${esc(a.scenario)}: ${esc(a.tale)}`],
+    ['setup', esc(a.drawn)],
     ['run', `seed ${a.seed}, ${a.events.toLocaleString('en')} events, ${(a.time / 1e9).toFixed(3)} simulated seconds${failed ? `; failed at event ${a.found_at_event} (${fmtTime(a.found_at)})` : ''}`],
-    ['again', `<code id="replay">perdure-sim replay ${esc(a.token)}</code> <button class="quiet" id="copy">copy</button>`],
+    ['replay', `<code id="replay">perdure-sim replay ${esc(a.token)}</code> <button class="quiet" id="copy">copy</button>`],
   ];
-  if (a.schedule.length) facts.push(['misfortunes', `<details><summary>${a.schedule.length} drawn${a.schedule.length ? ', as a list' : ''}</summary><ol>${a.schedule.map((s) => `<li>${esc(s)}</li>`).join('')}</ol></details>`]);
+  if (a.schedule.length) facts.push(['scheduled faults', `<details><summary>show all ${a.schedule.length}</summary><ol>${a.schedule.map((s) => `<li>${esc(s)}</li>`).join('')}</ol></details>`]);
   $('facts').innerHTML = facts.map(([k, v]) => `<dt>${k}</dt><dd>${v}</dd>`).join('');
   $('facts').addEventListener('toggle', () => resize(), true);
   $('copy').onclick = () => navigator.clipboard?.writeText($('replay').textContent).then(() => { $('copy').textContent = 'copied'; });
@@ -30,7 +30,7 @@ function choose(i, near) {
   chosen = i;
   const box = $('about-moment');
   if (i < 0) {
-    box.innerHTML = '<p class="cap">Click anything, or press <kbd>n</kbd> for the next transition. What led to it is drawn in red, and told here.</p>';
+    box.innerHTML = '<p class="cap">Click the timeline, or press <kbd>n</kbd> for the next main entry. Its causes are drawn in red and listed here.</p>';
     drawRows();
     return redraw();
   }
@@ -41,8 +41,8 @@ function choose(i, near) {
   const more = D.more[i];
   box.innerHTML = `<p class="cap mono">${fmtTime(at[i])} · event ${event[i]}</p><p class="now">${signOf(i)} ${esc(wordsOf(i))}</p>` +
     (more ? `<pre>${esc(more)}</pre>` : '') +
-    (chain.length ? `<p class="cap">because, going back</p><ol class="chain">${chain.map(item).join('')}</ol>` : '<p class="cap">Nothing before it: the run began so.</p>') +
-    (effects.length ? `<p class="cap">and what it led to</p><ol class="chain effects">${effects.map(item).join('')}</ol>` : '');
+    (chain.length ? `<p class="cap">Causes, latest first</p><ol class="chain">${chain.map(item).join('')}</ol>` : '<p class="cap">No recorded cause.</p>') +
+    (effects.length ? `<p class="cap">Effects</p><ol class="chain effects">${effects.map(item).join('')}</ol>` : '');
   box.scrollTop = 0;
   box.querySelectorAll('li').forEach((li) => { li.onclick = () => choose(+li.dataset.i); });
   show(i, near);

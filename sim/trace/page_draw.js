@@ -33,24 +33,24 @@ for (let k = 0, reach = 0; k < D.messages.length; ++k) D.messages[k].reach = rea
 
 // --- what is drawn -------------------------------------------------------------------
 const SIGNS = {
-  fault: ['⚡', 'misfortune begins', '--fault-ink'], fault_end: ['☼', 'misfortune over, or healed', '--fault-ink'],
-  up: ['▲', 'process up', '--good'], down: ['▼', 'process gone', '--bad'],
-  role: ['★', 'leads, or leads no longer', '--role'], mark: ['◆', 'the engine said so', '--ink'],
+  fault: ['⚡', 'fault begins', '--fault-ink'], fault_end: ['☼', 'fault ends', '--fault-ink'],
+  up: ['▲', 'process started', '--good'], down: ['▼', 'process stopped', '--bad'],
+  role: ['★', 'leadership changed', '--role'], mark: ['◆', 'server log event', '--ink'],
   commit: ['●', 'record committed', '--commit'], apply: ['✓', 'record applied', '--commit'],
   append: ['⊕', 'record appended', '--commit'], seal: ['■', 'loglet sealed', '--role'],
-  trim: ['✁', 'log trimmed', '--commit'], invoke: ['▶', 'a client asks', '--answered'],
-  retry: ['↻', 'asks again', '--answered'], answer: ['◀', 'is told', '--answered'],
-  check: ['✘', 'a check failed', '--bad'], send: ['→', 'sent', '--message'],
-  arrive: ['←', 'arrived', '--message'], drop: ['✂', 'lost on its way', '--warn'],
-  disk: ['▤', 'disk asked or answered', '--soft'], spawn: ['+', 'fiber started', '--soft'],
-  cancel: ['⊗', 'fiber told to give up', '--soft'], digest: ['#', 'digest', '--soft'],
+  trim: ['✁', 'log trimmed', '--commit'], invoke: ['▶', 'client request', '--answered'],
+  retry: ['↻', 'client retry', '--answered'], answer: ['◀', 'client response', '--answered'],
+  check: ['✘', 'a check failed', '--bad'], send: ['→', 'message sent', '--message'],
+  arrive: ['←', 'message received', '--message'], drop: ['✂', 'message lost', '--warn'],
+  disk: ['▤', 'disk request or completion', '--soft'], spawn: ['+', 'fiber started', '--soft'],
+  cancel: ['⊗', 'fiber cancelled', '--soft'], digest: ['#', 'digest', '--soft'],
 };
 const GROUPS = [
-  ['faults', 'misfortunes', '--fault', []],
+  ['faults', 'faults', '--fault', []],
   ['ops', 'operations', '--answered', []],
-  ['roles', 'roles', '--role', []],
-  ['marks', 'marks', '--ink', ['mark', 'role', 'seal', 'trim', 'check']],
-  ['log', 'log and apply', '--commit', ['append', 'commit', 'apply']],
+  ['roles', 'leaders', '--role', []],
+  ['marks', 'log events', '--ink', ['mark', 'role', 'seal', 'trim', 'check']],
+  ['log', 'records', '--commit', ['append', 'commit', 'apply']],
   ['messages', 'messages', '--message', []],
   ['disk', 'disk', '--soft', ['disk', 'drop']],
 ];
@@ -75,7 +75,7 @@ const faultRows = [];
   });
   const busy = new Set([...D.lives, ...D.ops, ...D.messages.slice(0, 20000)].map((s) => s.host));
   const roleRows = (h) => new Set(D.roles.filter((r) => r.host === h).map((r) => r.of)).size;
-  if (D.faults.length) lanes.push({ kind: 'faults', name: 'misfortunes', rows: Math.min(ends.length, 5) || 1 });
+  if (D.faults.length) lanes.push({ kind: 'faults', name: 'faults', rows: Math.min(ends.length, 5) || 1 });
   D.hosts.forEach((h, i) => { if (i && !h.helper) lanes.push({ kind: 'node', name: h.name, host: i, roles: Math.min(roleRows(i), 8) }); });
   const has = (i) => D.ops.some((o) => o.host === i);
   D.hosts.forEach((h, i) => { if (i && h.helper && !has(i) && busy.has(i)) lanes.push({ kind: 'helper', name: h.name, host: i }); });
@@ -219,8 +219,8 @@ function drawLives(g) {
     last[life.host] = life;
     if (!inView(life)) continue;
     const [x0, x1] = bar(g, life, y, h, C.up, node ? C['up-edge'] : null);
-    if (node) label(g, 'process ' + life.incarnation, x0, x1, y + 13, C.ink);
-    drawn.push({ x0, x1, y0: y, y1: y + h, i: life.begin, text: `${lane.name}, process ${life.incarnation}\nup from ${fmtTime(life.from)} to ${life.end < 0 ? 'the end of the run' : fmtTime(life.to) + (life.power ? ', when the power went' : ', when it crashed')}` });
+    if (node) label(g, 'incarnation ' + life.incarnation, x0, x1, y + 13, C.ink);
+    drawn.push({ x0, x1, y0: y, y1: y + h, i: life.begin, text: `${lane.name}, incarnation ${life.incarnation}\nup from ${fmtTime(life.from)} to ${life.end < 0 ? 'the end of the run' : fmtTime(life.to) + (life.power ? ', when it lost power' : ', when it crashed')}` });
   }
   for (const h of Object.keys(last)) if (last[h].end >= 0 && laneOf[h].kind === 'node') gap(g, last[h], END, laneOf[h].y + 12, 24);
 }
@@ -258,7 +258,7 @@ function drawFaults(g) {
   });
   for (const t of D.healed) if (t >= from && t <= to) {
     g.strokeStyle = C.good; g.setLineDash([5, 4]); g.beginPath(); g.moveTo(x(t), AXIS); g.lineTo(x(t), H); g.stroke(); g.setLineDash([]);
-    label(g, 'healed', x(t), x(t) + 70, lane ? lane.y + lane.h - 8 : AXIS + 8, C.good);
+    label(g, 'faults stop', x(t), x(t) + 70, lane ? lane.y + lane.h - 8 : AXIS + 8, C.good);
   }
 }
 
@@ -293,7 +293,7 @@ function drawMessages(g) {
     if (m.to >= from && m.host !== m.toHost && laneOf[m.host] && laneOf[m.toHost]) inside.push(m);
   }
   const every = Math.max(1, Math.ceil(inside.length / drawable));
-  messageNote = inside.length === 0 ? 'no messages here' : every === 1 ? `${inside.length} messages` : `one in ${every} of ${inside.length} messages`;
+  messageNote = inside.length === 0 ? 'no messages in view' : every === 1 ? `${inside.length} messages` : `one in ${every} of ${inside.length} messages`;
   const few = inside.length < 120;
   g.lineWidth = 1; g.strokeStyle = g.fillStyle = C.message;
   // Always the same ones, wherever one looks: by their own number.
@@ -308,7 +308,7 @@ function drawMessages(g) {
 }
 
 const OUTCOME = ['answered', 'refused', 'unknown', 'open'];
-const OUTCOME_WORDS = ['answered', 'refused', 'fate unknown', 'never answered'];
+const OUTCOME_WORDS = ['answered', 'refused', 'outcome unknown', 'never answered'];
 function drawOperations(g) {
   for (const op of D.ops) {
     const lane = laneOf[op.host];
@@ -317,7 +317,7 @@ function drawOperations(g) {
     const [x0, x1] = bar(g, op, y, h, C[OUTCOME[op.outcome]]);
     g.fillStyle = C.lane; g.fillRect(x1 - .5, y, .5, h);
     label(g, op.name + (op.retries ? ' ↻' + op.retries : ''), x0, x1, y + h / 2 + .5, '#fff');
-    drawn.push({ x0, x1: Math.max(x1, x0 + 3), y0: y, y1: y + h, i: op.begin, text: `${op.name} ${op.detail}\n${OUTCOME_WORDS[op.outcome]} after ${((op.to - op.from) / 1e6).toFixed(2)} ms${op.retries ? ', asked ' + (op.retries + 1) + ' times' : ''}` });
+    drawn.push({ x0, x1: Math.max(x1, x0 + 3), y0: y, y1: y + h, i: op.begin, text: `${op.name} ${op.detail}\n${OUTCOME_WORDS[op.outcome]} after ${((op.to - op.from) / 1e6).toFixed(2)} ms${op.retries ? ', ' + (op.retries + 1) + ' attempts' : ''}` });
   }
 }
 

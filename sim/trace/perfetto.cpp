@@ -26,7 +26,7 @@ class Writer {
   std::string write() {
     name_rows();
     for (const LifeSpan& life : spans_.lives) {
-      slice(life, life_row, fmt::format("process {}", life.incarnation),
+      slice(life, life_row, fmt::format("incarnation {}", life.incarnation),
             {{"ended", life.end == 0     ? "not"
                        : life.power_lost ? "power loss"
                                          : "crash"}});

@@ -70,10 +70,12 @@ void put(std::string& out, const M& message) {
 
 template <class M>
 Result<M> take(std::string_view& rest) {
-  if (rest.size() < 4) return fail(Code::corrupt, "the story is cut off");
+  if (rest.size() < 4)
+    return fail(Code::corrupt, "the trace file is truncated; write it again with `trace --out`");
   const auto size = get_be<std::uint32_t>(rest);
   rest.remove_prefix(4);
-  if (rest.size() < size) return fail(Code::corrupt, "the story is cut off");
+  if (rest.size() < size)
+    return fail(Code::corrupt, "the trace file is truncated; write it again with `trace --out`");
   const std::string_view bytes = rest.substr(0, size);
   rest.remove_prefix(size);
   return wire::decode<M>(bytes);
@@ -144,7 +146,9 @@ Result<Moment> moment_of(const Line& line, const Moment& before, std::uint64_t n
                          std::size_t texts, std::size_t hosts) {
   const bool sound = line.what < what_count && line.back < number && line.name < texts &&
                      line.detail < texts && line.host < hosts && line.level <= 3;
-  if (!sound) return fail(Code::corrupt, "a moment of the story makes no sense");
+  if (!sound)
+    return fail(Code::corrupt,
+                "the trace file has an invalid entry; write it again with `trace --out`");
   return Moment{.event = before.event + line.event,
                 .at = before.at + line.at,
                 .cause = line.back == 0 ? 0 : number - line.back,
@@ -189,7 +193,8 @@ std::string to_bytes(const Story& story) {
 bool is_story(std::string_view bytes) { return bytes.starts_with(magic); }
 
 Result<Story> from_bytes(std::string_view bytes) {
-  if (!is_story(bytes)) return fail(Code::corrupt, "not a story");
+  if (!is_story(bytes))
+    return fail(Code::corrupt, "the file is not a trace written by `trace --out`");
   bytes.remove_prefix(magic.size());
   Story story;
   TRY(head, take<Head>(bytes));
@@ -214,7 +219,10 @@ Result<Story> from_bytes(std::string_view bytes) {
 Result<void> write_file(const std::string& path, std::string_view bytes) {
   std::ofstream out(path, std::ios::binary);
   out.write(bytes.data(), static_cast<std::streamsize>(bytes.size()));
-  if (!out.flush()) return fail(Code::failed, "cannot write " + path);
+  if (!out.flush())
+    return fail(Code::failed,
+                "cannot write " + path +
+                    "; check that its directory exists, is writable and has free space");
   return {};
 }
 

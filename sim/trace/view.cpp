@@ -98,8 +98,8 @@ std::string what_happened(const Story& story, const Moment& moment) {
     case What::disk:
       if (is_answer_of_disk(moment)) text += "  done";
       break;
-    case What::timer: text = "a deadline is due"; break;
-    case What::turn: text = "turn"; break;
+    case What::timer: text = "timer fired"; break;
+    case What::turn: text = "event loop turn"; break;
     default: break;
   }
   return text;
@@ -170,7 +170,7 @@ Result<void> choose_kinds(Choice& choice, std::string_view list) {
       for (std::size_t i = 0; i < what_count; ++i) {
         known += ", " + std::string(name_of(static_cast<What>(i)));
       }
-      return fail(Code::invalid, fmt::format("no kind is called '{}'; there are: {}", name, known));
+      return fail(Code::invalid, fmt::format("unknown --kind '{}'; use any of: {}", name, known));
     }
     choice.kinds.insert(*what);
   }
@@ -236,30 +236,30 @@ std::string words_of(const Story& story, std::uint64_t number) {
   const std::string what = what_happened(story, moment);
   const std::string who = who_of(story, moment);
   switch (moment.what) {
-    case What::turn: return fmt::format("{} took a turn", who);
-    case What::timer: return fmt::format("a deadline of {} was due", who);
-    case What::spawn: return fmt::format("it started the fiber '{}'", what);
-    case What::resume: return fmt::format("the fiber '{}' of {} ran on", what, who);
-    case What::park: return fmt::format("the fiber '{}' of {} stopped", what, who);
-    case What::cancel: return fmt::format("it told the fiber '{}' to give up", what);
+    case What::turn: return fmt::format("{} ran a turn of its event loop", who);
+    case What::timer: return fmt::format("a timer fired on {}", who);
+    case What::spawn: return fmt::format("fiber '{}' was started", what);
+    case What::resume: return fmt::format("fiber '{}' resumed on {}", what, who);
+    case What::park: return fmt::format("fiber '{}' yielded on {}", what, who);
+    case What::cancel: return fmt::format("fiber '{}' was cancelled", what);
     case What::send: return fmt::format("{} sent {}", who, what);
-    case What::arrive: return fmt::format("{} was reached by {}", who, what);
-    case What::drop: return fmt::format("lost on its way: {}", what);
+    case What::arrive: return fmt::format("{} received {}", who, what);
+    case What::drop: return fmt::format("the network dropped {}", what);
     case What::disk:
-      return is_answer_of_disk(moment) ? fmt::format("the disk of {} answered: {}", who, what)
-                                       : fmt::format("{} asked its disk: {}", who, what);
-    case What::tables: return fmt::format("the tables of {} answered", who);
-    case What::objects: return fmt::format("the bucket answered {}", who);
-    case What::fault: return fmt::format("misfortune: {}", what);
-    case What::fault_end: return fmt::format("over: {}", what);
+      return is_answer_of_disk(moment) ? fmt::format("the disk of {} completed: {}", who, what)
+                                       : fmt::format("{} issued a disk request: {}", who, what);
+    case What::tables: return fmt::format("a table operation completed on {}", who);
+    case What::objects: return fmt::format("the object store responded to {}", who);
+    case What::fault: return fmt::format("fault injected: {}", what);
+    case What::fault_end: return fmt::format("fault ended: {}", what);
     case What::up: return fmt::format("{} started", who);
     case What::down: return fmt::format("{}: {}", who, story.text(moment.detail));
-    case What::invoke: return fmt::format("{} asked: {}", who, what);
-    case What::retry: return fmt::format("{} asked again: {}", who, what);
-    case What::answer: return fmt::format("{} was told: {}", who, what);
-    case What::check: return fmt::format("wrong: {}", what);
-    case What::nemesis: return "the nemesis acted";
-    default: return fmt::format("{} said {}", who, what);
+    case What::invoke: return fmt::format("{} sent request: {}", who, what);
+    case What::retry: return fmt::format("{} retried: {}", who, what);
+    case What::answer: return fmt::format("{} got response: {}", who, what);
+    case What::check: return fmt::format("check failed: {}", what);
+    case What::nemesis: return "the fault injector ran";
+    default: return fmt::format("{} logged {}", who, what);
   }
 }
 
@@ -283,12 +283,15 @@ std::string json_of(const Story& story, std::uint64_t number) {
 
 std::string opening_of(const Story& story) {
   const About& about = story.about;
-  return fmt::format("{}: {}\nseed {}, build {}\ndrawn: {}\n", about.scenario, about.tale,
-                     about.seed, about.build, about.drawn);
+  return fmt::format(
+      "{}: {}\n"
+      "seed {}, build {}\n"
+      "setup: {}\n",
+      about.scenario, about.tale, about.seed, about.build, about.drawn);
 }
 
 std::string column_heads() {
-  return fmt::format("{:>12} {:>8}  {:<10} {}\n", "time s", "event", "who", "what");
+  return fmt::format("{:>12} {:>8}  {:<10} {}\n", "time (s)", "event", "host", "what happened");
 }
 
 std::string verdict_of(const Story& story) {

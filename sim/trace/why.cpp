@@ -8,20 +8,18 @@ namespace perdure::sim::trace {
 
 namespace {
 
-// Says nothing that the links around it do not say.
+// Scheduler steps are omitted, and so is a send that the line of its arrival already describes.
 bool idle_link(const Story& story, std::uint64_t number, std::uint64_t effect) {
-  const Moment& moment = story.moment(number);
-  switch (moment.what) {
+  switch (story.moment(number).what) {
     case What::turn:
     case What::timer:
+    case What::spawn:
+    case What::resume:
     case What::park:
+    case What::cancel:
+    case What::nemesis:
     case What::tables:
     case What::objects: return true;
-    case What::resume: {
-      // Of one fiber's step and what it did, what it did is enough.
-      const Moment& next = story.moment(effect);
-      return next.what != What::resume && next.what != What::spawn;
-    }
     case What::send: return story.moment(effect).what == What::arrive;
     default: return false;
   }
@@ -55,12 +53,13 @@ std::string why(const Story& story, std::uint64_t number, std::size_t links_max,
   std::string text;
   std::size_t shown = 0, folded = 0;
   for (std::size_t i = 0; i < chain.size(); ++i) {
-    if (!all && i > 0 && i + 1 < chain.size() && idle_link(story, chain[i], chain[i - 1])) {
+    if (!all && i > 0 && idle_link(story, chain[i], chain[i - 1])) {
       ++folded;
       continue;
     }
     if (shown++ == links_max) {
-      text += fmt::format("  … and {} causes before\n", chain.size() - i);
+      text += fmt::format("({} earlier steps not shown; raise --links to see them)\n",
+                          chain.size() - i);
       break;
     }
     const Moment& moment = story.moment(chain[i]);
@@ -69,8 +68,7 @@ std::string why(const Story& story, std::uint64_t number, std::size_t links_max,
                         moment.event, lead, colour && i == 0 ? "\x1b[1m" : "",
                         words_of(story, chain[i]), colour && i == 0 ? "\x1b[0m" : "");
   }
-  if (folded > 0)
-    text += fmt::format("({} turns and steps between left out; --all shows them)\n", folded);
+  if (folded > 0) text += fmt::format("({} scheduler steps omitted; --all shows them)\n", folded);
   return text;
 }
 

@@ -2,13 +2,11 @@
 //
 // Why did that happen?  From a moment back along the causes, to where the run began:
 //
-//     event 84131  n1 was told by client2 ...
-//      because     client2 sent POST /Counter/k1/add
-//      because     the fiber 'main' of client2 ran on
-//      because     client2 asked: add k1 c2-7
+//     12.004840  84131  client2 received the response to add k1 c2-7: 3
+//     12.004840  84131  because client2 received bytes from n1, 96 bytes
+//     12.001102  84077  because n1 logged log.committed
 //
-// Turns, parks and steps of one fiber that say nothing new are folded, unless all of
-// them are asked for.
+// Scheduler steps (turns, timers, fiber switches) are omitted unless `all` is set.
 #pragma once
 
 #include <cstdint>

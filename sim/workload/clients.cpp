@@ -135,10 +135,11 @@ struct Workload::Client {
     const bool is_behind =
         answer.status == 404 && answer.body.find("make sure to register") != std::string::npos;
     if (is_behind) return;
-    workload.experiment_.report({.check = "refused-wrongly",
-                                 .subject = std::string(name_of(operation.verb)),
-                                 .detail = fmt::format("{} was answered {} '{}'", operation.token,
-                                                       answer.status, answer.body.substr(0, 200))});
+    workload.experiment_.report(
+        {.check = "refused-wrongly",
+         .subject = std::string(name_of(operation.verb)),
+         .detail = fmt::format("{} was rejected with status {} '{}'", operation.token,
+                               answer.status, answer.body.substr(0, 200))});
   }
 
   // Until an answer, or until it is given up.  False: this client's process ends.
@@ -255,7 +256,7 @@ void Workload::tell(History::Step step, std::size_t number, const Operation& ope
   if (step == History::Step::returned) {
     told.what = trace::What::answer;
     told.b = operation.fate == Fate::answered ? 0 : operation.fate == Fate::refused ? 1 : 2;
-    detail += told.b == 2 ? ": fate unknown" : ": " + operation.answer;
+    detail += told.b == 2 ? ": outcome unknown" : ": " + operation.answer;
   }
   told.detail = detail;
   const std::uint64_t moment = universe.recorder.tell(told);

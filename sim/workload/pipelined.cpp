@@ -17,7 +17,7 @@ namespace {
 constexpr std::string_view line_end = "\r\n";
 
 Error not_http(std::string_view what) {
-  return {Code::conflict, "not HTTP: " + std::string(what.substr(0, 100))};
+  return {Code::conflict, "invalid HTTP response: " + std::string(what.substr(0, 100))};
 }
 
 std::string text_of(const Pipelined& request, const std::string& authority) {
@@ -63,7 +63,7 @@ class Answers {
           TRY(size, chunk_size());
           TRY(chunk, take(size));
           TRY(after, line());
-          if (!after.empty()) return std::unexpected(not_http("behind a chunk " + after));
+          if (!after.empty()) return std::unexpected(not_http("data after a chunk: " + after));
           if (size == 0) return answer;
           answer.body += chunk;
         }
@@ -78,7 +78,7 @@ class Answers {
   Result<void> more() {
     std::array<std::byte, 2048> bytes;
     TRY(count, stream_.read(bytes, deadline_));
-    if (count == 0) return fail(Code::failed, "the other side ended");
+    if (count == 0) return fail(Code::failed, "the server closed the connection");
     came_.append(reinterpret_cast<const char*>(bytes.data()), count);
     return {};
   }
@@ -100,7 +100,7 @@ class Answers {
     std::size_t size = 0;
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), size, 16);
     if (error != std::errc() || end != text.data() + text.size()) {
-      return std::unexpected(not_http("a chunk of " + text));
+      return std::unexpected(not_http("chunk size " + text));
     }
     return size;
   }
@@ -111,7 +111,7 @@ class Answers {
       TRY(text, line());
       if (text.empty()) return length;
       const std::size_t colon = text.find(": ");
-      if (colon == std::string::npos) return std::unexpected(not_http("a header " + text));
+      if (colon == std::string::npos) return std::unexpected(not_http("header " + text));
       const std::string_view name = std::string_view(text).substr(0, colon);
       const std::string_view value = std::string_view(text).substr(colon + 2);
       if (name == "x-restate-id") answer.invocation = value;

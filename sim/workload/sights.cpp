@@ -29,9 +29,8 @@ bool Tour::Tourist::count() {
   if (!count) return false;
   const std::uint64_t most = tour_.history_.sent_adds(key);
   const std::uint64_t value = number_of(*count);
-  return claim(
-      value >= least && value <= most, "stale-read", "count",
-      fmt::format("{} stands at {}, between {} and {} are right", key, value, least, most));
+  return claim(value >= least && value <= most, "stale-read", "count",
+               fmt::format("counter {} is {}, expected {} to {}", key, value, least, most));
 }
 
 bool Tour::Tourist::list() {
@@ -42,12 +41,13 @@ bool Tour::Tourist::list() {
   if (items->status != 200) return true;
   std::string& last = lists_[key];
   claim(items->body.starts_with(last), "stale-read", "list",
-        fmt::format("{} was '{}' and is '{}'", key, last, items->body));
+        fmt::format("list {} was '{}' and is now '{}'", key, last, items->body));
   last = items->body;
   const std::string all = "," + items->body + ",";
   for (const std::string& token : answered) {
     claim(all.find("," + token + ",") != all.npos, "stale-read", "list",
-          fmt::format("{} was in {} before, and is not seen", token, key));
+          fmt::format("{} was acknowledged as part of list {}, but a later read lacks it", token,
+                      key));
   }
   return true;
 }
@@ -66,7 +66,7 @@ bool Tour::Tourist::hold() {
       call("/Map/" + key + "/hold/send" + later, fmt::format("{} {}", ms, token_), token_);
   if (!sent) return false;
   if (!claim(sent->status == 202 && !sent->invocation.empty(), "stable-answers", "hold",
-             fmt::format("answered {} '{}'", sent->status, sent->body)) ||
+             fmt::format("unexpected response {} '{}'", sent->status, sent->body)) ||
       sent->status != 202) {
     return true;
   }
@@ -91,7 +91,8 @@ bool Tour::Tourist::hold() {
   const bool stopped = outcome->status == 409 || outcome->status == 404;
   claim((outcome->status == 200 && outcome->body == token_) || (stopped && may_be_stopped),
         "stable-answers", "hold",
-        fmt::format("after '{}' the outcome is {} '{}'", verb, outcome->status, outcome->body));
+        fmt::format("after '{}' the invocation has the unexpected result {} '{}'", verb,
+                    outcome->status, outcome->body));
   // Who was stopped in the queue is not kept, and may be begun by a late duplicate.
   if (outcome->status == 404) return true;
   const auto again = get("/restate/invocation/" + sent->invocation + "/attach");
@@ -100,8 +101,8 @@ bool Tour::Tourist::hold() {
   if (verb == "signal" && stopped && again->status == 404) return true;
   return claim(again->status == outcome->status && again->body == outcome->body, "stable-answers",
                "hold",
-               fmt::format("the outcome was {} '{}' and is {} '{}'", outcome->status, outcome->body,
-                           again->status, again->body));
+               fmt::format("the result changed from {} '{}' to {} '{}'", outcome->status,
+                           outcome->body, again->status, again->body));
 }
 
 // By hand, or by a handler's signal, which is a cancel too.
@@ -166,7 +167,8 @@ bool Tour::Tourist::flow() {
   const auto again = call(path + "/run", token_, "");
   if (!again) return false;
   claim(again->status == 409, "exactly-once", "flow",
-        fmt::format("a second run was answered {} '{}'", again->status, again->body));
+        fmt::format("a second run of the workflow returned {} '{}', expected 409", again->status,
+                    again->body));
   const auto look = call(path + "/look", "", "");
   if (!look) return false;
   expect(*look, "flow", breaks ? "-" : value);
@@ -212,7 +214,7 @@ bool Tour::Tourist::map() {
     return true;
   }
   return claim(false, "stable-answers", "map",
-               fmt::format("answered {} '{}'", answer->status, answer->body));
+               fmt::format("unexpected response {} '{}'", answer->status, answer->body));
 }
 
 bool Tour::Tourist::fan() {
@@ -223,7 +225,7 @@ bool Tour::Tourist::fan() {
   for (std::uint64_t n = 1; n <= width; ++n) expected += fmt::format("{},", n);
   if (answer->status == 200 && answer->body != expected) {
     return claim(false, "exactly-once", "fan",
-                 fmt::format("answered '{}', not '{}'", answer->body, expected));
+                 fmt::format("the response was '{}', expected '{}'", answer->body, expected));
   }
   return expect(*answer, "fan", expected);
 }
@@ -233,11 +235,12 @@ bool Tour::Tourist::failing() {
   if (!answer) return false;
   const bool right = answer->status == 409 && answer->body.find(token_) != std::string::npos;
   claim(right, "stable-answers", "failing",
-        fmt::format("answered {} '{}'", answer->status, answer->body));
+        fmt::format("unexpected response {} '{}'", answer->status, answer->body));
   const auto again = call("/Fan/failing", token_, token_);
   if (!again) return false;
-  return claim(again->status == answer->status && again->body == answer->body, "stable-answers",
-               "failing", fmt::format("answered '{}', then '{}'", answer->body, again->body));
+  return claim(
+      again->status == answer->status && again->body == answer->body, "stable-answers", "failing",
+      fmt::format("the response was '{}' at first and '{}' later", answer->body, again->body));
 }
 
 bool Tour::Tourist::big() {
@@ -274,7 +277,7 @@ bool Tour::Tourist::race() {
   if (!answer) return false;
   if (tour_.clocks_are_right()) {
     claim(tour_.now() + clock_tolerance >= begin + ms * 1'000'000, "timer-early", "race",
-          fmt::format("{} ms were over after {} ms", ms, (tour_.now() - begin) / 1'000'000));
+          fmt::format("a timer of {} ms fired after {} ms", ms, (tour_.now() - begin) / 1'000'000));
   }
   return expect(*answer, "race", token_) && is_known_everywhere(*answer, "race");
 }
@@ -321,7 +324,8 @@ bool Tour::Tourist::output() {
   if (!again) return false;
   expect(*again, "output", token_);
   return claim(answer->invocation == again->invocation, "stable-answers", "output",
-               fmt::format("{} is {} and {}", token_, answer->invocation, again->invocation));
+               fmt::format("request {} has two invocation IDs, {} and {}", token_,
+                           answer->invocation, again->invocation));
 }
 
 // Known for `fleeting_retention`, then begun anew.
@@ -344,7 +348,8 @@ bool Tour::Tourist::fleeting() {
   const auto gone = get("/restate/invocation" + path + "/" + token_ + "/output");
   if (!gone) return false;
   claim(retries_ != retries_before || gone->status == 404, "stable-answers", "fleeting",
-        fmt::format("what is forgotten is {} '{}'", gone->status, gone->body));
+        fmt::format("an invocation that is no longer retained returned {} '{}', expected 404",
+                    gone->status, gone->body));
   const auto to_a_handler = call("/Fan/attach", "id " + first->invocation, token_);
   if (!to_a_handler) return false;
   if (retries_ == retries_before) expect_failure(*to_a_handler, "fleeting", "404");
@@ -361,7 +366,8 @@ bool Tour::Tourist::never() {
   const auto sent = call("/Counter/" + key + "/add/send?delay=1h", token_, token_);
   if (!sent) return false;
   const std::uint64_t retries_of_sending = retries_ - retries_before;
-  claim(sent->status == 202, "stable-answers", "never", fmt::format("answered {}", sent->status));
+  claim(sent->status == 202, "stable-answers", "never",
+        fmt::format("unexpected status {}", sent->status));
   // Who only looks does not wait for it.
   const auto look = call("/Fan/peek", "id " + sent->invocation, token_ + "peek");
   if (!look) return false;
@@ -375,8 +381,12 @@ bool Tour::Tourist::never() {
   if (retries_ != retries_before || tour_.clocks_jumped()) return true;
   tour_.never_.push_back(key);
   const auto gone = get("/restate/invocation/" + sent->invocation + "/output");
-  return gone && claim(retries_ != retries_before || gone->status == 404, "stable-answers", "never",
-                       fmt::format("what was called off is {} '{}'", gone->status, gone->body));
+  return gone &&
+         claim(
+             retries_ != retries_before || gone->status == 404, "stable-answers", "never",
+             fmt::format(
+                 "an invocation that was stopped before it started returned {} '{}', expected 404",
+                 gone->status, gone->body));
 }
 
 }  // namespace perdure::sim

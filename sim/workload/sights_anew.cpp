@@ -40,7 +40,7 @@ bool Tour::Tourist::restart() {
   const std::size_t blank = answer->body.find(' ');
   if (answer->status != 200 || blank == std::string::npos) {
     return claim(false, "stable-answers", "restart",
-                 fmt::format("answered {} '{}'", answer->status, answer->body));
+                 fmt::format("unexpected response {} '{}'", answer->status, answer->body));
   }
   const std::string first = answer->body.substr(0, blank + 1);
   const bool whole = below("tour.whole", 3) == 0;
@@ -53,8 +53,8 @@ bool Tour::Tourist::restart() {
   claim(anew->status == 200 && *another != answer->invocation && anew->body != answer->body &&
             anew->body.starts_with(first) != whole,
         "stable-answers", "restart",
-        fmt::format("answered '{}', and {} '{}' after {}", answer->body, anew->status, anew->body,
-                    verb));
+        fmt::format("the invocation returned '{}', and its restart returned {} '{}' after {}",
+                    answer->body, anew->status, anew->body, verb));
   // The result stays without the journal.
   if (!administer(answer->invocation, "purge-journal")) return false;
   const auto same = call("/Fan/marks", token_, token_);
@@ -63,8 +63,9 @@ bool Tour::Tourist::restart() {
   const auto nothing = administer(answer->invocation, verb);
   return nothing &&
          claim(nothing->status == 410 || tour_.clocks_jumped(), "stable-answers", "restart",
-               fmt::format("without its journal a restart was answered {} '{}'", nothing->status,
-                           nothing->body));
+               fmt::format(
+                   "restarting an invocation without a journal returned {} '{}', expected 410",
+                   nothing->status, nothing->body));
 }
 
 // The name of the other one; empty when there is none.
@@ -78,7 +79,7 @@ Result<std::string> Tour::Tourist::begin_anew(const std::string& invocation,
     return told["new_invocation_id"].get<std::string>();
   }
   claim(false, "stable-answers", "restart",
-        fmt::format("a restart was answered {} '{}'", begun.status, begun.body));
+        fmt::format("restarting an invocation returned {} '{}'", begun.status, begun.body));
   return std::string();
 }
 
@@ -129,7 +130,7 @@ bool Tour::Tourist::breath() {
         expect(answer, "breath", requests[i].asked.body);
       } else {
         claim(answer.status == 200 && answer.body.starts_with("{\"services\":["), "stable-answers",
-              "breath", fmt::format("answered {} '{}'", answer.status, answer.body));
+              "breath", fmt::format("unexpected response {} '{}'", answer.status, answer.body));
       }
     }
     return true;
@@ -147,11 +148,11 @@ bool Tour::Tourist::query() {
       ask_sql("SELECT status FROM sys_invocation WHERE id = '" + sent->invocation + "'");
   if (!one) return false;
   claim(one->body == R"({"rows":[{"status":"completed"}]})", "stale-read", "query",
-        fmt::format("after its end SQL says {} '{}'", one->status, one->body));
+        fmt::format("SQL returned {} '{}' for a completed invocation", one->status, one->body));
   const auto all = ask_sql("SELECT count(*) AS n FROM sys_journal WHERE entry_json IS NULL");
   if (!all) return false;
   return claim(all->body == R"({"rows":[{"n":0}]})", "stable-answers", "query",
-               fmt::format("answered {} '{}'", all->status, all->body));
+               fmt::format("unexpected response {} '{}'", all->status, all->body));
 }
 
 // Who has an object, and who waits for it.
@@ -166,8 +167,10 @@ bool Tour::Tourist::query_queue() {
   const auto says = [&](const std::string& sql, std::string_view name, std::string_view value) {
     const auto told = ask_sql(sql);
     if (!told || tour_.clocks_jumped()) return told.has_value();
-    return claim(told->body == fmt::format(R"({{"rows":[{{"{}":"{}"}}]}})", name, value),
-                 "stale-read", "query", fmt::format("'{}' was answered '{}'", sql, told->body));
+    return claim(
+        told->body == fmt::format(R"({{"rows":[{{"{}":"{}"}}]}})", name, value), "stale-read",
+        "query",
+        fmt::format("the query '{}' returned the unexpected result '{}'", sql, told->body));
   };
   const std::string status = "SELECT status FROM sys_invocation WHERE id = '";
   if (!says(status + waiter->invocation + "'", "status", "pending") ||

@@ -25,7 +25,8 @@ bool Tour::Tourist::attach() {
   const auto begun = call("/Sleeper/nap/send", fmt::format("{} {}", ms, other), other);
   if (!begun) return false;
   if (begun->status != 202) {
-    return claim(false, "stable-answers", "attach", fmt::format("answered {}", begun->status));
+    return claim(false, "stable-answers", "attach",
+                 fmt::format("unexpected status {}", begun->status));
   }
   const bool by_id = below("tour.by_id", 2) == 0;
   const std::string whom = by_id ? "id " + begun->invocation : "key " + other;
@@ -35,7 +36,8 @@ bool Tour::Tourist::attach() {
   const bool too_early = tour_.clocks_are_right() && tour_.now() < end_at_earliest;
   claim(early->status == 200 && (early->body.empty() || (early->body == other && !too_early)),
         "stable-answers", "attach",
-        fmt::format("before its end answered {} '{}'", early->status, early->body));
+        fmt::format("before the invocation completed, reading its output returned {} '{}'",
+                    early->status, early->body));
   const auto answer = call("/Fan/attach", whom, token_);
   if (!answer) return false;
   expect(*answer, "attach", other);
@@ -63,7 +65,8 @@ bool Tour::Tourist::family() {
   const auto parent = call("/Fan/guard/send", key + " " + token_, token_);
   if (!parent) return false;
   if (parent->status != 202) {
-    return claim(false, "stable-answers", "family", fmt::format("answered {}", parent->status));
+    return claim(false, "stable-answers", "family",
+                 fmt::format("unexpected status {}", parent->status));
   }
   if (!pause(milliseconds(1500))) return false;
   tour_.journals_.excuse(parent->invocation);
@@ -91,7 +94,7 @@ bool Tour::Tourist::patch() {
       patch_state("Map", fmt::format(R"({{"object_key":"{}","new_state":{{{}}}}})", key, fresh));
   if (!patched) return false;
   claim(patched->status == 202, "stable-answers", "patch",
-        fmt::format("answered {} '{}'", patched->status, patched->body));
+        fmt::format("unexpected response {} '{}'", patched->status, patched->body));
   const auto look = call("/Map/" + key + "/change", "look", token_ + "look");
   if (!look) return false;
   // It saw the same state at both of its ends.

@@ -79,7 +79,7 @@ bool Tour::Tourist::odd() {
   if (!same) return false;
   expect(*same, "odd", "1");
   claim(same->invocation == id, "stable-answers", "odd",
-        fmt::format("{} is {} and {}", token_, id, same->invocation));
+        fmt::format("request {} has two invocation IDs, {} and {}", token_, id, same->invocation));
   const auto looked_up =
       until_answered({.method = "POST", .target = "/restate/lookup", .body = named});
   if (!looked_up) return false;
@@ -98,7 +98,7 @@ bool Tour::Tourist::is_refused_what_is_wrong() {
     const auto answer = ask_until(is_refused, [&] { return asked; });
     if (!answer) return false;
     claim(is_refused(*answer), "nothing-forbidden", "ingress",
-          fmt::format("{} {} was answered {} '{}', not {}", wrong.method, wrong.target,
+          fmt::format("{} {} returned {} '{}', expected {}", wrong.method, wrong.target,
                       answer->status, answer->body.substr(0, 200), wrong.status));
   }
   return true;
@@ -126,7 +126,8 @@ bool Tour::Tourist::sneak() {
   if (!sent) return false;
   const auto ended = last_word(sent->invocation);
   return ended && claim(ended->status / 100 != 2, "nothing-forbidden", "sneak",
-                        fmt::format("{} by {}: answered '{}'", way, who, ended->body));
+                        fmt::format("the forbidden operation {} by {} succeeded with '{}'", way,
+                                    who, ended->body));
 }
 
 // A cancel is heard once: who goes on all the same is not stopped by it again.
@@ -195,9 +196,10 @@ bool Tour::Tourist::stays_as_it_is(const std::string& invocation) {
   const auto before = get(output);
   if (!before || !pause(milliseconds(200))) return false;
   const auto after = get(output);
-  return after && claim(before->status == after->status, "stable-answers", "interrupted",
-                        fmt::format("it is paused, and its output was {} and is {}", before->status,
-                                    after->status));
+  return after &&
+         claim(before->status == after->status, "stable-answers", "interrupted",
+               fmt::format("pausing the invocation changed the status of its output from {} to {}",
+                           before->status, after->status));
 }
 
 // Of a failure and something that takes longer: one who needs both hears of it at once, one who
@@ -227,13 +229,13 @@ bool Tour::Tourist::rejected() {
     const auto told = until_answered(word);
     if (!told) return false;
     claim(told->status == 202, "stable-answers", "rejected",
-          fmt::format("{} was answered {}", word.target, told->status));
+          fmt::format("{} returned {}, expected 202", word.target, told->status));
   }
   const auto ended = last_word(sent->invocation);
   return ended &&
          claim(ended->status / 100 != 2 && ended->body.find("no-" + token_) != std::string::npos,
                "stable-answers", "rejected",
-               fmt::format("answered {} '{}'", ended->status, ended->body));
+               fmt::format("unexpected response {} '{}'", ended->status, ended->body));
 }
 
 // In fair weather who is hopeless is tried as often as he said, no more and no less, and not in
@@ -243,13 +245,14 @@ bool Tour::Tourist::three_attempts() {
   if (!sent || !last_word(sent->invocation)) return false;
   const std::uint64_t attempts = tour_.journals_.attempts_at(sent->invocation);
   claim(attempts == 3, "stable-answers", "hopeless",
-        fmt::format("three attempts were to be made, not {}", attempts));
+        fmt::format("expected 3 attempts, but there were {}", attempts));
   // Clocks may drift, by much less.
   const Nanos pause = tour_.journals_.last_pause(sent->invocation);
   const Nanos least = nanos(2 * hopeless_first_pause) / 100 * 99;
-  return claim(pause >= least, "timer-early", "hopeless",
-               fmt::format("the second pause was {} ms, and is to be twice the first, which is {}",
-                           pause / 1'000'000, hopeless_first_pause.count()));
+  return claim(
+      pause >= least, "timer-early", "hopeless",
+      fmt::format("the second retry delay was {} ms, expected twice the first delay of {} ms",
+                  pause / 1'000'000, hopeless_first_pause.count()));
 }
 
 // Eight attempts in a row may fail, and here twelve do: but each has got further.
@@ -272,8 +275,9 @@ bool Tour::Tourist::stubborn_waits() {
   const auto early = get("/restate/invocation/" + sent->invocation + "/output");
   if (!early) return false;
   claim(early->status == 470, "timer-early", "stubborn",
-        fmt::format("it was to be tried in an hour, and answered {} '{}' after seconds",
-                    early->status, early->body));
+        fmt::format(
+            "the retry was due in an hour, but the invocation returned {} '{}' within seconds",
+            early->status, early->body));
   const auto ended = outcome_of(sent->invocation, /*may_be_paused=*/true);
   return ended && expect(*ended, "stubborn", token_);
 }

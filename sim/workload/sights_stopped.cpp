@@ -31,7 +31,8 @@ bool Tour::Tourist::twice() {
   const auto first = call("/Sleeper/nap/send" + later, nap, token_);
   if (!first) return false;
   claim(retries_ != retries_before || first->body.find("\"Accepted\"") != std::string::npos,
-        "stable-answers", "twice", fmt::format("what is new was answered '{}'", first->body));
+        "stable-answers", "twice",
+        fmt::format("a new request returned '{}', expected Accepted", first->body));
   for (int again = 0; again < 3; ++again) {
     if (!pause(milliseconds(again * ms))) return false;
     const auto repeated = call("/Sleeper/nap/send" + later, nap, token_);
@@ -39,14 +40,14 @@ bool Tour::Tourist::twice() {
     claim(repeated->status == 202 && repeated->invocation == first->invocation &&
               repeated->body.find("\"PreviouslyAccepted\"") != std::string::npos,
           "stable-answers", "twice",
-          fmt::format("answered {} '{}', then {} '{}'", first->status, first->body,
-                      repeated->status, repeated->body));
+          fmt::format("a request returned {} '{}', and its duplicate returned {} '{}'",
+                      first->status, first->body, repeated->status, repeated->body));
   }
   const auto same = call("/Sleeper/nap", nap, token_);
   if (!same) return false;
   expect(*same, "twice", token_);
   claim(same->expires, "stable-answers", "twice",
-        "who comes later is not told how long that holds");
+        "the response to a duplicate request has no idempotency-expires header");
   const auto by_name = get("/restate/invocation/Sleeper/nap/" + token_ + "/attach");
   return by_name && expect(*by_name, "twice", token_) && is_known_everywhere(*same, "twice");
 }
@@ -65,7 +66,7 @@ bool Tour::Tourist::pair() {
   expect(*theirs, "pair", "1");
   const auto count = get_count(key);
   return count && claim(*count == "1", "exactly-once", "pair",
-                        fmt::format("{} was counted {} times", key, *count));
+                        fmt::format("counter {} is {}, expected 1", key, *count));
 }
 
 // An operator is told that he stopped what was alive, it is over then, and he cannot again.
@@ -77,7 +78,8 @@ bool Tour::Tourist::stopped() {
   if (!not_yet) return false;
   if (tour_.clocks_jumped()) return !!administer(sent->invocation, "kill");  // it may have ended
   claim(not_yet->status == 470, "stable-answers", "stopped",
-        fmt::format("before its end answered {} '{}'", not_yet->status, not_yet->body));
+        fmt::format("before the invocation completed, reading its output returned {} '{}'",
+                    not_yet->status, not_yet->body));
   const bool kill = below("tour.kill", 2) == 0;
   const std::string_view verb = kill ? "kill" : "cancel";
   const std::uint64_t retries_before = retries_;
@@ -86,15 +88,15 @@ bool Tour::Tourist::stopped() {
   if (tour_.clocks_jumped()) return true;
   claim(retries_ != retries_before || told->status == (kill ? 200 : 202), "stable-answers",
         "stopped",
-        fmt::format("a {} of what lives was answered {} '{}'", verb, told->status, told->body));
+        fmt::format("{} of a live invocation returned {} '{}'", verb, told->status, told->body));
   const auto ended = outcome(sent->invocation);
   if (!ended) return false;
   expect_failure(*ended, "stopped", kill ? "killed" : "cancel");
   const auto again = administer(sent->invocation, verb);
   if (!again) return false;
-  return claim(
-      again->status == 409, "stable-answers", "stopped",
-      fmt::format("a {} of what is over was answered {} '{}'", verb, again->status, again->body));
+  return claim(again->status == 409, "stable-answers", "stopped",
+               fmt::format("{} of a completed invocation returned {} '{}', expected 409", verb,
+                           again->status, again->body));
 }
 
 // A handler calls off whom it called, by the name that it was told.
@@ -139,7 +141,7 @@ bool Tour::Tourist::hopeless() {
   if (!ended) return false;
   const bool killed = ended->status == 409 && ended->body.find("killed") != std::string::npos;
   return claim(ended->status / 100 != 2 && killed == paused, "stable-answers", "hopeless",
-               fmt::format("answered {} '{}'", ended->status, ended->body));
+               fmt::format("unexpected response {} '{}'", ended->status, ended->body));
 }
 
 // Paused just when its last attempt is due, so that the failure of that may stand behind the pause
@@ -156,7 +158,7 @@ bool Tour::Tourist::overtaken(const std::string& invocation) {
   if (!administer(invocation, "kill")) return false;
   const auto ended = last_word(invocation);
   return ended && claim(ended->status / 100 != 2, "stable-answers", "hopeless",
-                        fmt::format("answered {} '{}'", ended->status, ended->body));
+                        fmt::format("unexpected response {} '{}'", ended->status, ended->body));
 }
 
 }  // namespace perdure::sim

@@ -67,7 +67,7 @@ void Tour::start() {
   walking_ = options_.tourists;
   for (std::uint32_t i = 1; i <= options_.tourists; ++i) {
     experiment_.universe()
-        .add_host({.name = fmt::format("tourist{}", i), .helper = true})
+        .add_host({.name = fmt::format("features{}", i), .helper = true})
         .start(on_shard_0([this, i](io::World& world) { Tourist(*this, world, i).walk(); }));
   }
 }
@@ -79,7 +79,7 @@ void Tour::start_probing() {
   probing_ = probes + patients.size();
   for (std::size_t i = 0; i < patients.size(); ++i) {
     experiment_.universe()
-        .add_host({.name = fmt::format("patient{}", i + 1), .helper = true})
+        .add_host({.name = fmt::format("longcall{}", i + 1), .helper = true})
         .start(on_shard_0([this, span = patients[i]](io::World& world) {
           Tourist(*this, world, 0).wait_patiently(span);
         }));
@@ -113,7 +113,7 @@ void Tour::break_connections_from(Duration span) {
 
 void Tour::start_reading() {
   experiment_.universe()
-      .add_host({.name = "guide", .helper = true})
+      .add_host({.name = "verifier", .helper = true})
       .start(on_shard_0([this](io::World& world) { Tourist(*this, world, 0).read(); }));
 }
 

@@ -88,8 +88,9 @@ void Tour::Tourist::wait_patiently(Duration span) {
   const bool may_fail = tour_.options_.nodes.size() > 1 && told_something;
   if (!may_fail && starts == tour_.starts()) {
     claim(answer && answer->status == 200 && answer->body == token_, "stable-answers", "patient",
-          answer ? fmt::format("answered {} '{}'", answer->status, answer->body.substr(0, 200))
-                 : "no answer: " + answer.error().detail);
+          answer ? fmt::format("unexpected response {} '{}'", answer->status,
+                               answer->body.substr(0, 200))
+                 : "no response: " + answer.error().detail);
   }
   --tour_.probing_;
 }
@@ -106,15 +107,17 @@ void Tour::Tourist::read() {
     if (*count == "1") continue;
     // What is due by a clock that was minutes ahead is due long after it is set right.
     if (*count == "0" && tour_.clocks_jumped()) continue;
-    tour_.report(*count == "0" ? "acked-is-durable" : "exactly-once", "later",
-                 fmt::format("{} was accepted once, and happened {} times", key, *count));
+    tour_.report(
+        *count == "0" ? "acked-is-durable" : "exactly-once", "later",
+        fmt::format("the delayed call {} was accepted once, but ran {} times", key, *count));
   }
   for (const std::string& key : tour_.never_) {
     const auto count = get_count(key);
     if (!count) return;
     if (*count == "0" || tour_.clocks_jumped()) continue;
     tour_.report("nothing-invented", "never",
-                 fmt::format("{} was called off, and happened {} times", key, *count));
+                 fmt::format("the delayed call {} was stopped before it was due, but ran {} times",
+                             key, *count));
   }
   for (const std::string& invocation : tour_.called_off_) {
     if (!administer(invocation, "kill")) return;
@@ -220,15 +223,15 @@ bool Tour::Tourist::claim(bool holds, std::string_view check, std::string_view s
 bool Tour::Tourist::expect(const Answered& answer, std::string_view subject,
                            std::string_view body) {
   return claim(answer.status == 200 && answer.body == body, "stable-answers", subject,
-               fmt::format("answered {} '{}', not '{}'", answer.status, answer.body.substr(0, 200),
-                           body.substr(0, 200)));
+               fmt::format("the response was {} '{}', expected '{}'", answer.status,
+                           answer.body.substr(0, 200), body.substr(0, 200)));
 }
 
 bool Tour::Tourist::expect_failure(const Answered& answer, std::string_view subject,
                                    std::string_view with) {
   return claim(answer.status == 409 && answer.body.find(with) != std::string::npos,
                "stable-answers", subject,
-               fmt::format("answered {} '{}', not a failure with '{}'", answer.status,
+               fmt::format("the response was {} '{}', expected a failure with '{}'", answer.status,
                            answer.body.substr(0, 200), with));
 }
 
@@ -239,7 +242,7 @@ bool Tour::Tourist::send_later(const std::string& key, Duration delay) {
       call(fmt::format("/Counter/{}/add/send?delay={}ms", key, ms), token_, token_ + key);
   if (!sent) return false;
   return claim(sent->status == 202, "stable-answers", "later",
-               fmt::format("answered {}", sent->status));
+               fmt::format("unexpected status {}", sent->status));
 }
 
 // From now on: who is told so asks for it next, until he is answered.
@@ -260,7 +263,8 @@ bool Tour::Tourist::once_within(const std::string& key, Nanos begin, Duration de
     if (*count != "0") break;
     if (tour_.now() > latest) {
       return claim(false, "timer-late", "later",
-                   fmt::format("{} was due {} ms ago", key, (tour_.now() - due) / 1'000'000));
+                   fmt::format("the delayed call {} was due {} ms ago and has not run", key,
+                               (tour_.now() - due) / 1'000'000));
     }
     if (!pause_exactly(milliseconds(500))) return false;
   }
@@ -275,7 +279,7 @@ bool Tour::Tourist::nap(Duration span) {
   expect(*answer, "nap", token_);
   const Nanos took = tour_.now() - begin;
   return claim(took <= nanos(span + probe_patience), "timer-late", "nap",
-               fmt::format("{} ms took {} ms", ms, took / 1'000'000));
+               fmt::format("a sleep of {} ms took {} ms", ms, took / 1'000'000));
 }
 
 bool Tour::Tourist::echo_promptly() {
@@ -287,7 +291,7 @@ bool Tour::Tourist::echo_promptly() {
     expect(*answer, "echo", text);
     const Nanos took = tour_.now() - begin;
     claim(took <= nanos(probe_patience), "liveness.slow", "echo",
-          fmt::format("in fair weather an echo took {} ms", took / 1'000'000));
+          fmt::format("an echo call took {} ms although no faults were active", took / 1'000'000));
   }
   return true;
 }
@@ -317,9 +321,9 @@ bool Tour::Tourist::meets_newest_release() {
   });
   return answer &&
          claim(is_newest(*answer), "liveness.release", "probe",
-               fmt::format("release {} was accepted long ago, and what is new is answered "
-                           "{} '{}'",
-                           newest, answer->status, answer->body.substr(0, 200)));
+               fmt::format(
+                   "deployment {} was registered long ago, but a new invocation returned {} '{}'",
+                   newest, answer->status, answer->body.substr(0, 200)));
 }
 
 }  // namespace perdure::sim

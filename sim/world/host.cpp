@@ -135,7 +135,7 @@ void Host::crash(Death death) {
   universe_.recorder.tell({.what = trace::What::down,
                            .life = life_,
                            .name = name(),
-                           .detail = power_lost ? "loses power" : "crashes",
+                           .detail = power_lost ? "lost power" : "crashed",
                            .a = power_lost ? 1u : 0u});
   universe_.loop.note(life_, Kind::nemesis, death == Death::power_loss ? 2 : 1);
   doom_.reset();

@@ -83,12 +83,13 @@ void Loop::guard_against_zeno() {
   if (++events_at_now_ > limits_.events_at_one_instant) {
     report({.check = "harness.zeno",
             .subject = "time",
-            .detail = fmt::format("{} events at {} ns", events_at_now_, now_)});
+            .detail = fmt::format("simulated time is not advancing: {} events ran at {} ns",
+                                  events_at_now_, now_)});
   }
   if (events_ > limits_.events) {
     report({.check = "harness.events",
             .subject = "run",
-            .detail = fmt::format("more than {} events", limits_.events)});
+            .detail = fmt::format("the run exceeded the limit of {} events", limits_.events)});
   }
 }
 

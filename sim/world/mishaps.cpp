@@ -1,6 +1,7 @@
 #include "sim/world/mishaps.h"
 
 #include "engine/base/bytes.h"
+#include "sim/old_names.h"
 #include "sim/world/universe.h"
 
 namespace perdure::sim {
@@ -13,7 +14,7 @@ std::optional<Dice> Mishaps::befalls(faults::Kind kind, std::string_view where, 
   }
   const std::uint64_t ordinal = ++found->second;
   Dice dice(universe_.seed() ^ ordinal * 0x9E3779B97F4A7C15u, "mishap",
-            hash64(where, static_cast<std::uint64_t>(kind)));
+            hash64(former_host_names(where), static_cast<std::uint64_t>(kind)));
   const bool by_chance = dice.chance(chance);
   const bool happens =
       only_ ? only_->contains({.kind = kind, .where = found->first.where, .ordinal = ordinal})

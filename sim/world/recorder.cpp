@@ -140,7 +140,7 @@ void Recorder::tell_fault(Life life, std::string_view name, std::string_view tex
 
 void Recorder::tell_healed() {
   tell_ends(UINT64_MAX);
-  tell({.what = trace::What::fault_end, .name = "healed", .detail = "the world is healed"});
+  tell({.what = trace::What::fault_end, .name = "healed", .detail = "all faults have stopped"});
 }
 
 // No event of the loop ends a misfortune, so it is noticed at the next one there is.

@@ -5,6 +5,7 @@
 #include "engine/base/check.h"
 #include "sim/bucket/bucket.h"
 #include "sim/network/network.h"
+#include "sim/old_names.h"
 
 namespace perdure::sim {
 
@@ -45,7 +46,8 @@ Host* Universe::find_host(std::string_view name) {
   for (const auto& host : hosts_) {
     if (host->name() == name) return host.get();
   }
-  return nullptr;
+  const std::string current = current_host_names(name);
+  return current == name ? nullptr : find_host(current);
 }
 
 Host& Universe::host(std::string_view name) {
@@ -63,7 +65,7 @@ bool Universe::run_until(Nanos limit, const std::function<bool()>& done) {
     if (loop.idle()) {
       loop.report({.check = "liveness.deadlock",
                    .subject = "run",
-                   .detail = "nothing is left to happen\n" + waiting()});
+                   .detail = "no event is pending, but the run has not finished\n" + waiting()});
       return false;
     }
     if (!loop.step(limit)) return done();
@@ -85,11 +87,11 @@ std::string Universe::waiting() const {
         const auto ms = [now](Instant from, Instant to) {
           return std::chrono::duration_cast<std::chrono::milliseconds>(to - from).count();
         };
-        text += fmt::format("{}.{}/{} {} waits since {} ms", host->name(), host->incarnation(), i,
-                            fiber.name, ms(fiber.since, now));
+        text += fmt::format("{}.{}/{} fiber '{}' has waited for {} ms", host->name(),
+                            host->incarnation(), i, fiber.name, ms(fiber.since, now));
         text += fiber.deadline == io::never
                     ? ", without a deadline\n"
-                    : fmt::format(", for another {} ms\n", ms(now, fiber.deadline));
+                    : fmt::format(", and times out in {} ms\n", ms(now, fiber.deadline));
       }
     }
   }

@@ -119,8 +119,8 @@ def main():
                        stdout=subprocess.DEVNULL)
 
         def examine(*only):
-            done = subprocess.run([simulator, "exam", "--source", tree, "--build", folder / "build", "--work",
-                                   folder / "work", "--plants", plants, "--json", folder / "results.json", *only],
+            done = subprocess.run([simulator, "mutate", "--source", tree, "--build", folder / "build", "--work",
+                                   folder / "work", "--mutants", plants, "--json", folder / "results.json", *only],
                                   capture_output=True, text=True)
             print(done.stdout, done.stderr, sep="\n")
             plants_seen = json.loads((folder / "results.json").read_text())["plants"]
@@ -140,7 +140,7 @@ def main():
         if form and results[name]["planted_as"] != form:
             failures.append(f"{name} was planted as {results[name]['planted_as']}, not {form}")
     expected = {
-        "an unknown field is named": "klass: no such field" in done.stdout,
+        "an unknown field is named": 'no field named "klass"' in done.stdout,
         "the canary is reported": results["canary"]["verdict"] == "found",
         "a rare plant is found where it shows": results["rare"]["first_seed"] == 17,
         "a miss that mattered is the checkers'": results["unseen"]["gap"] == "checker gap",

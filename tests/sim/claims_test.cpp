@@ -125,9 +125,9 @@ TEST(Debt, IsWhatIsPendingAndNotWhatIsKept) {
   EXPECT_EQ(debt(0, {live}), "partition-0: live invocations 1; ");
   EXPECT_EQ(debt(1, {live}), "");
   EXPECT_EQ(debt(1, {live, tables::timer_key({.id = id})}), "partition-0: timers 1; ");
-  EXPECT_EQ(debt(0, {ended, tables::kept_key(98, id)}), "partition-0: rows kept too long 1; ");
-  EXPECT_EQ(debt(0, {tables::journal_tail_key(id)}), "remains of nobody 1; ");
-  EXPECT_EQ(debt(0, {tables::completed_key(100, id)}), "remains of nobody 1; ");
+  EXPECT_EQ(debt(0, {ended, tables::kept_key(98, id)}), "partition-0: expired rows 1; ");
+  EXPECT_EQ(debt(0, {tables::journal_tail_key(id)}), "1 invocations have orphaned rows; ");
+  EXPECT_EQ(debt(0, {tables::completed_key(100, id)}), "1 invocations have orphaned rows; ");
 }
 
 }  // namespace

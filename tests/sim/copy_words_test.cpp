@@ -89,7 +89,9 @@ TEST_F(CopyWordsTest, ARecordThatIsOnlyWritten) {
   synced_ = false;
   records(3, 3);
   says_to_hold(3);
-  EXPECT_EQ(found_, "n1: loglet 7 says to hold up to 3, and 3 is not durable there");
+  EXPECT_EQ(found_,
+            "n1: loglet 7 is reported as durable up to offset 3, but offset 3 is not durable on "
+            "this node");
 }
 
 TEST_F(CopyWordsTest, AHoleAboveWhatIsSettled) {
@@ -103,7 +105,9 @@ TEST_F(CopyWordsTest, AHoleAboveWhatIsSettled) {
   says_to_hold(5, log::StoredStatus::sealed);  // repaired: nobody counts that
   EXPECT_FALSE(found_) << *found_;
   says_to_hold(5);
-  EXPECT_EQ(found_, "n1: loglet 7 says to hold up to 5, and 3 is not durable there");
+  EXPECT_EQ(found_,
+            "n1: loglet 7 is reported as durable up to offset 5, but offset 3 is not durable on "
+            "this node");
 }
 
 TEST_F(CopyWordsTest, ASealThatIsOnlyWritten) {
@@ -111,7 +115,7 @@ TEST_F(CopyWordsTest, ASealThatIsOnlyWritten) {
   synced_ = false;
   put(wal::Kind::seal, 0);
   says_to_be_sealed();
-  EXPECT_EQ(found_, "n1: loglet 7 says to be sealed, and no seal is durable");
+  EXPECT_EQ(found_, "n1: loglet 7 is reported as sealed, but the seal is not durable");
 }
 
 TEST_F(CopyWordsTest, ALogThatIsDurableOnlyInItsOwnWords) {
@@ -119,7 +123,9 @@ TEST_F(CopyWordsTest, ALogThatIsDurableOnlyInItsOwnWords) {
   synced_ = false;
   records(1, 1);
   words_.durable(node, wal::position_of(1, 1536));
-  EXPECT_EQ(found_, "n1: its log calls all before 1:1536 durable, and a start would end at 1:1024");
+  EXPECT_EQ(
+      found_,
+      "n1: the WAL reports everything before 1:1536 as durable, but recovery would stop at 1:1024");
 }
 
 // What two files say, of which the first is about to go.
@@ -145,7 +151,7 @@ TEST_F(LetsGoTest, WhatIsSaidAgain) {
 TEST_F(LetsGoTest, ASeal) {
   two_files({.loglet = loglet, .trim_point = Offset(3), .last = Offset(3)});
   lets_go();
-  EXPECT_EQ(found_, "n1: loglet 7 lets a file go, and with it its seal");
+  EXPECT_EQ(found_, "n1: loglet 7 lost its seal when a WAL segment was deleted");
 }
 
 TEST_F(LetsGoTest, ARosterThatIsOnlyWritten) {
@@ -155,7 +161,7 @@ TEST_F(LetsGoTest, ARosterThatIsOnlyWritten) {
   synced_ = false;
   begin(2, {{.loglet = loglet, .sealed = true}});
   lets_go();
-  EXPECT_EQ(found_, "n1: loglet 7 lets a file go, and with it all that is durable of it");
+  EXPECT_EQ(found_, "n1: loglet 7 lost all of its durable data when a WAL segment was deleted");
 }
 
 TEST_F(LetsGoTest, ARecordWhoseTrimIsOnlyWritten) {
@@ -167,7 +173,7 @@ TEST_F(LetsGoTest, ARecordWhoseTrimIsOnlyWritten) {
   synced_ = false;
   put(wal::Kind::trim, 2);
   lets_go();
-  EXPECT_EQ(found_, "n1: loglet 7 lets a file go, and with it record 2");
+  EXPECT_EQ(found_, "n1: loglet 7 lost record 2 when a WAL segment was deleted");
 }
 
 TEST_F(CopyWordsTest, TheMiddleOfALogIsBeforeItsLastBatch) {

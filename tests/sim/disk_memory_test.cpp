@@ -55,28 +55,30 @@ TEST_F(DiskMemoryTest, MoreIsFine) {
 TEST_F(DiskMemoryTest, ASealThatIsGone) {
   write(before, 3), write(after, 3);
   change(before, [](wal::Wal& wal) { ASSERT_TRUE(wal.seal(loglet)); });
-  EXPECT_EQ(restarted(), "n1: loglet 7 was sealed and is not");
+  EXPECT_EQ(restarted(), "n1: loglet 7 lost its seal in the restart");
 }
 
 TEST_F(DiskMemoryTest, ATrimThatIsUndone) {
   write(before, 3), write(after, 3);
   change(before, [](wal::Wal& wal) { ASSERT_TRUE(wal.trim(loglet, Offset(2))); });
-  EXPECT_EQ(restarted(), "n1: loglet 7 was trimmed up to 2, is up to 0");
+  EXPECT_EQ(restarted(), "n1: loglet 7 had trim point 2 before the restart and has 0 after it");
 }
 
 TEST_F(DiskMemoryTest, AnEndThatIsLower) {
   write(before, 3), write(after, 2);
-  EXPECT_EQ(restarted(), "n1: loglet 7 ended at 3, ends at 2");
+  EXPECT_EQ(restarted(),
+            "n1: loglet 7 ended at offset 3 before the restart and ends at 2 after it");
 }
 
 TEST_F(DiskMemoryTest, ARecordThatIsMissing) {
   write(before, 3), write(after, 3, 2);
-  EXPECT_EQ(restarted(), "n1: loglet 7 had 2 and lacks it");
+  EXPECT_EQ(restarted(), "n1: loglet 7 lost record 2 in the restart");
 }
 
 TEST_F(DiskMemoryTest, ALogletThatIsForgotten) {
   write(before, 3);
-  EXPECT_EQ(restarted(), "n1: loglet 7 is forgotten, and no later one is known");
+  EXPECT_EQ(restarted(),
+            "n1: loglet 7 is missing after the restart, and the node knows no later loglet");
 }
 
 TEST_F(DiskMemoryTest, ALogletThatWasReplaced) {
@@ -104,7 +106,7 @@ TEST_F(DiskMemoryTest, ALogletThatWasReplacedAndRepairedInPart) {
   is_named = false;
   EXPECT_FALSE(restarted()) << *found;
   is_named = true;
-  EXPECT_EQ(restarted(), "n1: loglet 7 had 1 and lacks it");
+  EXPECT_EQ(restarted(), "n1: loglet 7 lost record 1 in the restart");
 }
 
 TEST_F(DiskMemoryTest, AWipedDiskOwesNothing) {

@@ -5,7 +5,6 @@
 #include "sim/exam/graft.h"
 #include "sim/exam/plant.h"
 #include "sim/exam/result.h"
-#include "sim/exam/text_message.h"
 
 namespace perdure::sim::exam {
 namespace {
@@ -42,17 +41,42 @@ TEST(Plant, ReadsAllThatTheFormatAllows) {
 
 TEST(Plant, RefusesWhatItDoesNotKnow) {
   const std::string text(good);
-  EXPECT_EQ(refusal(text + "storry: \"x\""),
-            "line 8: storry: no such field; a plant has id, class, expect, story, kind, scenario, "
-            "edit");
-  EXPECT_EQ(refusal(text + "id: \"twice\""), "line 8: id: it stands twice");
-  EXPECT_EQ(refusal("id: \"a\" kind: EXPR class: EASY"), "'edit' is missing");
-  EXPECT_EQ(refusal("id: \"a"), "line 1: a string has no end");
-  EXPECT_EQ(refusal("class: HEAVY"),
-            "line 1: class: one of EASY, MEDIUM, HARD, CONTROL, not HEAVY");
-  EXPECT_EQ(refusal("edit { file: \"../x\" old: \"a\" new: \"b\" }"),
-            "line 1: edit: the file is named from the root of the tree");
-  EXPECT_EQ(refusal("edit { file: \"x\" }"), "line 1: edit: 'old' is missing");
+  const std::vector<std::pair<std::string, std::string>> cases = {
+      {text + "storry: \"x\"",
+       R"(line 8: Message type "perdure.sim.text.Mutant" has no field named "storry")"},
+      {text + "id: \"twice\"", R"(line 8: Non-repeated field "id" is specified multiple times)"},
+      {text + "description: \"x\"", "line 4: 'story' is the former name of 'description'"},
+      {text + "scenario: [a", "line 8: "},
+      {text + "scenario a", "line 8: "},
+      {"id: \"a\" kind: EXPR class: EASY", "the required field 'edit' is missing"},
+      {"id: \"a", "line 1: Unexpected end of string"},
+      {"class: HEAVY", R"(line 1: Unknown enumeration value of "HEAVY")"},
+      {"expect: \"a\nb\"\nedit { file: \"../x\" old: \"a\" new: \"b\" }",
+       "line 3: invalid file '../x'"},
+      {"edit { file: \"x\" }", "line 1: the edit has no 'old' field"},
+  };
+  for (const auto& [file, error] : cases) EXPECT_EQ(refusal(file).substr(0, error.size()), error);
+}
+
+TEST(Plant, AcceptsDescriptionAndRelaxedSyntax) {
+  const auto plant = parse_plant(R"(
+    id: 08.x-1e; class: "H", kind: ['STMT'] expect: LOG-5
+    description: "two
+lines \377" story: [];
+    scenario [cluster "log/idle", single_node,]
+    edit [{ file: a.cpp old: 1 new: +2 } < file: "b.cpp" old: "x" new: "" >]
+  )");
+  ASSERT_TRUE(plant) << plant.error().detail;
+  EXPECT_EQ(plant->id, "08.x-1e");
+  EXPECT_EQ(plant->expected_within, Class::hard);
+  EXPECT_EQ(plant->kind, PlantKind::statement);
+  EXPECT_EQ(plant->expect, "LOG-5");
+  EXPECT_EQ(plant->story, "two\nlines \377");
+  EXPECT_EQ(plant->scenarios, (std::vector<std::string>{"cluster", "log/idle", "single_node"}));
+  ASSERT_EQ(plant->edits.size(), 2U);
+  EXPECT_EQ(plant->edits[0].file, "a.cpp");
+  EXPECT_EQ(plant->edits[0].new_text, "+2");
+  EXPECT_EQ(plant->edits[1].old_text, "x");
 }
 
 // What an edit becomes, in a text of which `@` is the place.

@@ -23,21 +23,26 @@ std::string refused(const std::string& text) {
 
 TEST(ScenarioFile, NeedsAStoryAndAMarkThatItReaches) {
   EXPECT_EQ(refused(least), "");
-  EXPECT_EQ(refused("reaches: \"m\""), "x: a scenario has a story");
-  EXPECT_EQ(refused("story: \"s\""), "x: a scenario says which mark it reaches");
+  EXPECT_EQ(refused("reaches: \"m\""),
+            "x: 'description' is missing; add one sentence that says what the scenario tests");
+  EXPECT_EQ(refused("story: \"s\""),
+            "x: 'reaches' is missing; name a mark that some seed must reach, such as reaches: "
+            "\"wal.opened\"");
   EXPECT_EQ(refused("story: \"s\" seed: 7"), "");  // a schedule
 }
 
 TEST(ScenarioFile, SaysWhereItIsWrong) {
   EXPECT_NE(refused(least + "\nclouster {}").find("x:2:"), std::string::npos);
-  EXPECT_NE(refused(least + "swarm { forbid: \"rain\" }").find("no fault is called rain"),
+  EXPECT_NE(refused(least + "swarm { forbid: \"rain\" }").find("unknown fault kind 'rain'"),
             std::string::npos);
-  EXPECT_NE(refused(least + "swarm { profile: \"sunny\" }").find("not sunny"), std::string::npos);
+  EXPECT_NE(refused(least + "swarm { profile: \"sunny\" }").find("profile 'sunny'"),
+            std::string::npos);
   EXPECT_NE(refused(least + "weather { name: \"fog\" value: 1 }").find("link.least_us"),
             std::string::npos);
-  EXPECT_NE(refused(least + "nemesis { at_ms: 3 }").find("needs an op"), std::string::npos);
+  EXPECT_NE(refused(least + "nemesis { at_ms: 3 }").find("has no fault"), std::string::npos);
   EXPECT_NE(refused(least + "cluster { kind: \"zoo\" }").find("zoo"), std::string::npos);
-  EXPECT_NE(refused(least + "limit { name: \"x\" }").find("needs a value"), std::string::npos);
+  EXPECT_NE(refused(least + "limit { name: \"x\" }").find("needs either 'value'"),
+            std::string::npos);
 }
 
 TEST(ScenarioFile, ASettingThatNobodyAsksForIsAMistake) {
@@ -47,7 +52,9 @@ TEST(ScenarioFile, ASettingThatNobodyAsksForIsAMistake) {
   const Verdict verdict = run(*plan, {.seed = 1});
   ASSERT_TRUE(verdict.finding);
   EXPECT_EQ(verdict.finding->check, "harness.plan");
-  EXPECT_EQ(verdict.finding->detail, "journal has no setting limit.segments");
+  EXPECT_EQ(verdict.finding->detail,
+            "scenario journal has no setting 'limit.segments'; `expand journal` prints the "
+            "settings that it has");
 }
 
 TEST(ScenarioFile, EveryFaultStandsInTextAsItIs) {
@@ -158,12 +165,12 @@ TEST(Budget, LetsASetLoseWhatItMayAndTheOnlyCopyNever) {
   EXPECT_TRUE(budget.spend(wipe("n1")));  // it has nothing to lose any more
   const auto second = budget.spend(wipe("n2"));
   ASSERT_FALSE(second);
-  EXPECT_EQ(second.error().detail, "log has lost 1 of the 1 disks it may lose");
+  EXPECT_EQ(second.error().detail, "log has already lost 1 of the 1 disks that it may lose");
   const auto alone = budget.spend(faults::BitRot{.host = "n9"});
   ASSERT_FALSE(alone);
-  EXPECT_EQ(alone.error().detail, "n9 has the only copy of what it stores");
+  EXPECT_EQ(alone.error().detail, "n9 holds the only copy of its data");
   EXPECT_TRUE(budget.spend(faults::PowerLoss{.host = "n2"}));
-  EXPECT_NE(budget.explain().find("log lost the disks of n1, 1 of the 1"), std::string::npos);
+  EXPECT_NE(budget.explain().find("log lost the disks of n1 (1 of the 1"), std::string::npos);
 }
 
 }  // namespace

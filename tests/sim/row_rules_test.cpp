@@ -101,18 +101,21 @@ TEST_F(RowRulesTest, ASleepNeedsItsTimer) {
   EXPECT_EQ(begin(1, plain), "");
   EXPECT_EQ(sleep(1), "");
   const std::string wrong = spoil(tables::timer_key(timer(1)).str(), std::nullopt);
-  EXPECT_EQ(wrong, id(1).text() + " needs 1 timers and has 0, or others");
+  EXPECT_EQ(wrong, id(1).text() + " has the wrong timers: 1 expected, 0 stored");
 }
 
 TEST_F(RowRulesTest, ATimerNeedsSomebodyWhoSleeps) {
   const std::string wrong = spoil(tables::timer_key(timer(7)).str(), "");
-  EXPECT_EQ(wrong, id(7).text() + " needs 0 timers and has 1, or others");
+  EXPECT_EQ(wrong, id(7).text() + " has the wrong timers: 0 expected, 1 stored");
 }
 
 TEST_F(RowRulesTest, AJournalIsAsLongAsItsRowSays) {
   EXPECT_EQ(begin(1, plain), "");
   const std::string wrong = spoil(tables::journal_tail_key(id(1)).str(), "");
-  EXPECT_EQ(wrong, id(1).text() + " has 0 entries, 0 commands and 0 chunks, and says 1, 1 and 0");
+  EXPECT_EQ(
+      wrong,
+      id(1).text() +
+          " has 0 entries, 0 commands and 0 chunks in its journal, but its row records 1, 1 and 0");
 }
 
 TEST_F(RowRulesTest, WhoNeedsAnObjectHasAPlaceInItsRow) {
@@ -121,8 +124,9 @@ TEST_F(RowRulesTest, WhoNeedsAnObjectHasAPlaceInItsRow) {
   const std::string key = tables::lock_key(tables::object_of(id(1), exclusive)).str();
   std::string lock = seen_.at(key);
   tables::LockEdit(lock).pop();
-  EXPECT_EQ(spoil(key, lock), "an object has no place for " + id(2).text());
-  EXPECT_EQ(spoil(key, std::nullopt), "an object is free, and " + id(1).text() + " needs it");
+  EXPECT_EQ(spoil(key, lock), "the lock of an object has no queue entry for " + id(2).text());
+  EXPECT_EQ(spoil(key, std::nullopt),
+            "the lock of an object is free, but " + id(1).text() + " is waiting for it or running");
 }
 
 TEST_F(RowRulesTest, WhoIsCalledKnowsWhoWaits) {
@@ -136,15 +140,15 @@ TEST_F(RowRulesTest, WhoIsCalledKnowsWhoWaits) {
   ASSERT_TRUE(callee);
   callee->waiters.clear();
   EXPECT_EQ(spoil(key, wire::encode(*callee)),
-            id(1).text() + " waits for one that does not know it: CallCommand 2");
+            id(1).text() + " is not registered with the invocation that it awaits: CallCommand 2");
 }
 
 TEST_F(RowRulesTest, ALeaderIsToldWhoIsToRunAndWhoIsNot) {
   (void)changes_by({{.body = wire::Invoke{.id = id(1), .target = plain}}});
-  EXPECT_EQ(look({}), id(1).text() + " runs, and the leader was not told");
+  EXPECT_EQ(look({}), id(1).text() + " is running, but the leader was not notified");
   EXPECT_EQ(begin(2, plain), "");
   (void)changes_by({{.body = wire::Pause{.id = id(2)}}});
-  EXPECT_EQ(look({}), id(2).text() + " does not run, and the leader was not told");
+  EXPECT_EQ(look({}), id(2).text() + " stopped running, but the leader was not notified");
 }
 
 TEST_F(RowRulesTest, ALeaderIsToldWhoIsNextAtAnObject) {
@@ -152,7 +156,7 @@ TEST_F(RowRulesTest, ALeaderIsToldWhoIsNextAtAnObject) {
   EXPECT_EQ(begin(2, exclusive), "");
   (void)changes_by({{.body = wire::Kill{.id = id(1)}}});
   EXPECT_EQ(look({.list = {processor::Stopped{.id = id(1)}}}),
-            id(2).text() + " runs, and the leader was not told");
+            id(2).text() + " is running, but the leader was not notified");
 }
 
 TEST_F(RowRulesTest, ALeaderIsToldOfEveryTimer) {
@@ -160,7 +164,7 @@ TEST_F(RowRulesTest, ALeaderIsToldOfEveryTimer) {
   const auto until = static_cast<std::uint64_t>((due_ - WallTime()).count());
   (void)changes_by({entry(1, sleep_command,
                           wire::SleepCommand{.wake_up_time = until, .result_completion_id = 1})});
-  EXPECT_EQ(look({}), id(1).text() + " has a timer of which the leader was not told");
+  EXPECT_EQ(look({}), id(1).text() + " has a timer that the leader was not notified of");
 }
 
 TEST_F(RowRulesTest, NoAttemptEndsWhoIsPaused) {
@@ -168,7 +172,7 @@ TEST_F(RowRulesTest, NoAttemptEndsWhoIsPaused) {
   EXPECT_EQ(apply({{.body = wire::Pause{.id = id(1)}}}), "");
   const processor::Changes ended = changes_by({{.body = wire::Kill{.id = id(1)}}});
   EXPECT_EQ(look(ended, {.producer = wire::SelfProducer{}}),
-            id(1).text() + " rested, and an attempt has ended it");
+            id(1).text() + " was not running, but an attempt completed it");
 }
 
 }  // namespace

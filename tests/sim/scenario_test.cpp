@@ -43,7 +43,7 @@ TEST(Scenarios, AnExplicitScheduleReplacesTheDrawnOne) {
   const Scenario& scenario = scenarios().front();
   const Verdict none = scenario.run({.seed = 5, .schedule = faults::Schedule()});
   EXPECT_TRUE(none.passed());
-  EXPECT_NE(none.drawn.find(" 0 misfortunes"), std::string::npos) << none.drawn;
+  EXPECT_NE(none.drawn.find(" 0 scheduled faults"), std::string::npos) << none.drawn;
 }
 
 // A wall clock that was ahead for a while and is set right again: requests with ids of the

@@ -172,11 +172,25 @@ TEST(Why, GoesBackToTheBeginning) {
   const Story story = small();
   const std::string text = why(story, 10, 40, false, false);
   EXPECT_EQ(text,
-            "    0.000000        6          client1 was told: add\n"
-            "    0.000000        6  because client1 was reached by 200 from n1\n"
-            "    0.000000        3  because n1.1/0 was reached by POST from client1\n"
-            "    0.000000        1  because client1 asked: add\n"
-            "(4 turns and steps between left out; --all shows them)\n");
+            "    0.000000        6          client1 got response: add\n"
+            "    0.000000        6  because client1 received 200 from n1\n"
+            "    0.000000        3  because n1.1/0 received POST from client1\n"
+            "    0.000000        1  because client1 sent request: add\n"
+            "(4 scheduler steps omitted; --all shows them)\n");
+}
+
+TEST(Why, ShowsSchedulerStepsOnlyWhenAsked) {
+  const Story& story = failing_run();
+  std::string plain, all;
+  for (std::uint64_t number = 1; number <= story.size(); ++number) {
+    if (story.moment(number).what != What::answer) continue;
+    plain += why(story, number, 40, false, false);
+    all += why(story, number, 40, true, false);
+  }
+  for (const char* step : {"fiber '", "event loop"}) {
+    EXPECT_FALSE(plain.contains(step)) << step;
+    EXPECT_TRUE(all.contains(step)) << step;
+  }
 }
 
 TEST(Why, OfARealAnswerIsTheClientsRequest) {
@@ -269,10 +283,10 @@ TEST(Divergence, IsToldWithBothSidesCauses) {
   }
   EXPECT_EQ(cli::first_difference(plain, other), 8U);
   const std::string told = cli::tell_difference(plain, other);
-  EXPECT_NE(told.find("they part in event 5"), std::string::npos) << told;
+  EXPECT_NE(told.find("the runs diverge at event 5"), std::string::npos) << told;
   EXPECT_NE(told.find("n1.1/0 sent 200 to client1"), std::string::npos) << told;
   EXPECT_NE(told.find("n1.1/0 sent 503 to client1"), std::string::npos) << told;
-  EXPECT_NE(told.find("because n1.1/0 was reached by POST"), std::string::npos) << told;
+  EXPECT_NE(told.find("because n1.1/0 received POST"), std::string::npos) << told;
 }
 
 TEST(Divergence, ARunStopsAtTheFoldItWasAskedTo) {

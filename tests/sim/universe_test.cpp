@@ -132,7 +132,8 @@ TEST(Universe, AStuckRunSaysWhoWaits) {
   EXPECT_FALSE(universe.run_until(second, [] { return false; }));
   ASSERT_TRUE(universe.loop.finding());
   EXPECT_EQ(universe.loop.finding()->check, "liveness.deadlock");
-  EXPECT_NE(universe.loop.finding()->detail.find("n1.1/0 main waits"), std::string::npos)
+  EXPECT_NE(universe.loop.finding()->detail.find("n1.1/0 fiber 'main' has waited"),
+            std::string::npos)
       << universe.loop.finding()->detail;
 }
 
