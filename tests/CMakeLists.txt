@@ -38,7 +38,7 @@ add_test(NAME gate/tidy COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/
 add_test(NAME gate/templates COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/tidy/new.py --self-test
          ${CMAKE_CXX_COMPILER} $<TARGET_FILE:perdure-sim>)
 add_test(NAME nightly/driver COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/nightly/nightly_test.py)
-add_test(NAME gate/plants COMMAND perdure-sim exam --check --source ${CMAKE_SOURCE_DIR})
+add_test(NAME gate/plants COMMAND perdure-sim mutate --check --source ${CMAKE_SOURCE_DIR})
 add_test(NAME exam/small_tree
          COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/plants/small_tree.py $<TARGET_FILE:perdure-sim>)
 set_tests_properties(exam/small_tree PROPERTIES LABELS slow TIMEOUT 300)
@@ -76,11 +76,11 @@ if(TARGET perdure-sim)
       set(seeds 4)
     endif()
     add_test(NAME scenarios/${scenario}
-             COMMAND ${gently} $<TARGET_FILE:perdure-sim> run --scenario ${scenario} --seeds ${seeds} --twins-one-in 4)
+             COMMAND ${gently} $<TARGET_FILE:perdure-sim> run --scenario ${scenario} --seeds ${seeds} --rerun-one-in 4)
     set_tests_properties(scenarios/${scenario} PROPERTIES TIMEOUT 600)
   endforeach()
 endif()
-# The simulator examines itself: twins, planted bugs, and real nondeterminism seen.
+# The simulator tests itself: determinism re-runs, deliberate bugs and deliberate nondeterminism.
 if(TARGET perdure-sim AND NOT PERDURE_SANITIZE)
   add_test(NAME sim/doctor COMMAND ${gently} $<TARGET_FILE:perdure-sim> doctor --seeds 5 --jobs 2)
   set_tests_properties(sim/doctor PROPERTIES COST 100 TIMEOUT 600)

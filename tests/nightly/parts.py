@@ -105,7 +105,7 @@ def mutants(run: Run) -> str:
             break
         report = run.directory / f"batch{number}.json"
         report.unlink(missing_ok=True)
-        outcome = run.execute(f"batch{number}", run.build / "perdure-sim", "exam", "--jobs", run.jobs,
+        outcome = run.execute(f"batch{number}", run.build / "perdure-sim", "mutate", "--jobs", run.jobs,
                               "--json", report, "--only", ",".join(ids[first:first + MUTANTS_PER_BUILD]),
                               "--work", run.directory / "work", limit=run.seconds_left())
         # The report is rewritten after each mutant, so it also covers a batch that was stopped.

@@ -1,15 +1,13 @@
-"""./dev new KIND NAME: the files of a new thing, and what is left to do by hand.
+"""Usage: ./dev new KIND NAME
 
-    ./dev new command Postpone         a command of the processor, with its text test
-    ./dev new endpoint postponed       a function of the admin API
-    ./dev new fault disk/LostSector    a misfortune, in the folder of its layer
-    ./dev new scenario log/full_disk   what the simulator shall survive, as text
-    ./dev new table Lease              a kind of row of a partition's tables, with its test
-    ./dev new plant L99                a bug put in on purpose
-    ./dev new decision why-so          a page in docs/decisions
+Creates the files for a new item, and prints the steps that remain.
 
-With --self-test COMPILER PERDURE_SIM every template is filled in, and what is code or a
-scenario goes through the compiler or the simulator, so that none can rot.
+    ./dev new command Postpone         a command of the partition processor, with its text fixture
+    ./dev new endpoint postponed       an endpoint of the admin API
+    ./dev new fault disk/LostSector    a kind of fault for the simulator
+    ./dev new scenario log/full_disk   a simulation scenario
+    ./dev new table Lease              a row type in a partition's tables, with its test
+    ./dev new mutant L99               a deliberate bug for mutation testing
 """
 import pathlib
 import re
@@ -19,7 +17,7 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 
-COMMAND = """// {name}: say here what it asks for, of whom, and when it has no effect.
+COMMAND = """// {name}: describe who sends this command, what it changes, and when it has no effect.
 #include "engine/processor/commands.h"
 
 namespace perdure::processor {{
@@ -31,15 +29,16 @@ void on(Context& context, const wire::{name}& {snake}) {{
 
 }}  // namespace perdure::processor
 """
-COMMAND_TEST = """# Why {name} matters, in a sentence; then steps, each with its why.
-# `./dev test --rewrite {path}` fills in the answers: read the diff.
+COMMAND_TEST = """# State in one sentence what {name} guarantees, then list the steps that show it.
+# To fill in the expected output, run this command and review the diff:
+#   build/release/tests/tests_engine_processor_apply_script {path} --rewrite
 """
-COMMAND_NEXT = """next:
-  engine/wire/command.h     the struct, its number in Command (never one that was used), name_of
-  engine/processor/commands.h, apply.cpp   declare it and call it: the compiler shows where
-  {test}   the text test
-  docs/glossary.md          if the word is new"""
-ENDPOINT = """// {title}: say here what an operator learns from it, or does.
+COMMAND_NEXT = """Next steps:
+  engine/wire/command.h: add the struct, a number in Command that was never used, and a case in name_of.
+  engine/processor/commands.h, apply.cpp: declare the function and call it. The compiler reports where.
+  {test}: write the fixture.
+  docs/glossary.md: define the term if it is new."""
+ENDPOINT = """// {title}: describe what this endpoint reports or changes.
 #include <nlohmann/json.hpp>
 
 #include "engine/admin/routes.h"
@@ -54,13 +53,13 @@ MaybeReply get_{name}(Call& call) {{
 
 }}  // namespace perdure::admin
 """
-ENDPOINT_NEXT = """next:
-  engine/admin/routes.h, routes.cpp   declare get_{name}; a row: path, function, name, a sentence, its contract
-  tests/engine/admin/golden/requests.json   a request and its whole answer
-  docs/user                           if people use it"""
+ENDPOINT_NEXT = """Next steps:
+  engine/admin/routes.h, routes.cpp: declare get_{name} and add its route, summary and contract.
+  tests/engine/admin/golden/requests.json: add a request and its complete response.
+  docs/user: document the endpoint."""
 FAULT = """// faults/{folder}/{snake}.h
 //
-// Range: 100 ms to 10 s.
+// Describe the real failure that this fault models. It lasts between 100 ms and 10 s.
 #pragma once
 
 #include "faults/drawer.h"
@@ -70,8 +69,8 @@ namespace perdure::faults {{
 struct {name} {{
   static constexpr Kind kind = Kind::{snake};
   static constexpr std::string_view name = "{snake}";
-  static constexpr std::string_view story = "What happens to whom, in a sentence.";
-  static constexpr double per_minute = 1;  // of one node, in a rough run
+  static constexpr std::string_view story = "Describe the fault in one sentence.";
+  static constexpr double per_minute = 1;  // for each node, in the "rough" profile
 
   std::string host;
   Duration lasts = {{}};
@@ -90,17 +89,17 @@ struct {name} {{
 
 }}  // namespace perdure::faults
 """
-FAULT_NEXT = """next:
-  engine/io/…            is it in *Allowed* of the interface?  else write it there first
-  faults/kind.h          {snake}, last: kinds keep their order
-  faults/fault.h         include it; {name} in Fault, in the same place
-  sim/nemesis.cpp        what it does: the compiler shows where
-  sim/scenario.proto     message {name}, and a line of Op
-  docs/user/simulator.md the table of kinds
-  scenarios/{folder}/    a scenario that reaches a mark behind it: ./dev new scenario {folder}/NAME"""
+FAULT_NEXT = """Next steps:
+  engine/io: check that the interface lists this failure under "Allowed", and add it if not.
+  faults/kind.h: add {snake} at the end, because the order of the kinds must not change.
+  faults/fault.h: include the header, and add {name} to Fault at the same position.
+  sim/nemesis.cpp: inject the fault. The compiler reports where.
+  sim/scenario.proto: add message {name} and a field in Op.
+  docs/user/scenarios.md: add a row to the table of faults.
+  scenarios/{folder}: add a scenario that triggers the fault, with ./dev new scenario {folder}/NAME"""
 TABLE = """// engine/tables/{snake}.h
 //
-// {name}: say here what one row tells, who writes it, and when it goes.
+// {name}: describe what a row holds, which command writes it, and when it is deleted.
 #pragma once
 
 #include "engine/tables/keys.h"
@@ -113,7 +112,7 @@ struct {name}Row {{
   static constexpr auto fields = wire::list(wire::field(1, "until", &{name}Row::until));
 }};
 
-// What is looked up, and in what order it lies: the partition key first, if it has one.
+// The key determines the order of the rows. The partition key, if there is one, comes first.
 inline Key {snake}_key(const wire::InvocationId& id) {{
   return Key().be(static_cast<std::uint8_t>(Kind::{snake})).id(id);
 }}
@@ -134,7 +133,7 @@ wire::InvocationId id_of(std::uint64_t partition_key, std::uint64_t low) {{
   return {{.partition_key = partition_key, .uuid = {{.high = 0, .low = low}}}};
 }}
 
-TEST({name}, RowsLieByPartitionKeyAndAmongTheirKind) {{
+TEST({name}, KeysSortByPartitionKeyWithinTheirKind) {{
   const std::string first = {snake}_key(id_of(1, 0xFFFF)).str();
   const std::string second = {snake}_key(id_of(2, 0)).str();
   EXPECT_LT(first, second);
@@ -143,7 +142,7 @@ TEST({name}, RowsLieByPartitionKeyAndAmongTheirKind) {{
   EXPECT_LT(second, all.to);
 }}
 
-TEST({name}, AValueIsWhatWasPut) {{
+TEST({name}, RowSurvivesEncodingAndDecoding) {{
   const {name}Row row{{.until = WallTime(std::chrono::seconds(7))}};
   const auto read = wire::decode<{name}Row>(wire::encode(row));
   ASSERT_TRUE(read);
@@ -153,38 +152,31 @@ TEST({name}, AValueIsWhatWasPut) {{
 }}  // namespace
 }}  // namespace perdure::tables
 """
-TABLE_NEXT = """next:
-  engine/tables/keys.h      {snake} in Kind, with a number that never was one, and a line of its table
-  tests/engine/processor/show_rows.h, sim/check/debt.cpp   how it is shown; whether it may be left over: the compiler shows where
-  engine/processor/reads.cpp   each command that reads such a row says so
-  docs/glossary.md          if the word is new"""
-SCENARIO = """# What the danger is, and why it should go well.  (Where it happened, if it did.)
-story: "What a user sees, in a sentence."
+TABLE_NEXT = """Next steps:
+  engine/tables/keys.h: add {snake} to Kind with a number that was never used, and to the table of keys.
+  tests/engine/processor/show_rows.h: print the row.
+  sim/check/debt.cpp: decide whether a row that remains after a run is leaked state.
+  engine/processor/reads.cpp: declare the row for each command that reads it.
+  docs/glossary.md: define the term if it is new."""
+SCENARIO = """# Describe the failure and why the server should survive it. Link a public report if there is one.
+description: "State in one sentence the guarantee that this scenario tests."
 reaches: "client.add.answered"
 time {{ chaos_ms: 20000 }}
-workload {{ clients: 3 operations: 30 mix {{ verb: "add" weight: 5 }} }}
+workload {{ clients: 3 operations: 30 mix {{ operation: "add" weight: 5 }} }}
 swarm {{ profile: "mild" only: ["slow_network"] }}
 nemesis {{ at_ms: 5000 op {{ power_loss {{ host: "n1" restart_after_ms: 100 }} }} }}
 """
-SCENARIO_NEXT = """next:
-  {path}   story, reaches, what goes wrong (sim/scenario.proto has the words)
-  ./dev sim --scenario {name} --seeds 100   CTest runs it with 8 seeds from now on"""
-PLANT = """id: "{name}"  class: EASY  expect: "PP-3"  kind: EXPR
-story: "What is wrong, in a sentence, and in which real system it happened, if it did."
-edit {{ file: "engine/…"  old: "the text as it stands, once in the file"  new: "the wrong one" }}
+SCENARIO_NEXT = """Next steps:
+  {path}: edit the description, the marks to reach and the faults. sim/scenario.proto lists the fields.
+  Try it with ./dev sim --scenario {name} --seeds 100
+  ./dev test now runs it with a few seeds."""
+MUTANT = """id: "{name}"  class: EASY  expect: "PP-3"  kind: EXPR
+description: "Describe the bug in one sentence."
+edit {{ file: "engine/…"  old: "the correct code, which must occur once in the file"  new: "the wrong code" }}
 """
-DECISION = """# {number:04} {title}
-
-DATE
-
-**Context.** What made us choose.
-
-**Choice.** What we do.
-
-**Given up.** What that costs.
-
-**Would change our mind.** What we would have to see.
-"""
+MUTANT_NEXT = """Next steps:
+  {path}: fill in the fields. tests/plants/README.md describes them.
+  Try it with build/release/perdure-sim mutate --only {name}"""
 
 
 def snake(name):
@@ -195,7 +187,7 @@ def files_for(kind, name):
     """The files to write, and a text that says what is next."""
     if kind == "command":
         if not re.fullmatch(r"([A-Z][a-z]+)+", name):
-            raise SystemExit(f"a command is CamelCase, like Postpone; got '{name}'")
+            raise SystemExit(f"invalid command name '{name}': use CamelCase, such as Postpone")
         test = f"tests/engine/processor/apply/{snake(name)}.txt"
         return {
             f"engine/processor/on_{snake(name)}.cpp": COMMAND.format(name=name, snake=snake(name)),
@@ -203,19 +195,19 @@ def files_for(kind, name):
         }, COMMAND_NEXT.format(test=test)
     if kind == "endpoint":
         if not re.fullmatch(r"[a-z]+(_[a-z]+)*", name):
-            raise SystemExit(f"an endpoint is snake_case, like postponed; got '{name}'")
+            raise SystemExit(f"invalid endpoint name '{name}': use snake_case, such as postponed")
         title = name.replace("_", " ").capitalize()
         return {f"engine/admin/{name}.cpp": ENDPOINT.format(name=name, title=title)}, ENDPOINT_NEXT.format(name=name)
     if kind == "fault":
         found = re.fullmatch(r"(bucket|clock|disk|network|process)/((?:[A-Z][a-z]+)+)", name)
         if not found:
-            raise SystemExit(f"a fault is a folder of faults/ and CamelCase, like disk/LostSector; got '{name}'")
+            raise SystemExit(f"invalid fault name '{name}': use a directory of faults/ and CamelCase, such as disk/LostSector")
         folder, name = found.groups()
         words = {"folder": folder, "name": name, "snake": snake(name)}
         return {f"faults/{folder}/{snake(name)}.h": FAULT.format(**words)}, FAULT_NEXT.format(**words)
     if kind == "table":
         if not re.fullmatch(r"([A-Z][a-z]+)+", name):
-            raise SystemExit(f"a table is CamelCase, like Lease; got '{name}'")
+            raise SystemExit(f"invalid table name '{name}': use CamelCase, such as Lease")
         words = {"name": name, "snake": snake(name)}
         return {
             f"engine/tables/{snake(name)}.h": TABLE.format(**words),
@@ -223,17 +215,15 @@ def files_for(kind, name):
         }, TABLE_NEXT.format(**words)
     if kind == "scenario":
         if not re.fullmatch(r"[a-z]+/[a-z0-9]+(_[a-z0-9]+)*", name):
-            raise SystemExit(f"a scenario is a folder and snake_case, like log/full_disk; got '{name}'")
+            raise SystemExit(f"invalid scenario name '{name}': use a directory and snake_case, such as log/full_disk")
         path = f"scenarios/{name}.txtpb"
         return {path: SCENARIO.format()}, SCENARIO_NEXT.format(name=name, path=path)
-    if kind == "plant":
-        return {f"tests/plants/{name}.txtpb": PLANT.format(name=name)}, "next: fill it in; python3 tests/plants/exam.py --only " + name
-    if kind == "decision":
-        numbers = [int(p.name[:4]) for p in (ROOT / "docs/decisions").glob("[0-9][0-9][0-9][0-9]-*.md")]
-        number = max(numbers, default=0) + 1
-        title = name.replace("-", " ").capitalize()
-        return {f"docs/decisions/{number:04}-{name}.md": DECISION.format(number=number, title=title)}, "next: write it, one page"
-    raise SystemExit(__doc__)
+    if kind in ("mutant", "plant"):  # "plant" is the former name
+        if not re.fullmatch(r"\w+", name):
+            raise SystemExit(f"invalid mutant name '{name}': use letters and digits, such as L99")
+        path = f"tests/plants/{name}.txtpb"
+        return {path: MUTANT.format(name=name)}, MUTANT_NEXT.format(name=name, path=path)
+    raise SystemExit(f"unknown kind '{kind}'\n\n{__doc__}")
 
 
 # What is done by hand for a new command or endpoint, so that its template compiles.
@@ -269,11 +259,16 @@ def try_out(kind, file, compiler, simulator):
         run(compiler, "-std=c++23", "-Wall", "-Wextra", "-Werror", "-fsyntax-only", "-iquote", ROOT, whole)
     if kind == "scenario":
         run(simulator, "run", "--scenario", file, "--seeds", "1")
+    if kind == "mutant":
+        text = file.read_text().replace("engine/…", "engine/base/check.h")
+        file.write_text(re.sub(r'old: ".*?"', 'old: "#pragma once"', text))
+        run(simulator, "mutate", "--check", "--source", ROOT, "--mutants", file)
 
 
 def self_test(compiler, simulator):
+    """Fill in every template, and pass the result through the compiler or the simulator."""
     things = {"command": "PostponeIt", "endpoint": "late_ones", "fault": "disk/LostSector", "table": "NightLease",
-              "scenario": "log/some_day", "plant": "X1", "decision": "why-so"}
+              "scenario": "log/some_day", "mutant": "X1"}
     assert all(f"./dev new {kind} " in __doc__ for kind in things)
     for kind, name in things.items():
         files, following = files_for(kind, name)
@@ -287,6 +282,7 @@ def self_test(compiler, simulator):
     assert "engine/processor/on_postpone_it.cpp" in files_for("command", "PostponeIt")[0]
     assert "faults/disk/lost_sector.h" in files_for("fault", "disk/LostSector")[0]
     assert "tests/engine/tables/night_lease_test.cpp" in files_for("table", "NightLease")[0]
+    assert files_for("plant", "X1") == files_for("mutant", "X1")
     assert "scenarios/log/some_day.txtpb" in files_for("scenario", "log/some_day")[0]
 
 
@@ -299,7 +295,7 @@ if __name__ == "__main__":
     files, following = files_for(sys.argv[1], sys.argv[2])
     for path, text in files.items():
         if (ROOT / path).exists():
-            raise SystemExit(f"{path} is there already")
+            raise SystemExit(f"{path} already exists; choose another name")
         (ROOT / path).parent.mkdir(parents=True, exist_ok=True)
         (ROOT / path).write_text(text)
         print(f"wrote {path}")
