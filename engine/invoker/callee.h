@@ -11,7 +11,7 @@
 //     plain, send                   a random bucket              new
 //
 // A plain call stays with its caller: both are in one partition, so call and answer
-// cross no border (docs/decisions/0008-local-callee.md).
+// cross no border (docs/design/processor.md).
 #pragma once
 
 #include <expected>

@@ -2,7 +2,7 @@
 //
 // A leader's sweep of what is kept of completed invocations, an hour at a time: when an
 // hour of expiry is over, it names those of it whose small rows go one by one, and then
-// has the hour dropped whole (on_purge.cpp, docs/decisions/0009-retention-by-bucket.md).
+// has the hour dropped whole (on_purge.cpp, docs/design/storage.md).
 //
 // Wakes when an hour ends that holds something; otherwise nothing runs.
 #pragma once

@@ -10,7 +10,7 @@
 // each written as one sorted file that is linked in by one MANIFEST record.  So a crash
 // leaves a run whole or not at all, and files never change once they are made, which is
 // what makes exports by hard link safe.  Measured against a batch and a flush:
-// docs/decisions/0005-checkpoint-by-ingest.md.
+// docs/design/storage.md.
 //
 // After a fatal background error (the MANIFEST could not be written) every call fails:
 // broken() says why.  The cure is a new Database over the same folder and a replay from

@@ -25,7 +25,7 @@
 //
 // `live` holds what is pending, and nothing else: a new leader reads that range, however
 // much has ended.  The 30s are the bulk of what is stored, and go by time: a *bucket* is
-// an hour of expiry, and is dropped whole (docs/decisions/0009-retention-by-bucket.md).
+// an hour of expiry, and is dropped whole (docs/design/storage.md).
 //
 // A number once given to a kind is never given to another.
 #pragma once

@@ -8,7 +8,7 @@
 //
 // A head is a key's first 16 bytes as a number: two heads that differ order their keys,
 // so only the last step of a search reads a key.  Measured against std::map in
-// docs/decisions/0005-checkpoint-by-ingest.md: under half of its time a put.
+// docs/design/storage.md: under half of its time a put.
 //
 // Apply asks for the same few keys several times in a row (is it there? what is it? write
 // it), so found rows are remembered by the hash of their keys: the search is for the rest.

@@ -11,7 +11,7 @@
 // snapshot says of itself that it reaches further than the tables that it was taken of.
 //
 // Looked up on the machines, not asked; one less for each whose disk or tables were lost.  The
-// rule: docs/decisions/0020-trim-what-two-disks-laid-down.md.
+// rule: docs/design/cluster.md.
 #pragma once
 
 #include <cstdint>
