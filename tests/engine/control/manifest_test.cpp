@@ -144,8 +144,26 @@ RC_GTEST_PROP(manifest, survives_any_change_of_a_byte, ()) {
   const auto cut = *rc::gen::inRange<std::size_t>(0, json.size() + 1);
   const auto at = *rc::gen::inRange<std::size_t>(0, json.size());
   json[at] = *rc::gen::arbitrary<char>();
-  (void)manifest_from_json(json);
-  (void)manifest_from_json(std::string_view(json).substr(0, cut));
+  for (const std::string_view text :
+       {std::string_view(json), std::string_view(json).substr(0, cut)}) {
+    const auto manifest = manifest_from_json(text);
+    if (!manifest) {
+      // A rejected manifest gets an HTTP error status and an explanation.
+      RC_ASSERT(manifest.error().status == 400 || manifest.error().status == 500);
+      RC_ASSERT(!manifest.error().message.empty());
+      continue;
+    }
+    // One changed byte can alter a name or a version, but it cannot drop or add a declaration.
+    RC_ASSERT(text.size() == json.size());
+    RC_ASSERT(manifest->min_protocol_version <= manifest->max_protocol_version);
+    RC_ASSERT(manifest->min_protocol_version <= protocol_version_max);
+    RC_ASSERT(manifest->max_protocol_version >= protocol_version_min);
+    RC_ASSERT(manifest->services.size() == 1U);
+    const wire::Service& only = manifest->services.front();
+    RC_ASSERT(only.type == wire::ServiceType::workflow);
+    RC_ASSERT(only.handlers.size() == 1U);
+    RC_ASSERT(only.handlers.front().type == wire::HandlerType::workflow);
+  }
 }
 
 }  // namespace

@@ -413,11 +413,42 @@ RC_GTEST_PROP(route, survives_any_path, ()) {
                                     "awakeables", "lookup", "%", "%f", "%ff", ""),
       rc::gen::arbitrary<std::string>()));
   std::string target;
+  // Random words rarely spell a valid route, so most cases start with part of one.
+  target +=
+      *rc::gen::element<std::string>("", "/G/echo", "/O/key/echo", "/W/key", "/restate",
+                                     "/restate/call/G/echo", "/restate/workflow/W/key/attach");
   for (const std::string& word : words) target += "/" + word;
   const auto split = ingress::split_target(target);
-  (void)ingress::route_of(*rc::gen::element<std::string>("GET", "POST", "PUT"), split.path, schema);
-  if (split.query) (void)ingress::query_parameter(*split.query, "delay");
-  (void)ingress::target_of_body(target, "invalid body");
+  RC_ASSERT(target.starts_with(split.path));
+  RC_ASSERT(!split.path.contains('?'));
+  RC_ASSERT(split.query.has_value() == target.contains('?'));
+
+  const ingress::Route route =
+      ingress::route_of(*rc::gen::element<std::string>("GET", "POST", "PUT"), split.path, schema);
+  if (const auto* refusal = std::get_if<ingress::Refusal>(&route)) {
+    // A bad path is the client's error, and the response explains it.
+    RC_ASSERT(refusal->status == 400 || refusal->status == 404 || refusal->status == 405);
+    RC_ASSERT(!refusal->message.empty());
+  } else if (const auto* call = std::get_if<ingress::route::Call>(&route)) {
+    // A call goes to a registered handler that the path names.
+    RC_ASSERT(call->service == schema.find_service(call->service->name));
+    RC_ASSERT(call->handler == wire::find_handler(*call->service, call->handler->name));
+    RC_ASSERT(split.path.contains("/" + call->service->name + "/"));
+    RC_ASSERT(split.path.contains("/" + call->handler->name));
+  } else {
+    RC_ASSERT(split.path.starts_with("/restate/"));
+  }
+
+  // Arbitrary text in the query does not hide or change a parameter before it.
+  const std::string query = "delay=5s&" + std::string(split.query.value_or(""));
+  RC_ASSERT(ingress::query_parameter(query, "delay").value_or("") == "5s");
+  RC_ASSERT(!ingress::query_parameter(query, "no such parameter").has_value());
+
+  // A path is never a JSON object, so it is refused as a request body.
+  const auto by_body = ingress::target_of_body(target, "invalid body");
+  RC_ASSERT(std::holds_alternative<ingress::Refusal>(by_body));
+  RC_ASSERT(
+      std::get<ingress::Refusal>(by_body).message.starts_with("cannot read body: invalid body: "));
 }
 
 }  // namespace

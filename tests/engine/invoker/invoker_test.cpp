@@ -480,6 +480,7 @@ TEST(Invoker, IdleIsIdle) {
 }
 
 TEST(Invoker, ItCanBeShutDownAtAnyTime) {
+  std::size_t interrupted_attempts = 0;
   for (int step = 0; step < 20; ++step) {
     Bench bench;
     bench.journal.latency = 3ms;
@@ -491,7 +492,28 @@ TEST(Invoker, ItCanBeShutDownAtAnyTime) {
     });
     for (std::uint64_t n = 1; n <= 5; ++n) bench.begin("service", other(n));
     bench.loop.run_for(std::chrono::milliseconds(step));
+    SCOPED_TRACE("shut down after " + std::to_string(step) + " ms");
+    interrupted_attempts += bench.invoker.in_flight();
+
+    ASSERT_TRUE(bench.loop.run([&] { bench.invoker.shut_down(); }));
+    bench.invoker.check_invariants();
+    EXPECT_EQ(bench.invoker.in_flight(), 0U);
+    EXPECT_EQ(bench.invoker.queued(), 0U);
+    EXPECT_EQ(bench.invoker.bytes_held(), 0U);
+
+    // After the shutdown, neither a pending retry nor a new invocation causes any work.
+    const std::size_t calls = bench.http.calls.size();
+    const int reads = bench.journal.reads;
+    const int proposals = bench.journal.proposals;
+    bench.begin("service", other(6));
+    bench.loop.run_for(1h);
+    EXPECT_EQ(bench.http.calls.size(), calls);
+    EXPECT_EQ(bench.journal.reads, reads);
+    EXPECT_EQ(bench.journal.proposals, proposals);
+    // The invocations are left for the next leader to run.
+    for (const auto& [id, row] : bench.journal.rows) EXPECT_EQ(row.status, "invoked");
   }
+  EXPECT_GT(interrupted_attempts, 0U);
 }
 
 }  // namespace
