@@ -56,20 +56,22 @@ inline std::optional<std::string> objection(const io::Identity& mine, std::uint3
     return "this is cluster '" + mine.cluster + "', not '" + theirs.identity.cluster + "'";
   }
   if (theirs.identity.fingerprint != mine.fingerprint) {
-    return "this is another cluster of the name '" + mine.cluster + "'";
+    return "the nodes belong to different clusters that are both named '" + mine.cluster + "'";
   }
   if (theirs.wanted.node != mine.node) {
     return "this is node " + text(mine.node.raw()) + ", not " + text(theirs.wanted.node.raw());
   }
   if (theirs.wanted.shard >= my_shards) {
-    return "this node has " + text(my_shards) + " shards, none is " + text(theirs.wanted.shard);
+    return "this node has " + text(my_shards) + " shards, so there is no shard " +
+           text(theirs.wanted.shard);
   }
   if (theirs.self.node == mine.node || theirs.self.node != theirs.identity.node) {
-    return "node " + text(theirs.self.node.raw()) + " cannot be the one that dials";
+    return "node " + text(theirs.self.node.raw()) + " is not a valid ID for the connecting node";
   }
   if (theirs.identity.incarnation < newest) {
     return "incarnation " + text(theirs.identity.incarnation) + " of node " +
-           text(theirs.self.node.raw()) + " is over, " + text(newest) + " has been heard";
+           text(theirs.self.node.raw()) + " is outdated: incarnation " + text(newest) +
+           " has already connected";
   }
   return std::nullopt;
 }

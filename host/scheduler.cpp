@@ -13,7 +13,7 @@ namespace {
 struct NodeKilled {};
 
 [[noreturn]] void escaped(std::string_view fiber, std::string_view what) {
-  std::cerr << "fiber '" << fiber << "' was left by an exception: " << what << std::endl;
+  std::cerr << "fiber '" << fiber << "' ended with an uncaught exception: " << what << std::endl;
   std::abort();
 }
 

@@ -11,6 +11,7 @@
 
 #include "engine/query/table.h"
 #include "net/options.h"
+#include "net/verbs/help.h"
 #include "net/verbs/verbs.h"
 
 namespace perdure::net {
@@ -66,8 +67,8 @@ Result<Values> from_environment(std::span<const std::string> environment) {
     const std::string variable = entry.substr(0, entry.find('='));
     if (!names.contains(variable)) {
       if (is_of_a_service(variable, entry)) continue;
-      return refuse("environment variable " + variable + " is unknown, the nearest is " +
-                    nearest(variable, variables));
+      return refuse("unknown environment variable " + variable +
+                    " (closest match: " + nearest(variable, variables) + ")");
     }
     const std::string text = entry.substr(std::min(entry.size(), variable.size() + 1));
     values[names[variable]] = {.origin = variable, .text = text};
@@ -95,21 +96,22 @@ Result<Values> from_file(const std::string& path) {
   const toml::parse_result parsed = toml::parse_file(path);
   if (!parsed) {
     std::ostringstream where;
-    where << parsed.error().source().begin;
+    // A file that could not be opened has no position.
+    if (parsed.error().source().begin) where << " at " << parsed.error().source().begin;
     return refuse("configuration file '" + path +
-                  "': " + std::string(parsed.error().description()) + " at " + where.str());
+                  "': " + std::string(parsed.error().description()) + where.str());
   }
   Values values;
   for (const auto& [key, node] : parsed.table()) {
     const std::string name(key.str());
     if (!known(name) || name == "config") {
-      return refuse("configuration file '" + path + "': '" + name +
-                    "' is unknown, the nearest is '" + nearest(name, option_names()) + "'");
+      return refuse("configuration file '" + path + "': unknown setting '" + name +
+                    "' (closest match: " + nearest(name, option_names()) + ")");
     }
     const auto text = text_of(node);
     if (!text) {
       return refuse("configuration file '" + path + "': '" + name +
-                    "' must be a text, a number, true, false or a list of such");
+                    "' must be a string, an integer, a boolean or an array of these");
     }
     values[name] = {.origin = path + ": " + name, .text = *text};
   }
@@ -119,8 +121,12 @@ Result<Values> from_file(const std::string& path) {
 // The program's grammar, and where CLI11 puts what it finds.
 struct Grammar {
   explicit Grammar(std::string_view version);
+  void add_serve();
+  void add_snapshot();
 
-  CLI::App app{"Perdure, a server for durable execution.", "perdure"};
+  CLI::App app{
+      "Perdure is a durable execution server, compatible with Restate's SDKs and HTTP APIs.",
+      "perdure"};
   CLI::App* serve = nullptr;
   CLI::App* config = nullptr;
   CLI::App* sql = nullptr;
@@ -136,47 +142,91 @@ struct Grammar {
 
 Grammar::Grammar(std::string_view version) {
   app.require_subcommand(0, 1);
-  app.set_version_flag("--version", "perdure " + std::string(version));
-  serve = app.add_subcommand("serve", "Runs a server.");
-  serve->allow_extras();  // refused below, with a better word
+  app.set_help_flag("-h,--help", "Print this help.");
+  app.set_version_flag("--version", "perdure " + std::string(version), "Print the version.");
+  set_help(&app, "Run 'perdure SUBCOMMAND --help' for the options of a subcommand.",
+           {"perdure serve --data-dir ./data", "perdure cluster status"});
+  add_serve();
+  add_verbs(app, [this](Run run) { act = std::move(run); });
+  add_snapshot();
+  config = app.add_subcommand("config", "Print the reference of all settings.");
+  set_help(config, "", {"perdure config --markdown"});
+  config->add_flag("--markdown", markdown, "Print it as Markdown, the only format.")->required();
+  sql = app.add_subcommand("sql", "Print the reference of all SQL tables.");
+  set_help(sql, "This command does not run queries. Send those to POST /query on the admin API.",
+           {"perdure sql --markdown"});
+  sql->add_flag("--markdown", markdown, "Print it as Markdown, the only format.")->required();
+}
+
+void Grammar::add_serve() {
+  serve = app.add_subcommand("serve", "Run a server, alone or as a node of a cluster.");
+  set_help(
+      serve,
+      "The server prints a line that starts with 'ready' once it accepts requests, and shuts down "
+      "gracefully on SIGTERM or SIGINT.\n"
+      "Each setting below can also be given as an environment variable (PERDURE_DATA_DIR for "
+      "--data-dir) or in the --config file (data-dir = \"...\"). A flag overrides the environment, "
+      "which overrides the file. Write a SIZE like 64MiB or 4096, and a DURATION like 500ms, 10s, "
+      "5m, 24h or 7d. In HOST:PORT, an empty host means all interfaces and port 0 means any free "
+      "port.",
+      {"perdure serve --data-dir ./data",
+       "perdure serve --node-name n1 --node :5122 --advertised-node 10.0.0.1:5122 --replication 2",
+       "perdure serve --node-name n2 --node :5122 --advertised-node 10.0.0.2:5122 --join "
+       "10.0.0.1:5122"});
   flags["config"] =
-      serve->add_option("--config", texts["config"], "TOML file with settings.")->type_name("FILE");
+      serve->add_option("--config", texts["config"], "Read settings from this TOML file.")
+          ->type_name("FILE");
   for (const Option& option : all_options()) {
     std::string doc = option.doc;
-    if (!option.default_text.empty()) doc += " [" + option.default_text + "]";
+    if (!option.default_text.empty()) doc += " Default: " + option.default_text + ".";
     flags[option.name] = serve->add_option("--" + option.name, texts[option.name], doc)
-                             ->type_name(option.type)
+                             ->type_name(option.placeholder)
                              ->group(option.section);
   }
-  add_verbs(app, [this](Run run) { act = std::move(run); });
-  snapshot = app.add_subcommand("snapshot", "Snapshots of a server that is not running.");
+}
+
+void Grammar::add_snapshot() {
+  snapshot =
+      app.add_subcommand("snapshot", "List, create or restore the snapshots of a stopped server.");
+  set_help(snapshot,
+           "A snapshot is a copy of one partition's tables as of a log sequence number (LSN). The "
+           "server creates snapshots automatically. They are stored in the data directory and "
+           "share files with the tables, so they are not a backup.",
+           {"perdure snapshot list --data-dir ./data"});
   snapshot->require_subcommand(1);
   const auto verb = [this](const char* name, const char* doc, node::SnapshotVerb means) {
     CLI::App* made = snapshot->add_subcommand(name, doc);
-    made->add_option("--data-dir", snapshot_folder, "Its data directory.")
-        ->type_name("text")
+    made->add_option("--data-dir", snapshot_folder, "Data directory of the stopped server.")
+        ->type_name("DIR")
         ->required();
-    made->add_option("--partition", snapshot_partition, "Only of this partition.")
-        ->type_name("number");
+    made->add_option("--partition", snapshot_partition,
+                     "Only this partition. Default: all partitions.")
+        ->type_name("N");
     snapshot_verbs.emplace_back(made, means);
+    return made;
   };
-  verb("list", "Shows which there are, and whether they are whole.", node::SnapshotVerb::list);
-  verb("export", "Takes one of the tables as they are.", node::SnapshotVerb::export_now);
-  verb("restore", "Makes tables anew from the newest snapshot that is whole.",
-       node::SnapshotVerb::restore);
-  config = app.add_subcommand("config", "Tells about settings.");
-  config->add_flag("--markdown", markdown, "Prints the reference of all settings.")->required();
-  sql = app.add_subcommand("sql", "Tells about the tables that POST /query answers from.");
-  sql->add_flag("--markdown", markdown, "Prints the reference of all tables.")->required();
+  set_help(verb("list", "List the snapshots and verify their checksums.", node::SnapshotVerb::list),
+           "", {"perdure snapshot list --data-dir ./data"});
+  set_help(verb("export", "Create a snapshot of the tables as of their last checkpoint.",
+                node::SnapshotVerb::export_now),
+           "The snapshot is written to the snapshots/ directory inside the data directory.",
+           {"perdure snapshot export --data-dir ./data --partition 3"});
+  set_help(
+      verb("restore", "Replace the tables with the newest intact snapshot.",
+           node::SnapshotVerb::restore),
+      "At its next start the server replays the log from the snapshot's LSN. If a partition has no "
+      "intact snapshot, its tables are left unchanged and the command stops with an error.",
+      {"perdure snapshot restore --data-dir ./data --partition 3"});
 }
 
-Result<Values> from_flags(const Grammar& grammar) {
-  for (const std::string& extra : grammar.serve->remaining()) {
-    if (!extra.starts_with("--")) return refuse("'" + extra + "' was not expected");
-    const std::string name = extra.substr(2, extra.find('=') - 2);
-    return refuse("flag --" + name + " is unknown, the nearest is --" +
-                  nearest(name, option_names()));
-  }
+// Returns the last subcommand that was recognised on the command line, or `app` itself.
+const CLI::App& innermost(const CLI::App& app) {
+  const CLI::App* command = &app;
+  while (!command->get_subcommands().empty()) command = command->get_subcommands().front();
+  return *command;
+}
+
+Values from_flags(const Grammar& grammar) {
   Values values;
   for (const auto& [name, flag] : grammar.flags) {
     if (flag->count() == 0) continue;
@@ -192,7 +242,7 @@ void overlay(Values& values, const Values& above) {
 
 Result<Command> serve_command(const Grammar& grammar, std::span<const std::string> environment,
                               std::string_view version) {
-  TRY(flags, from_flags(grammar));
+  const Values flags = from_flags(grammar);
   TRY(variables, from_environment(environment));
   Values above = variables;
   overlay(above, flags);
@@ -233,18 +283,16 @@ Result<Command> parse_command(std::span<const std::string> arguments,
   } catch (const CLI::CallForVersion& call) {
     return Print{std::string(call.what()) + "\n"};
   } catch (const CLI::CallForHelp&) {
-    const CLI::App* at = &grammar.app;
-    while (!at->get_subcommands().empty()) at = at->get_subcommands().front();
-    return Print{at->help()};
+    return Print{help_text(innermost(grammar.app))};
   } catch (const CLI::ParseError& error) {
-    return refuse(error.what());
+    return refuse(usage_error(innermost(grammar.app), error.what()));
   }
   if (grammar.config->parsed()) return Print{options_as_markdown()};
   if (grammar.sql->parsed()) return Print{query::tables_as_markdown()};
   if (grammar.act) return Act{std::move(grammar.act)};
   if (grammar.snapshot->parsed()) return snapshot_command(grammar);
   if (grammar.serve->parsed()) return serve_command(grammar, environment, version);
-  return Print{grammar.app.help()};
+  return Print{help_text(grammar.app)};
 }
 
 }  // namespace perdure::net

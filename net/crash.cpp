@@ -30,8 +30,8 @@ void report(int signal, siginfo_t*, void*) {
   say(name == nullptr ? "fatal signal" : name);
   if (fibers_of_this_thread != nullptr) {
     const std::string_view fiber = fibers_of_this_thread->name_of(fibers_of_this_thread->self());
-    say(fiber.empty() ? " in a loop" : " in fiber '");
-    if (!fiber.empty()) say(fiber), say("' (perhaps its stack overflowed)");
+    say(fiber.empty() ? " in an event loop" : " in fiber '");
+    if (!fiber.empty()) say(fiber), say("' (possibly a stack overflow)");
   }
   say("\n");
   // SA_RESETHAND has put the default back: the instruction faults again and kills.

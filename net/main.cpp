@@ -58,7 +58,7 @@ class Server {
     process_.on_shard(0, [this](io::World& world) { note(can_listen(world.streams)); });
     if (failure_) return std::unexpected(*failure_);
     process_.for_each_shard([this](std::uint32_t index, io::World& world) {
-      if (given_up_) return note(fail(Code::cancelled, "told to stop"));
+      if (given_up_) return note(fail(Code::cancelled, "startup was interrupted by a stop signal"));
       opening_[index] = world.fibers.self();
       shards_[index] = std::make_unique<node::Shard>(options_, world);
       const Result<void> opened = shards_[index]->open();
@@ -144,7 +144,8 @@ class Server {
 Result<void> servable(const Settings& settings) {
   const Result<void> limits = node::check_limits(settings.node);
   if (!limits) {
-    return fail(Code::invalid, "--request-bytes-max, --segment-bytes: " + limits.error().detail);
+    return fail(Code::invalid,
+                "--request-bytes-max and --segment-bytes do not match: " + limits.error().detail);
   }
   return {};
 }
@@ -186,7 +187,7 @@ int serve(Settings settings) {
     return prometheus(counted.metrics()) + prometheus_of_process();
   };
   Server server(**process, settings.node);
-  Result<node::Addresses> bound = fail(Code::cancelled, "told to stop");
+  Result<node::Addresses> bound = fail(Code::cancelled, "startup was interrupted by a stop signal");
   std::thread starting([&] {  // for as long as others let it wait
     bound = server.start();
     if (!bound) return (*process)->interrupt();
@@ -212,7 +213,9 @@ int serve(Settings settings) {
 int handle_snapshots(const HandleSnapshots& command) {
   const std::string mark = command.data_dir + "/" + node::data_directory_mark();
   if (::access(mark.c_str(), F_OK) != 0) {
-    return refuse({Code::not_found, "there is no data directory of a server: no file " + mark}, 65);
+    return refuse({Code::not_found, "'" + command.data_dir + "' is not a Perdure data directory: " +
+                                        mark + " is missing; check --data-dir"},
+                  65);
   }
   Parts parts;
   Result<std::unique_ptr<Process>> process =

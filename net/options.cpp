@@ -25,11 +25,13 @@ struct Words {  // what every row has
   std::string_view name, doc;
 };
 
-Option row(const Words& words, std::string type, std::string default_text) {
+Option row(const Words& words, std::string type, std::string placeholder,
+           std::string default_text) {
   Option option;
   option.name = words.name;
   option.doc = words.doc;
   option.type = std::move(type);
+  option.placeholder = std::move(placeholder);
   option.default_text = std::move(default_text);
   return option;
 }
@@ -40,8 +42,8 @@ Result<void> within(std::uint64_t value, std::uint64_t least, std::uint64_t most
   return fail(Code::invalid, "'" + std::string(text) + "' is not in the range " + range);
 }
 
-Option text(Words words, Find<std::string> find) {
-  Option option = row(words, "text", default_of(find));
+Option text(Words words, std::string placeholder, Find<std::string> find) {
+  Option option = row(words, "string", std::move(placeholder), default_of(find));
   option.set = [find](Settings& settings, std::string_view value) -> Result<void> {
     find(settings) = value;
     return {};
@@ -50,16 +52,18 @@ Option text(Words words, Find<std::string> find) {
 }
 
 Option name(Words words, Find<std::string> find) {
-  Option option = row(words, "name", default_of(find));
-  option.range = "1 to 64 of a-z A-Z 0-9 . _ -";
+  Option option = row(words, "name", "NAME", default_of(find));
+  option.range = "1 to 64 characters from a-z A-Z 0-9 . _ -";
   option.set = [find](Settings& settings, std::string_view value) -> Result<void> {
     const bool plain = std::ranges::all_of(value, [](char c) {
       return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
              c == '.' || c == '_' || c == '-';
     });
     if (!plain || value.empty() || value.size() > 64) {
-      return fail(Code::invalid, "'" + std::string(value) + "' is no name: " +
-                                     "1 to 64 letters, digits, dots, underscores or dashes");
+      return fail(
+          Code::invalid,
+          "'" + std::string(value) +
+              "' is not a valid name: use 1 to 64 letters, digits, dots, underscores or dashes");
     }
     find(settings) = value;
     return {};
@@ -68,7 +72,7 @@ Option name(Words words, Find<std::string> find) {
 }
 
 Option address(Words words, Find<std::string> find) {
-  Option option = row(words, "address", default_of(find));
+  Option option = row(words, "address", "HOST:PORT", default_of(find));
   option.set = [find](Settings& settings, std::string_view value) -> Result<void> {
     TRY_VOID(parse_host_port(value));
     find(settings) = value;
@@ -79,7 +83,7 @@ Option address(Words words, Find<std::string> find) {
 
 template <class Int>
 Option number(Words words, std::uint64_t least, std::uint64_t most, Find<Int> find) {
-  Option option = row(words, "number", std::to_string(default_of(find)));
+  Option option = row(words, "integer", "N", std::to_string(default_of(find)));
   option.range = std::to_string(least) + " to " + std::to_string(most);
   option.set = [=, range = option.range](Settings& settings,
                                          std::string_view value) -> Result<void> {
@@ -93,7 +97,8 @@ Option number(Words words, std::uint64_t least, std::uint64_t most, Find<Int> fi
 
 Option number_or_no_end(Words words, std::uint64_t least, std::uint64_t most,
                         Find<std::optional<std::uint64_t>> find) {
-  Option option = row(words, "number or unlimited", std::to_string(*default_of(find)));
+  Option option =
+      row(words, "integer or unlimited", "N|unlimited", std::to_string(*default_of(find)));
   option.range = std::to_string(least) + " to " + std::to_string(most);
   option.set = [=, range = option.range](Settings& settings,
                                          std::string_view value) -> Result<void> {
@@ -111,7 +116,7 @@ Option number_or_no_end(Words words, std::uint64_t least, std::uint64_t most,
 
 template <class Int>
 Option bytes(Words words, std::uint64_t least, std::uint64_t most, Find<Int> find) {
-  Option option = row(words, "bytes", bytes_as_text(default_of(find)));
+  Option option = row(words, "size", "SIZE", bytes_as_text(default_of(find)));
   option.range = bytes_as_text(least) + " to " + bytes_as_text(most);
   option.set = [=, range = option.range](Settings& settings,
                                          std::string_view value) -> Result<void> {
@@ -125,7 +130,7 @@ Option bytes(Words words, std::uint64_t least, std::uint64_t most, Find<Int> fin
 
 template <class Span>
 Option duration(Words words, Duration least, Duration most, Find<Span> find) {
-  Option option = row(words, "duration", duration_as_text(default_of(find)));
+  Option option = row(words, "duration", "DURATION", duration_as_text(default_of(find)));
   option.range = duration_as_text(least) + " to " + duration_as_text(most);
   option.set = [=, range = option.range](Settings& settings,
                                          std::string_view value) -> Result<void> {
@@ -140,7 +145,7 @@ Option duration(Words words, Duration least, Duration most, Find<Span> find) {
 }
 
 Option truth(Words words, Find<bool> find) {
-  Option option = row(words, "true or false", default_of(find) ? "true" : "false");
+  Option option = row(words, "true or false", "true|false", default_of(find) ? "true" : "false");
   option.set = [find](Settings& settings, std::string_view value) -> Result<void> {
     TRY(parsed, parse_truth(value));
     find(settings) = parsed;
@@ -150,7 +155,7 @@ Option truth(Words words, Find<bool> find) {
 }
 
 Option truth_or_neither(Words words, Find<std::optional<bool>> find) {
-  Option option = row(words, "true or false", "");
+  Option option = row(words, "true or false", "true|false", "");
   option.set = [find](Settings& settings, std::string_view value) -> Result<void> {
     TRY(parsed, parse_truth(value));
     find(settings) = parsed;
@@ -161,9 +166,10 @@ Option truth_or_neither(Words words, Find<std::optional<bool>> find) {
 
 template <class Enum>
 Option choice(Words words, std::vector<std::pair<std::string, Enum>> values, Find<Enum> find) {
-  Option option = row(words, "one of: ", "");
+  Option option = row(words, "one of: ", "", "");
   for (const auto& [word, value] : values) {
     option.type += (word == values.front().first ? "" : ", ") + word;
+    option.placeholder += (word == values.front().first ? "" : "|") + word;
     if (value == default_of(find)) option.default_text = word;
   }
   option.set = [=, type = option.type](Settings& settings, std::string_view text) -> Result<void> {
@@ -189,7 +195,7 @@ std::vector<std::string> split(std::string_view text) {
 }
 
 Option addresses(Words words, Find<std::vector<std::string>> find) {
-  Option option = row(words, "addresses, comma between", "");
+  Option option = row(words, "comma-separated addresses", "HOST:PORT,...", "");
   option.set = [find](Settings& settings, std::string_view value) -> Result<void> {
     std::vector<std::string> parts = split(value);
     for (const std::string& part : parts) TRY_VOID(parse_host_port(part));
@@ -200,7 +206,7 @@ Option addresses(Words words, Find<std::vector<std::string>> find) {
 }
 
 Option replication(Words words) {
-  Option option = row(words, "number, or like {node: 3, zone: 2}", "1");
+  Option option = row(words, "integer, or a map like {node: 3, zone: 2}", "COPIES", "1");
   option.set = [](Settings& settings, std::string_view value) -> Result<void> {
     TRY(parsed, log::parse_replication(value));
     settings.node.replication = parsed;
@@ -217,8 +223,7 @@ Option roles(Words words) {
       {"worker", NodeRole::worker},
       {"ingress", NodeRole::ingress},
       {"admin", NodeRole::admin}};
-  Option option = row(words, "some of:", "all");
-  for (const auto& [word, role] : known) option.type += " " + word;
+  Option option = row(words, "comma-separated roles", "ROLE,...", "all roles");
   option.set = [](Settings& settings, std::string_view value) -> Result<void> {
     std::uint32_t chosen = 0;
     for (const std::string& part : split(value)) {
@@ -227,11 +232,11 @@ Option roles(Words words) {
         std::vector<std::string> names;
         for (const auto& [word, role] : known) names.push_back(word);
         return fail(Code::invalid,
-                    "'" + part + "' is unknown, the nearest is '" + nearest(part, names) + "'");
+                    "unknown role '" + part + "' (closest match: " + nearest(part, names) + ")");
       }
       chosen |= static_cast<std::uint32_t>(found->second);
     }
-    if (chosen == 0) return fail(Code::invalid, "a node has one role at least");
+    if (chosen == 0) return fail(Code::invalid, "at least one role is required");
     settings.node.roles = chosen;
     return {};
   };
@@ -246,28 +251,37 @@ using Strings = std::vector<std::string>;
 
 std::vector<Option> server_options() {
   return {
-      text({"data-dir", "Folder of everything durable; made when it is absent, and locked."},
-           [](Settings& s) -> std::string& { return s.process.data_dir; }),
-      address({"ingress", "Where callers of services connect, over HTTP/1.1 or HTTP/2."},
-              [](Settings& s) -> std::string& { return s.node.ingress_address; }),
-      address({"admin", "Where operators and the command line tool connect."},
-              [](Settings& s) -> std::string& { return s.node.admin_address; }),
-      text({"advertised-ingress", "Ingress address to show to clients; empty: that of 'ingress'."},
-           [](Settings& s) -> std::string& { return s.node.advertised_ingress; }),
-      number<std::uint32_t>({"shards", "Threads that run partitions, each with its own share."}, 1,
-                            64, [](Settings& s) -> auto& { return s.process.shards; }),
-      number<std::size_t>({"blocking-threads", "Threads for calls that block, at most."}, 1, 64,
-                          [](Settings& s) -> auto& { return s.process.blocking_threads; }),
-      duration<Duration>({"drain", "How long a graceful stop waits for requests under way."},
+      text({"data-dir",
+            "Directory for all persistent data. It is created if missing, and locked while the "
+            "server runs."},
+           "DIR", [](Settings& s) -> std::string& { return s.process.data_dir; }),
+      address(
+          {"ingress",
+           "Listen address of the ingress, where clients invoke services over HTTP/1.1 or HTTP/2."},
+          [](Settings& s) -> std::string& { return s.node.ingress_address; }),
+      address(
+          {"admin", "Listen address of the admin API: deployments, invocation management and SQL."},
+          [](Settings& s) -> std::string& { return s.node.admin_address; }),
+      text({"advertised-ingress",
+            "Ingress address reported to clients. If unset, the value of 'ingress'."},
+           "HOST:PORT", [](Settings& s) -> std::string& { return s.node.advertised_ingress; }),
+      number<std::uint32_t>({"shards",
+                             "Number of event-loop threads. The value at the node's first start "
+                             "fixes how many shards can run partitions."},
+                            1, 64, [](Settings& s) -> auto& { return s.process.shards; }),
+      number<std::size_t>(
+          {"blocking-threads", "Maximum number of threads for blocking system calls."}, 1, 64,
+          [](Settings& s) -> auto& { return s.process.blocking_threads; }),
+      duration<Duration>({"drain", "How long a graceful shutdown waits for in-flight requests."},
                          milliseconds(0), minutes(10),
                          [](Settings& s) -> auto& { return s.node.drain; }),
-      choice<io::Level>({"log-level", "The least grave events that are logged."},
+      choice<io::Level>({"log-level", "Minimum severity of the events that are logged."},
                         {{"debug", io::Level::debug},
                          {"info", io::Level::info},
                          {"warn", io::Level::warn},
                          {"error", io::Level::error}},
                         [](Settings& s) -> auto& { return s.process.log.level; }),
-      choice<LineFormat>({"log-format", "Lines for people or for machines."},
+      choice<LineFormat>({"log-format", "Format of the log lines written to standard error."},
                          {{"pretty", LineFormat::pretty}, {"json", LineFormat::json}},
                          [](Settings& s) -> auto& { return s.process.log.format; }),
   };
@@ -275,90 +289,106 @@ std::vector<Option> server_options() {
 
 std::vector<Option> cluster_options() {
   return {
-      name({"cluster-name", "Nodes of another cluster are refused by this name."},
+      name({"cluster-name", "Name of the cluster. It must be the same on all nodes."},
            [](Settings& s) -> std::string& { return s.node.cluster_name; }),
-      name({"node-name", "The name of this node, its own within the cluster."},
+      name({"node-name", "Name of this node. It must be unique in the cluster."},
            [](Settings& s) -> std::string& { return s.node.node_name; }),
-      address({"node", "Where the other nodes of the cluster connect."},
+      address({"node",
+               "Listen address of the node port, which serves other nodes, /health, /metrics and "
+               "the 'cluster' and 'log' subcommands."},
               [](Settings& s) -> std::string& { return s.node.node_address; }),
-      text({"advertised-node", "Node address to show to others; empty: the one above."},
-           [](Settings& s) -> std::string& { return s.node.advertised_node; }),
+      text({"advertised-node",
+            "Address at which other nodes reach this node. If unset, the value of 'node'."},
+           "HOST:PORT", [](Settings& s) -> std::string& { return s.node.advertised_node; }),
       text({"secret-file",
-            "File with the secret of the cluster, on its first line: other nodes, and operators "
-            "who change something, must know it. Empty: none."},
-           [](Settings& s) -> std::string& { return s.secret_file; }),
+            "File whose first line is the cluster's shared secret (at least 16 bytes). If set, "
+            "other nodes and requests that change something through the node port must prove that "
+            "they know it."},
+           "FILE", [](Settings& s) -> std::string& { return s.secret_file; }),
       text({"tls-cert",
-            "PEM file with this node's certificate: with it, 'tls-key' and 'tls-ca' the node port "
-            "speaks TLS 1.3 only, with those who show a certificate of the same CA. Empty: no "
-            "TLS."},
-           [](Settings& s) -> std::string& { return s.tls.cert; }),
-      text({"tls-key", "PEM file with the private key of that certificate."},
+            "PEM file with this node's certificate. Set it together with 'tls-key' and 'tls-ca' to "
+            "require mutual TLS 1.3 on the node port."},
+           "FILE", [](Settings& s) -> std::string& { return s.tls.cert; }),
+      text({"tls-key", "PEM file with the private key for 'tls-cert'."}, "FILE",
            [](Settings& s) -> std::string& { return s.tls.key; }),
       text({"tls-ca",
-            "PEM file with the CA of the cluster: whoever has a certificate of it is let in."},
-           [](Settings& s) -> std::string& { return s.tls.ca; }),
+            "PEM file with the cluster's CA certificate. Any certificate signed by this CA is "
+            "accepted, whatever its name."},
+           "FILE", [](Settings& s) -> std::string& { return s.tls.ca; }),
       number<std::uint32_t>(
-          {"partitions", "Partitions of a new cluster; one that exists keeps its number."}, 1, 1024,
+          {"partitions", "Number of partitions. Used only when the cluster is created."}, 1, 1024,
           [](Settings& s) -> auto& { return s.node.partitions; }),
-      addresses({"join",
-                 "Node addresses of a cluster that a node with an empty data directory joins; one "
-                 "that answers is enough. Empty: it makes its own. A node with data asks there "
-                 "only when it does not find the others."},
-                [](Settings& s) -> Strings& { return s.node.join; }),
+      addresses(
+          {"join",
+           "Node addresses of the cluster to join; one reachable address is enough. If unset, a "
+           "node with an empty data directory creates a new cluster. A node that has already "
+           "joined uses this list only when it cannot reach the others at their known addresses."},
+          [](Settings& s) -> Strings& { return s.node.join; }),
       replication({"replication",
-                   "Of a new cluster: nodes that hold each record, and each partition. One less "
-                   "may be lost."}),
+                   "Number of copies of each log record, and of replicas of each partition. With N "
+                   "copies, data survives the loss of N-1 disks. {node: 3, zone: 2} means three "
+                   "copies across two zones. Used only when the cluster is created; change it "
+                   "later with 'perdure cluster reconfigure'."}),
       truth_or_neither(
           {"auto-provision",
-           "Whether a node with an empty data directory makes a cluster: true, when it finds none "
-           "to join; false, when it is told to by 'perdure cluster provision'. Empty: when it has "
-           "nobody else to join, or is itself the first of those."},
+           "Whether a node with an empty data directory may create a new cluster. If true, it does "
+           "so when it finds none to join. If false, it waits for 'perdure cluster provision'. If "
+           "unset, it does so only when 'join' is empty or starts with its own address."},
           [](Settings& s) -> auto& { return s.node.auto_provision; }),
-      roles(
-          {"roles",
-           "What this node does. Who makes a cluster needs 'metadata', and who has it keeps it."}),
-      text({"zone", "Where this node stands: copies are spread over zones when replication asks."},
-           [](Settings& s) -> std::string& { return s.node.zone; }),
-      text({"region", "The region of its zone."},
-           [](Settings& s) -> std::string& { return s.node.region; }),
+      roles({"roles",
+             "Roles of this node: any of metadata, log, worker, ingress and admin. The node that "
+             "creates the cluster needs 'metadata'. A node cannot drop that role by restarting "
+             "without it."}),
+      text({"zone",
+            "Availability zone of this node. Copies are spread across zones if 'replication' "
+            "requires it."},
+           "NAME", [](Settings& s) -> std::string& { return s.node.zone; }),
+      text({"region",
+            "Region of this node. Copies are spread across regions if 'replication' requires it."},
+           "NAME", [](Settings& s) -> std::string& { return s.node.region; }),
   };
 }
 
 std::vector<Option> limit_options() {
   return {
       bytes<std::size_t>({"request-bytes-max",
-                          "Largest body of a request, and largest message of a handler. Larger "
-                          "bodies are answered 413."},
+                          "Maximum size of a request body, and of one protocol message from a "
+                          "handler. Larger requests get status 413."},
                          1024, 59 << 20,  // what fits between nodes: node::check_limits
                          [](Settings& s) -> auto& { return s.node.request_bytes_max; }),
-      number<std::uint32_t>(
-          {"concurrent-requests-max",
-           "Requests under way at the ingress, of one shard; more are answered 429."},
-          1, 1'000'000, [](Settings& s) -> auto& { return s.node.concurrent_requests_max; }),
-      number<std::uint32_t>(
-          {"concurrent-invocations-max",
-           "Attempts under way at handlers, of one shard; more wait for their turn."},
-          1, 1'000'000, [](Settings& s) -> auto& { return s.node.concurrent_invocations_max; }),
+      number<std::uint32_t>({"concurrent-requests-max",
+                             "Maximum number of in-flight ingress requests per shard. Further "
+                             "requests get status 429."},
+                            1, 1'000'000,
+                            [](Settings& s) -> auto& { return s.node.concurrent_requests_max; }),
+      number<std::uint32_t>({"concurrent-invocations-max",
+                             "Maximum number of running invocation attempts per shard. Further "
+                             "invocations are queued."},
+                            1, 1'000'000,
+                            [](Settings& s) -> auto& { return s.node.concurrent_invocations_max; }),
   };
 }
 
 std::vector<Option> storage_options() {
   return {
       bytes<std::uint64_t>(
-          {"segment-bytes", "Size of a file of the log; holds the largest request and then some."},
+          {"segment-bytes",
+           "Size of one write-ahead log file. It must hold the largest request; if it is too "
+           "small, the server refuses to start and prints the minimum."},
           1 << 20, 1 << 30, [](Settings& s) -> auto& { return s.node.segment_bytes; }),
       bytes<std::uint64_t>({"checkpoint-log-bytes",
-                            "Log behind the last checkpoints, of one shard, that asks for a new "
-                            "one: what a crash has to replay."},
+                            "Start a checkpoint when a shard has this much log that is not yet "
+                            "checkpointed. This limits the replay after a crash."},
                            1 << 20, 1ULL << 40,
                            [](Settings& s) -> auto& { return s.node.checkpoint_log_bytes; }),
       bytes<std::uint64_t>({"dirty-bytes-max",
-                            "Rows in memory that ask for a checkpoint, of one partition; of a "
-                            "shard, twice as many."},
+                            "Start a checkpoint when a partition has this many bytes of dirty rows "
+                            "in memory, or a shard has twice as many."},
                            1 << 20, 1ULL << 40,
                            [](Settings& s) -> auto& { return s.node.dirty_bytes_max; }),
       duration<Duration>(
-          {"checkpoint-every", "Rows that have been in memory for so long ask for one, too."},
+          {"checkpoint-every",
+           "Start a checkpoint when a partition's oldest dirty row reaches this age."},
           seconds(1), hours(24), [](Settings& s) -> auto& { return s.node.checkpoint_every; }),
   };
 }
@@ -367,21 +397,23 @@ std::vector<Option> invocation_options() {
   constexpr Duration ever = hours(24 * 3650);
   return {
       text({"request-identity-private-key-pem-file",
-            "PEM file with an Ed25519 key: requests to handlers are signed with it, and services "
-            "that are told its public key, which is logged at the start, take no others. Empty: "
-            "they are not signed."},
-           [](Settings& s) -> std::string& { return s.signing_key_file; }),
-      truth({"protocol-v7", "Offers version 7 of the service protocol to new invocations."},
+            "PEM file with an Ed25519 private key for signing requests to handlers. The server "
+            "logs the public key at startup; services configured with it reject other requests. If "
+            "unset, requests are not signed."},
+           "FILE", [](Settings& s) -> std::string& { return s.signing_key_file; }),
+      truth({"protocol-v7", "Offer version 7 of the service protocol to new invocations."},
             [](Settings& s) -> bool& { return s.node.protocol_v7; }),
       duration<milliseconds>(
           {"inactivity-timeout",
-           "A handler that says nothing for so long is asked to suspend. 0: "
-           "it is told nothing while it runs, but suspends and is called "
-           "again, as behind HTTP/1.1."},
+           "Ask a handler to suspend after it has sent no message for this long. With 0ms, "
+           "handlers run in request-response mode, as over HTTP/1.1: they suspend at every wait "
+           "and are invoked again."},
           milliseconds(0), ever,
           [](Settings& s) -> auto& { return s.node.invocation_defaults.inactivity_timeout; }),
       duration<milliseconds>(
-          {"abort-timeout", "A handler that was asked to suspend is cut off after so long."},
+          {"abort-timeout",
+           "Abort the attempt if the handler is still running this long after it was asked to "
+           "suspend."},
           milliseconds(1), ever,
           [](Settings& s) -> auto& { return s.node.invocation_defaults.abort_timeout; }),
       duration<milliseconds>(
@@ -389,7 +421,8 @@ std::vector<Option> invocation_options() {
           milliseconds(0), ever,
           [](Settings& s) -> auto& { return s.node.invocation_defaults.journal_retention; }),
       duration<milliseconds>(
-          {"idempotency-retention", "How long the answer to an idempotency key is kept."},
+          {"idempotency-retention",
+           "How long the result of a request with an idempotency key is kept."},
           milliseconds(0), ever,
           [](Settings& s) -> auto& { return s.node.invocation_defaults.idempotency_retention; }),
       duration<milliseconds>({"workflow-retention", "How long a completed workflow is kept."},
@@ -398,24 +431,27 @@ std::vector<Option> invocation_options() {
                                return s.node.invocation_defaults.workflow_completion_retention;
                              }),
       duration<milliseconds>(
-          {"retry-initial-interval", "Pause before the first retry of an attempt that failed."},
+          {"retry-initial-interval", "Delay before the first retry of a failed attempt."},
           milliseconds(1), ever,
           [](Settings& s) -> auto& { return s.node.invocation_defaults.retry_initial_interval; }),
       duration<milliseconds>(
-          {"retry-max-interval", "The longest pause between two retries."}, milliseconds(1), ever,
+          {"retry-max-interval", "Maximum delay between retries."}, milliseconds(1), ever,
           [](Settings& s) -> auto& { return s.node.invocation_defaults.retry_max_interval; }),
       number_or_no_end(
           {"retry-max-attempts",
-           "Attempts of one step, the first included, before it is given up. Those that end by "
-           "saying when to try again do not count."},
+           "Maximum number of attempts of one step, including the first. Attempts that fail with "
+           "an explicit retry delay do not count."},
           1, 1'000'000'000,
           [](Settings& s) -> auto& { return s.node.invocation_defaults.retry_max_attempts; }),
       choice<wire::OnMaxAttempts>(
           {"retry-on-max-attempts",
-           "What comes of an invocation that is given up: it waits for an operator, or it ends."},
+           "What happens to an invocation after 'retry-max-attempts': it is paused until an "
+           "operator resumes it, or it is killed."},
           {{"pause", wire::OnMaxAttempts::pause}, {"kill", wire::OnMaxAttempts::kill}},
           [](Settings& s) -> auto& { return s.node.invocation_defaults.retry_on_max_attempts; }),
-      truth({"lazy-state", "Handlers get state when they ask for it, not all of it in advance."},
+      truth({"lazy-state",
+             "Send state entries to a handler when it reads them, instead of sending all state at "
+             "the start of each attempt."},
             [](Settings& s) -> bool& { return s.node.invocation_defaults.enable_lazy_state; }),
   };
 }
@@ -435,7 +471,7 @@ std::vector<Option> make_options() {
   append(all, "Storage", storage_options());
   append(all, "Invocations", invocation_options());
   for (Option& option : all) {
-    if (option.name == "shards") option.default_text = "one for each core, 8 at most";
+    if (option.name == "shards") option.default_text = "one per CPU core, at most 8";
   }
   return all;
 }
@@ -459,18 +495,19 @@ const std::vector<Option>& all_options() {
 
 std::string options_as_markdown() {
   std::string out =
-      "# Configuration\n\n"
-      "Every setting of `perdure serve` has one name, and may be given in three places. A flag\n"
-      "wins over the environment, the environment over the file, the file over the default:\n\n"
-      "    perdure serve --data-dir /srv/perdure          flag\n"
-      "    PERDURE_DATA_DIR=/srv/perdure perdure serve    environment\n"
-      "    data-dir = \"/srv/perdure\"                      file, given by --config F or "
-      "PERDURE_CONFIG\n\n"
-      "The file is TOML. A setting that is not in these tables is refused.\n\n"
-      "Sizes are written like `64MiB`, `512KB` or `4096`; durations like `500ms`, `10s`, `5m`,\n"
-      "`24h` or `7d`; addresses like `127.0.0.1:8080`, `[::1]:8080` or `:8080` for every\n"
-      "interface, with port 0 for any that is free.\n\n"
-      "This page is written by `perdure config --markdown`.\n";
+      "# Settings\n\n"
+      "This page lists every setting of `perdure serve`. You can give a setting as a flag, as an\n"
+      "environment variable, or in a TOML file named by `--config` or `PERDURE_CONFIG`:\n\n"
+      "| source | example |\n|---|---|\n"
+      "| flag | `--data-dir /srv/perdure` |\n"
+      "| environment | `PERDURE_DATA_DIR=/srv/perdure` |\n"
+      "| file | `data-dir = \"/srv/perdure\"` |\n\n"
+      "A flag overrides the environment, which overrides the file. The server refuses to start\n"
+      "if it is given an unknown setting.\n\n"
+      "Write sizes like `64MiB`, `512KB` or `4096`, and durations like `500ms`, `10s`, `5m`,\n"
+      "`24h` or `7d`. Write addresses like `127.0.0.1:8080` or `[::1]:8080`; `:8080` means all\n"
+      "interfaces, and port 0 means any free port.\n\n"
+      "This page is generated by `perdure config --markdown`.\n";
   std::string section;
   for (const Option& option : all_options()) {
     if (option.section != section) {

@@ -46,6 +46,7 @@ struct Option {
   std::string doc;  // one sentence
   // Error: invalid, with what is wrong with the text, without the option's name.
   std::function<Result<void>(Settings&, std::string_view text)> set;
+  std::string placeholder;  // Stands for the value in --help: "SIZE", "HOST:PORT".
 };
 const std::vector<Option>& all_options();
 

@@ -63,7 +63,7 @@ RequestSigner::RequestSigner(Key key, std::string public_key)
 Result<std::shared_ptr<const RequestSigner>> RequestSigner::load(const std::string& file) {
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> opened(std::fopen(file.c_str(), "r"),
                                                                &std::fclose);
-  if (!opened) return fail(Code::failed, "cannot read '" + file + "'");
+  if (!opened) return fail(Code::failed, "cannot read the request signing key '" + file + "'");
   const auto nobody_to_ask = [](char*, int, int, void*) { return -1; };
   Key key(::PEM_read_PrivateKey(opened.get(), nullptr, nobody_to_ask, nullptr));
   std::array<unsigned char, public_bytes> bytes{};
@@ -72,8 +72,8 @@ Result<std::shared_ptr<const RequestSigner>> RequestSigner::load(const std::stri
                     ::EVP_PKEY_get_raw_public_key(key.get(), bytes.data(), &size) == 1;
   if (!fits) {
     return fail(Code::invalid, "'" + file +
-                                   "' has no Ed25519 private key, as 'openssl genpkey -algorithm "
-                                   "ed25519' writes one");
+                                   "' does not contain an Ed25519 private key; create one with "
+                                   "'openssl genpkey -algorithm ed25519'");
   }
   return std::shared_ptr<const RequestSigner>(
       new RequestSigner(std::move(key), "publickeyv1_" + base58(bytes)));

@@ -35,7 +35,8 @@ std::int64_t milliseconds_of(WallTime time) {
 Result<std::string> read_secret(const std::string& path) {
   std::ifstream file(path);
   std::string line;
-  if (!file || !std::getline(file, line)) return fail(Code::failed, "cannot read '" + path + "'");
+  if (!file || !std::getline(file, line))
+    return fail(Code::failed, "cannot read a secret from '" + path + "'");
   const std::size_t first = line.find_first_not_of(" \t\r");
   const std::size_t last = line.find_last_not_of(" \t\r");
   line = first == std::string::npos ? "" : line.substr(first, last - first + 1);
@@ -55,7 +56,9 @@ io::Header proof_of(std::string_view secret, const io::Request& request, std::st
 Result<void> admit(std::string_view secret, const io::Request& request, std::string_view body,
                    WallTime now) {
   const std::string* const shown = io::find_header(request.headers, proof_header);
-  if (!shown) return fail(Code::fenced, "this asks for a proof of the cluster's secret");
+  if (!shown)
+    return fail(Code::fenced,
+                "this request needs proof of the cluster's secret; pass --secret-file");
   std::int64_t at = 0;
   const auto [end, error] = std::from_chars(shown->data(), shown->data() + shown->size(), at);
   const bool whole = error == std::errc() && end != shown->data() + shown->size() && *end == ' ';
@@ -63,11 +66,15 @@ Result<void> admit(std::string_view secret, const io::Request& request, std::str
   const std::int64_t age = milliseconds_of(now) - at;
   const auto most = std::chrono::duration_cast<std::chrono::milliseconds>(proof_age_max).count();
   if (age > most || age < -most) {
-    return fail(Code::fenced, "the proof of the secret is too old, or the clocks differ");
+    return fail(
+        Code::fenced,
+        "the proof of the secret has expired; check that the clocks of both machines agree");
   }
   const std::string_view theirs(end + 1, shown->data() + shown->size());
   if (!same_bytes(theirs, sum(secret, request, body, at))) {
-    return fail(Code::fenced, "the proof does not hold: another secret, or another request");
+    return fail(Code::fenced,
+                "the proof of the secret does not match the request; check that --secret-file has "
+                "the cluster's secret");
   }
   return {};
 }

@@ -58,7 +58,7 @@ Result<std::uint64_t> parse_number(std::string_view text) {
     if (c != '_' || digits.empty()) digits += c;
   }
   const auto number = number_in(digits);
-  if (!number) return wrong(text, "a whole number");
+  if (!number) return wrong(text, "a non-negative integer");
   return *number;
 }
 

@@ -72,7 +72,9 @@ void Endpoint::serve(io::Exchange& exchange) const {
 
 void Endpoint::discover(io::Exchange& exchange) const {
   const std::optional<int> version = manifest_version(exchange.request().headers);
-  if (!version) return exchange.respond({.status = 415}, "no manifest version in common\n");
+  if (!version)
+    return exchange.respond({.status = 415},
+                            "none of the accepted manifest versions is supported by this SDK\n");
   std::string type = std::string(manifest_type) + std::to_string(*version) + "+json";
   exchange.respond({.status = 200,
                     .headers = {{"content-type", std::move(type)},
@@ -83,7 +85,9 @@ void Endpoint::discover(io::Exchange& exchange) const {
 void Endpoint::invoke(io::Exchange& exchange, std::string_view service_name,
                       std::string_view handler_name) const {
   const std::optional<std::uint32_t> version = protocol_version(exchange.request().headers);
-  if (!version) return exchange.respond({.status = 415}, "no protocol version in common\n");
+  if (!version)
+    return exchange.respond(
+        {.status = 415}, "the requested service protocol version is not supported by this SDK\n");
   const Handler* handler = find(service_name, handler_name);
   if (handler == nullptr) return exchange.respond({.status = 404}, "no such handler\n");
 

@@ -124,7 +124,8 @@ void Replay::received(std::string_view bytes) {
   while (!over_) {
     if (rest.size() >= wire::frame_header_bytes &&
         wire::read_frame_header(rest).length > message_bytes_max_) {
-      return violated("a message is longer than is allowed");
+      return violated("a message exceeds the limit of " + std::to_string(message_bytes_max_) +
+                      " bytes");
     }
     const std::optional<wire::FrameView> frame = wire::next_frame(rest);
     if (!frame) break;
@@ -135,13 +136,13 @@ void Replay::received(std::string_view bytes) {
 
 void Replay::closed() {
   closed_ = true;
-  if (!ready() && !over_) violated("the request ended within the journal");
+  if (!ready() && !over_) violated("the request ended before the whole journal was received");
 }
 
 void Replay::hear(const wire::FrameView& frame) {
   const MessageType type = frame.header.type;
   if (!started_) {
-    if (type != MessageType::start) return violated("the first message is no Start");
+    if (type != MessageType::start) return violated("the first message is not a Start message");
     Result<wire::StartMessage> start = wire::decode<wire::StartMessage>(frame.payload);
     if (!start) return violated(start.error().detail);
     start_ = std::move(*start);
@@ -161,7 +162,8 @@ void Replay::hear(const wire::FrameView& frame) {
     const auto ack = wire::decode<wire::ProposeRunCompletionAckMessage>(frame.payload);
     if (!ack) return violated(ack.error().detail);
     const auto run = unacknowledged_runs_.find(ack->completion_id);
-    if (run == unacknowledged_runs_.end()) return violated("an ack for no run of ours");
+    if (run == unacknowledged_runs_.end())
+      return violated("received an acknowledgement for an unknown run");
     completions_.try_emplace(ack->completion_id,
                              Heard{.number = ++heard_, .result = std::move(run->second)});
     unacknowledged_runs_.erase(run);
@@ -171,7 +173,8 @@ void Replay::hear(const wire::FrameView& frame) {
     return violated(std::string("unexpected ").append(wire::name_of(type)));
   }
   if (!input_) {
-    if (type != MessageType::input_command) return violated("the journal has no input in front");
+    if (type != MessageType::input_command)
+      return violated("the journal does not start with an InputCommand");
     Result<wire::InputCommand> input = wire::decode<wire::InputCommand>(frame.payload);
     if (!input) return violated(input.error().detail);
     input_ = std::move(*input);
@@ -235,9 +238,10 @@ void Replay::mismatch(std::string_view ours, MessageType our_type) {
   const Stored& stored = journal_.front();
   mismatch_ = "journal mismatch at command " + std::to_string(commands_met_) +
               ": the journal has " + entry_text(stored.type, shown(stored.type, stored.payload)) +
-              ", the handler now gives " + std::string(ours);
+              ", but the handler produced " + std::string(ours);
   put_error({.code = journal_mismatch,
-             .message = mismatch_ + "; a handler must give the same commands in every attempt",
+             .message = mismatch_ + "; a handler must produce the same commands in every attempt, "
+                                    "so move non-deterministic code into run()",
              .related_command_index = commands_met_,
              .related_command_type = static_cast<std::uint32_t>(our_type)});
 }
@@ -582,7 +586,8 @@ Replay::Wait Replay::wait_in_any_case(const wire::Future& tree) {
   if (over_) return Wait::over;
   if (settle(tree, never_heard)) return Wait::ready;
   if (replaying()) {  // then it went on, so it had its answer
-    mismatch("a wait for what has no answer there (" + shortened(wire::show(missing(tree))) + ")",
+    mismatch("a wait for a result that is not in the journal (" +
+                 shortened(wire::show(missing(tree))) + ")",
              journal_.front().type);
     return Wait::over;
   }

@@ -39,12 +39,11 @@ struct Serde {
   }
   static T from_bytes(std::string_view bytes) {
     const Result<nlohmann::json> parsed = wire::json_from_text<nlohmann::json>(bytes);
-    if (!parsed)
-      throw std::invalid_argument("not the JSON that was expected: " + parsed.error().detail);
+    if (!parsed) throw std::invalid_argument("cannot deserialize JSON: " + parsed.error().detail);
     try {
       return parsed->get<T>();
     } catch (const nlohmann::json::exception& wrong) {
-      throw std::invalid_argument(std::string("not the JSON that was expected: ") + wrong.what());
+      throw std::invalid_argument(std::string("cannot deserialize JSON: ") + wrong.what());
     }
   }
 };

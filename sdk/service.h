@@ -94,7 +94,7 @@ Handler make_handler(std::string_view name, HandlerKind kind, F function, Option
   using In = typename Of::In;
   using Out = OrNothing<typename Of::Out>;
   static_assert(std::is_base_of_v<typename Of::Ctx, Ctx>,
-                "this handler asks for a context that such a handler does not get");
+                "the handler's context parameter does not match its kind of service and handler");
   auto body = [function = std::move(function)](Attempt& attempt) mutable -> std::string {
     Ctx context(attempt);
     const auto call = [&]() -> decltype(auto) {
@@ -126,7 +126,7 @@ In input_of(Attempt& attempt) {
   try {
     return Serde<In>::from_bytes(attempt.input().value.content);
   } catch (const std::invalid_argument& wrong) {
-    throw TerminalError(std::string("bad input: ") + wrong.what(), 400);
+    throw TerminalError(std::string("invalid input: ") + wrong.what(), 400);
   }
 }
 

@@ -90,7 +90,7 @@ MaybeReply beyond_us(const Members& members) {
                             " are not supported by this server");
   };
   if (!members.has("uri") && members.has("arn")) return refuse("arn", "Lambda deployments");
-  if (members.has("auth")) return refuse("auth", "identity tokens of Google");
+  if (members.has("auth")) return refuse("auth", "Google identity tokens");
   return std::nullopt;
 }
 

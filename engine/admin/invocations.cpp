@@ -165,7 +165,7 @@ MaybeReply restart_invocation(Call& call) {
   if (const auto early = too_early_to_restart(old, look->stage)) return refused(*early);
   const auto too_long = [&old](const Error& why) {
     return refused(413, "The journal of the invocation '" + old.text() +
-                            "' is too long to be taken along: " + why.detail);
+                            "' is too long to be copied: " + why.detail);
   };
   Result<Past> past =
       call.needs.partitions.past(old, std::get<std::uint64_t>(from), call.deadline());

@@ -111,11 +111,12 @@ std::string lower(std::string_view method) {
 }  // namespace
 
 MaybeReply get_openapi(Call& call) {
-  ordered_json document{{"openapi", "3.1.0"},
-                        {"info",
-                         {{"title", "Admin API"},
-                          {"description", "What operators ask of a server."},
-                          {"version", call.options.version}}}};
+  ordered_json document{
+      {"openapi", "3.1.0"},
+      {"info",
+       {{"title", "Admin API"},
+        {"description", "Manage deployments, services and invocations, and run SQL queries."},
+        {"version", call.options.version}}}};
   for (const Row& row : rows()) {
     document["paths"][std::string(row.path)][lower(row.method)] = operation_of(row);
   }

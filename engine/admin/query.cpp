@@ -35,7 +35,7 @@ MaybeReply run_query(Call& call) {
   const auto& json = std::get<nlohmann::json>(body);
   const auto sql = json.is_object() ? json.find("query") : json.end();
   if (!json.is_object() || sql == json.end() || !sql->is_string()) {
-    return wrong_shape("missing field `query`, which is text");
+    return wrong_shape("missing string field `query`");
   }
   // Just that: a client that takes anything gets what says more.
   const std::string* const accepts = io::find_header(call.request.headers, "accept");

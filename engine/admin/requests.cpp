@@ -53,7 +53,8 @@ Result<void> submit(const Call& call, std::uint64_t partition_key, wire::Command
     if (!done.refused_at) return {};
     time = *done.refused_at;
   }
-  return fail(Code::retry_later, "the clocks of the cluster jump: it is safe to retry the request");
+  return fail(Code::retry_later,
+              "the clocks of the cluster's nodes disagree: it is safe to retry the request");
 }
 
 }  // namespace perdure::admin

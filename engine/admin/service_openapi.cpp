@@ -137,7 +137,7 @@ void Document::add_looks(const wire::Handler& handler, const ordered_json& answe
     return made;
   };
   paths_[before + "/attach"]["get"] = look("Attach", "Wait for a running " + whom + " to finish");
-  ordered_json output = look("Output", "The output of " + whom + ", if it has finished");
+  ordered_json output = look("Output", "Get the output of " + whom + ", if it has finished");
   output["responses"]["470"] = ref("responses", "InvocationNotReadyError");
   paths_[before + "/output"]["get"] = std::move(output);
 }
@@ -177,7 +177,7 @@ ordered_json send_response() {
        {{"invocationId", {{"type", "string"}}},
         {"status", {{"type", "string"}, {"enum", {"Accepted", "PreviouslyAccepted"}}}},
         {"executionTime", {{"type", "string"}, {"format", "date-time"}}}}}};
-  return {{"description", "It is durable, and will run"},
+  return {{"description", "The invocation is stored durably and will run"},
           {"content", {{"application/json", {{"schema", schema}}}}}};
 }
 
@@ -200,17 +200,18 @@ ordered_json Document::made(const std::string& ingress) {
   components["schemas"] = schemas_;
   components["schemas"]["RestateError"] = error_schema();
   components["parameters"] = {
-      {"key", text_parameter("key", "path", "Which object or workflow")},
+      {"key", text_parameter("key", "path", "Key of the virtual object or workflow")},
       {"idempotencyKeyHeader",
        text_parameter("idempotency-key", "header",
-                      "Requests with the same key are one invocation, and get its answer")},
+                      "Requests with the same key share one invocation and receive its result")},
       {"idempotencyKeyPath",
-       text_parameter("idempotencyKey", "path", "The key that the request came with")},
-      {"delay", text_parameter("delay", "query", "How long to wait before it runs: 10s, PT10S")}};
+       text_parameter("idempotencyKey", "path", "Idempotency key of the original request")},
+      {"delay", text_parameter("delay", "query",
+                               "Delay before the invocation starts, such as 10s or PT10S")}};
   components["responses"] = {
-      {"GenericError", error_response("It failed, or was refused")},
-      {"InvocationNotFoundError", error_response("There is no such invocation")},
-      {"InvocationNotReadyError", error_response("It has not finished yet")},
+      {"GenericError", error_response("The invocation failed or the request was rejected")},
+      {"InvocationNotFoundError", error_response("The invocation does not exist")},
+      {"InvocationNotReadyError", error_response("The invocation has not completed yet")},
       {"Send", send_response()}};
   return document;
 }

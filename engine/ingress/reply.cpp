@@ -65,7 +65,9 @@ Reply answered(const wire::InvocationId& id, Answer answer, const OutputForm& fo
   return match(
       std::move(answer.outcome),
       [&](std::monostate) {  // of another node, which may be newer
-        return failed(id, 500, "this node cannot read the result: it may be older than others");
+        return failed(
+            id, 500,
+            "this node cannot decode the result: it may run an older release than other nodes");
       },
       [&](wire::Value value) -> Reply {
         if (form.content_type && (form.set_if_empty || !value.content.empty())) {

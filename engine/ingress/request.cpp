@@ -482,7 +482,8 @@ Result<Admitted> Request::submit_once(Submission submission, wire::Record record
                        {{"to_ms", admitted.refused_at->time_since_epoch().count()}});
     time = *admitted.refused_at;
   }
-  return fail(Code::retry_later, "the clocks of the cluster jump: it is safe to retry the request");
+  return fail(Code::retry_later,
+              "the clocks of the cluster's nodes disagree: it is safe to retry the request");
 }
 
 Result<Admitted> Request::submit(Submission& submission) {

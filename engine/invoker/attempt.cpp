@@ -91,7 +91,7 @@ ConversationEnd Attempt::journey() {
   // What was stored since we began is kept aside, and follows what was read.
   const std::uint32_t known = early_.empty() ? live_->entries_known : early_.front().index;
   if (replay->entries < known) {
-    return uncounted("", "the journal that was read is older than what was stored");
+    return uncounted("", "the journal changed while it was being read");
   }
   OutgoingRequest request;
   if (std::optional<AttemptFailure> why = prepare(*replay, request)) return std::move(*why);
@@ -123,8 +123,9 @@ std::optional<AttemptFailure> Attempt::prepare(Replay& replay, OutgoingRequest& 
       replay.deployment ? std::optional(replay.protocol_version)
                         : common_version(*deployment, shared_.options.protocol_version_cap);
   if (!version || *version < oldest_version || *version > newest_version) {
-    return uncounted("RT0013", "no version of the service protocol is common with deployment " +
-                                   deployment->id.text());
+    return uncounted("RT0013",
+                     "this server supports none of the service protocol versions of deployment " +
+                         deployment->id.text());
   }
   version_ = *version;
   handler_options_ = options_of(replay.target, schema, *deployment, shared_.options.defaults);
@@ -346,12 +347,12 @@ AttemptFailure Attempt::lost(const Error& error) {
     case Code::not_found:
     case Code::cancelled: lost_leadership_ = true; break;
     case Code::timed_out:
-      return call_ ? failure("RT0001", "the handler was silent for longer than the abort timeout")
+      return call_ ? failure("RT0001", "the handler sent no message within the abort timeout")
                    : failure("RT0010", error.detail);
     case Code::retry_later: return uncounted("", error.detail);
     default: break;
   }
-  return call_ ? failure("RT0010", "the handler's stream broke: " + error.detail)
+  return call_ ? failure("RT0010", "the stream to the handler failed: " + error.detail)
                : failure("RT0010", error.detail);
 }
 
@@ -403,7 +404,7 @@ void Attempt::send(std::string bytes) {
   }
   account();
   if (writing_bytes_ > 0 && outgoing_.size() > shared_.options.unsent_bytes_max) {
-    interrupt(uncounted("RT0010", "the handler does not read what is sent to it"));
+    interrupt(uncounted("RT0010", "the handler is not reading its request stream"));
   } else if (!pumping_) {
     pumping_ = true;
     pumps_.start("attempt.write", [this] { pump(); });

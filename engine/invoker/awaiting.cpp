@@ -69,7 +69,7 @@ std::expected<Flattened, AttemptFailure> flatten(std::string_view future) {
     open.pop_back();
     flat.depth = std::max(flat.depth, node.depth);
     if (node.depth > future_depth_max) {
-      return std::unexpected(too_much("the awaited future is nested too deep"));
+      return std::unexpected(too_much("the awaited future is nested too deeply"));
     }
     const Result<Leaves> leaves = wire::decode<Leaves>(node.bytes);
     const auto children = submessages(node.bytes, nested_field);
@@ -156,7 +156,7 @@ std::expected<wire::Future, AttemptFailure> read_awaiting(std::string_view paylo
   }
   auto future = version >= 7 ? read_tree(payload) : read_flat(payload);
   if (future && nothing_in(*future) && future->nested.empty()) {
-    return std::unexpected(violation("Suspension: it waits for nothing"));
+    return std::unexpected(violation("Suspension: the list of awaited results is empty"));
   }
   return future;
 }

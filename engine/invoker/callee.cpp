@@ -58,15 +58,17 @@ std::expected<wire::Callee, AttemptFailure> resolve_callee(const wire::Invocatio
   }
   if (service->type == wire::ServiceType::service && !request.key.empty()) {
     return refuse("RT0017", "the request key of '" + quoted(request.service, request.handler) +
-                                "' must be empty, it is a Service");
+                                "' must be empty, because it is a Service");
   }
   if (*request.idempotency_key && (*request.idempotency_key)->empty()) {
     return refuse("RT0017", "the idempotency key of a call may not be empty");
   }
   const wire::Deployment* deployment = around.schema.find_deployment(service->deployment);
   if (deployment && deployment->max_protocol_version < oldest_version) {
-    return refuse("RT0020", "the deployment of '" + std::string(request.service) +
-                                "' speaks only versions that are no longer supported");
+    return refuse(
+        "RT0020",
+        "the deployment of '" + std::string(request.service) +
+            "' uses only service protocol versions that are no longer supported; upgrade its SDK");
   }
   wire::Callee callee{.target = wire::target_of(*service, *handler, request.key)};
   callee.id = name(caller, callee.target, request, around);

@@ -45,8 +45,8 @@ Verdict shaped(MessageType type, std::string_view payload, Wrong wrong) {
 }
 
 constexpr std::string_view fine = "";
-constexpr std::string_view no_completion = "it has no completion id";
-constexpr std::string_view no_result = "it has no result";
+constexpr std::string_view no_completion = "the completion id is missing";
+constexpr std::string_view no_result = "the result is missing";
 
 template <wire::Message T>
 Verdict completable(MessageType type, std::string_view payload) {
@@ -73,22 +73,22 @@ std::string_view wrong_with(const wire::CompletePromiseCommand& command) {
 
 std::string_view wrong_with(const wire::SendSignalCommand& command) {
   if (!wire::InvocationId::from_text(command.target_invocation_id)) {
-    return "its target is not an invocation id";
+    return "the target is not a valid invocation id";
   }
-  if (command.signal.index() == 0) return "it names no signal";
+  if (command.signal.index() == 0) return "the signal id is missing";
   return command.result.index() == 0 ? no_result : fine;
 }
 
 std::string_view wrong_with(const wire::AttachCommand& command) {
   if (command.result_completion_id == 0) return no_completion;
-  if (command.target.index() == 0) return "it has no target";
+  if (command.target.index() == 0) return "the target is missing";
   const auto* id = std::get_if<std::string>(&command.target);
-  if (id && !wire::InvocationId::from_text(*id)) return "its target is not an invocation id";
+  if (id && !wire::InvocationId::from_text(*id)) return "the target is not a valid invocation id";
   return fine;
 }
 
 std::string_view wrong_with(const wire::CompleteAwakeableCommand& command) {
-  if (!wire::AwakeableId::from_text(command.awakeable_id)) return "that is not an awakeable id";
+  if (!wire::AwakeableId::from_text(command.awakeable_id)) return "the awakeable id is not valid";
   return command.result.index() == 0 ? no_result : fine;
 }
 

@@ -60,7 +60,7 @@ std::expected<wire::Callee, AttemptFailure> read_callee(const FrameView& frame,
   const auto call = wire::decode<wire::CallCommand>(frame.payload);
   if (!call) return std::unexpected(violation(call.error().detail));
   if (call->result_completion_id == 0) {
-    return std::unexpected(violation("CallCommand: it has no completion id"));
+    return std::unexpected(violation("CallCommand: the completion id is missing"));
   }
   return callee_of(*call, true, setup, around);
 }
@@ -84,9 +84,10 @@ Result<void> Conversation::opening(std::string_view frames, std::uint32_t entrie
     learn(*frame);
     ++found;
   }
-  if (!frames.empty()) return fail(Code::corrupt, "the journal ends within a frame");
+  if (!frames.empty()) return fail(Code::corrupt, "the journal ends in the middle of a frame");
   if (found != entries)
-    return fail(Code::corrupt, "the journal has not as many entries as it says");
+    return fail(Code::corrupt, "the journal has " + std::to_string(found) + " entries, expected " +
+                                   std::to_string(entries));
   entries_ = entries;
   return {};
 }
@@ -112,7 +113,7 @@ ConversationEffects Conversation::received(std::string bytes, const Surroundings
   while (!over_) {
     if (const auto length = reader_.oversized()) {
       effects_.end = failure("RT0003", "a message of " + std::to_string(*length) +
-                                           " bytes is above the limit of " +
+                                           " bytes exceeds the limit of " +
                                            std::to_string(setup_.payload_max));
       over_ = true;
       break;
@@ -133,7 +134,7 @@ ConversationEffects Conversation::closed() {
   effects_.end = AttemptFailure{
       .message = reader_.between_frames()
                      ? "the handler's stream ended without an End, Suspension or Error message"
-                     : "the handler's stream ended within a message"};
+                     : "the handler's stream ended in the middle of a message"};
   return take();
 }
 
@@ -146,7 +147,7 @@ std::optional<AttemptFailure> Conversation::hear(const FrameView& frame,
     case MessageType::error: return hear_error(frame);
     case MessageType::awaiting_on:
       if (setup_.version >= 7) return {};  // a hint for people: we wait anyway
-      return violation("AwaitingOn is of version 7");
+      return violation("AwaitingOn requires service protocol version 7");
     default: return hear_command(frame, around);
   }
 }
@@ -177,14 +178,15 @@ std::optional<AttemptFailure> Conversation::hear_run_completion(const FrameView&
   if (!message) return violation(message.error().detail);
   const std::uint32_t run = message->result_completion_id;
   if (settled_runs_.contains(run)) return {};  // the first result stands
-  if (!open_runs_.erase(run)) return violation("a result for a run that was never begun");
+  if (!open_runs_.erase(run))
+    return violation("received a result for a run that was never started");
   wire::CompleteRun complete{.id = setup_.id, .completion_id = run};
   if (auto* value = std::get_if<std::string>(&message->result)) {
     complete.result = wire::Value{.content = std::move(*value)};
   } else if (auto* why = std::get_if<wire::Failure>(&message->result)) {
     complete.result = std::move(*why);
   } else {
-    return violation("ProposeRunCompletion: it has no result");
+    return violation("ProposeRunCompletion: the result is missing");
   }
   settled_runs_.insert(run);
   const bool asked = (frame.header.flags & wire::requested_ack) != 0;
@@ -209,7 +211,7 @@ std::optional<AttemptFailure> Conversation::hear_suspension(const FrameView& fra
 }
 
 std::optional<AttemptFailure> Conversation::hear_end() {
-  if (!has_output_) return violation("End without an Output: there is no result to give");
+  if (!has_output_) return violation("the handler sent End without an Output");
   propose(wire::End{.id = setup_.id});
   effects_.end = HandlerDone();
   over_ = true;
@@ -244,7 +246,9 @@ void Conversation::propose(auto command) {
 }
 
 Result<std::string> Conversation::stored(std::uint32_t index, std::string_view frames) {
-  if (index > entries_) return fail(Code::conflict, "entries are missing before what was stored");
+  if (index > entries_)
+    return fail(Code::conflict,
+                "journal entries are missing before index " + std::to_string(index));
   std::string out;
   while (const std::optional<FrameView> frame = wire::next_frame(frames)) {
     if (index++ < entries_) continue;

@@ -45,7 +45,7 @@ std::string shown(std::string_view text) { return std::string(text.substr(0, sho
 
 AttemptFailure status_failure(const io::Response& response, WallTime now) {
   const std::string what =
-      "the deployment answered with HTTP status " + std::to_string(response.status);
+      "the deployment responded with HTTP status " + std::to_string(response.status);
   switch (response.status) {
     case 502:
     case 504: return failure("RT0010", what);
@@ -57,7 +57,8 @@ AttemptFailure status_failure(const io::Response& response, WallTime now) {
       return limited;
     }
     case 413: return failure("RT0019", what);
-    case 415: return uncounted("RT0015", what + ": it does not know this protocol version");
+    case 415:
+      return uncounted("RT0015", what + ": it does not support this service protocol version");
     default: return failure("RT0012", what);
   }
 }
@@ -141,9 +142,9 @@ std::optional<AttemptFailure> judge(const io::Response& response, std::uint32_t 
   if (response.status < 200 || response.status > 299) return status_failure(response, now);
   const std::string* type = io::find_header(response.headers, "content-type");
   const std::string wanted = content_type_of(version);
-  if (!type) return failure("RT0012", "the deployment's answer has no content-type");
+  if (!type) return failure("RT0012", "the deployment's response has no content-type");
   if (*type == wanted) return {};
-  return failure("RT0012", "the deployment answered with content-type '" + shown(*type) +
+  return failure("RT0012", "the deployment responded with content-type '" + shown(*type) +
                                "', expected '" + wanted + "'");
 }
 

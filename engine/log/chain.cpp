@@ -22,7 +22,7 @@ Result<void> expect_last(const Chain& chain, LogletId expected) {
 
 Result<Chain> begun(Chain chain, Loglet first) {
   if (!chain.loglets.empty()) {
-    return fail(Code::conflict, "the chain has a loglet: " + text(chain.loglets.back().id));
+    return fail(Code::conflict, "the chain already has loglet " + text(chain.loglets.back().id));
   }
   CHECK(first.base == Lsn(1));
   chain.loglets.push_back(std::move(first));
@@ -97,7 +97,8 @@ Result<void> check_chain(const Chain& chain) {
   for (std::size_t i = 0; i < chain.loglets.size(); ++i) {
     const Loglet& loglet = chain.loglets[i];
     TRY_VOID(check_nodeset(loglet.nodeset, loglet.replication));
-    if (loglet.base == Lsn(0)) return fail(Code::corrupt, "a loglet without a base");
+    if (loglet.base == Lsn(0))
+      return fail(Code::corrupt, "loglet " + text(loglet.id) + " has no base LSN");
     if (i == 0) continue;
     const Loglet& before = chain.loglets[i - 1];
     if (before.base >= loglet.base || before.id >= loglet.id) {
@@ -107,7 +108,8 @@ Result<void> check_chain(const Chain& chain) {
   }
   if (chain.sealed_tail != Lsn(0) &&
       (chain.loglets.empty() || chain.sealed_tail < chain.loglets.back().base)) {
-    return fail(Code::corrupt, "sealed at " + text(chain.sealed_tail) + ", before its begin");
+    return fail(Code::corrupt, "sealed at " + text(chain.sealed_tail) +
+                                   ", before the base LSN of the last loglet");
   }
   return {};
 }

@@ -74,7 +74,7 @@ void Log::stop() {
 
 Result<Lsn> Log::append(std::string record, wal::Admission admission) {
   if (ended_) return std::unexpected(*ended_);
-  if (draining_) return fail(Code::retry_later, "the log is about to be opened anew");
+  if (draining_) return fail(Code::retry_later, "the log is switching to a new loglet");
   TRY_VOID(wal_.admit(record.size(), admission));
   TRY(offset, sequencer_.submit(std::move(record)));
   const Lsn at = lsn_of(open(), offset);
@@ -131,7 +131,7 @@ void Log::durable(LogletId, Offset last) {
 }
 
 void Log::sealed(LogletId loglet) {
-  end({Code::fenced, "loglet " + std::to_string(loglet.raw()) + " was sealed here"});
+  end({Code::fenced, "loglet " + std::to_string(loglet.raw()) + " was sealed on this node"});
 }
 
 void Log::failed(LogletId, const Error& why) { end(why); }
@@ -164,7 +164,7 @@ void Log::watch_chain() {
     const Chain& chain = newer->chain;
     const bool ours = !chain.loglets.empty() && chain.loglets.back().id == open().id &&
                       chain.sealed_tail == Lsn(0);
-    if (!ours) return end({Code::fenced, "its chain was extended by another"});
+    if (!ours) return end({Code::fenced, "another writer sealed or extended the log's chain"});
     if (newer->version > chain_.version && !trimming_chain_) chain_ = std::move(*newer);
     trim_point_ = std::max(trim_point_, std::min(chain_.chain.trim_point, committed_));
   }
@@ -233,7 +233,8 @@ Result<std::vector<Log::Record>> Log::read(Lsn from, std::size_t bytes_max) {
 
 Error Log::trimmed_away(Lsn from) const {
   return {Code::not_found, "partition " + std::to_string(partition_.raw()) + ": record " +
-                               std::to_string(from.raw()) + " is trimmed, the first is " +
+                               std::to_string(from.raw()) +
+                               " has been trimmed; the first available record is " +
                                std::to_string(trim_point_.raw() + 1)};
 }
 

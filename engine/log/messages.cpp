@@ -15,9 +15,9 @@ std::string begin_frame(FrameKind kind, const std::string& head) {
 
 // The head, taken off the front together with kind and length.
 Result<std::string_view> take_head(std::string_view& frame) {
-  if (frame.size() < 3) return fail(Code::corrupt, "a frame of the log is cut off");
+  if (frame.size() < 3) return fail(Code::corrupt, "truncated log frame");
   const std::size_t length = get_be<std::uint16_t>(frame.substr(1));
-  if (frame.size() - 3 < length) return fail(Code::corrupt, "a frame's head is cut off");
+  if (frame.size() - 3 < length) return fail(Code::corrupt, "truncated log frame header");
   const std::string_view head = frame.substr(3, length);
   frame.remove_prefix(3 + length);
   return head;
@@ -40,7 +40,7 @@ std::string encode_frame(const Stored& stored) {
 Result<FrameKind> kind_of_frame(std::string_view frame) {
   const auto kind = frame.empty() ? FrameKind() : static_cast<FrameKind>(frame.front());
   if (kind == FrameKind::store || kind == FrameKind::stored) return kind;
-  return fail(Code::corrupt, "a frame of the log of an unknown kind");
+  return fail(Code::corrupt, "unknown log frame type");
 }
 
 Result<ReceivedStore> decode_store(std::string_view frame) {
@@ -49,10 +49,10 @@ Result<ReceivedStore> decode_store(std::string_view frame) {
   TRY(decoded, wire::decode<StoreHead>(head));
   received.head = decoded;
   while (!frame.empty()) {
-    if (frame.size() < 4) return fail(Code::corrupt, "a record's length is cut off");
+    if (frame.size() < 4) return fail(Code::corrupt, "truncated record length in a log frame");
     const std::size_t length = get_be<std::uint32_t>(frame);
     frame.remove_prefix(4);
-    if (frame.size() < length) return fail(Code::corrupt, "a record is cut off");
+    if (frame.size() < length) return fail(Code::corrupt, "truncated record in a log frame");
     received.records.push_back(frame.substr(0, length));
     frame.remove_prefix(length);
   }

@@ -109,7 +109,7 @@ Result<std::vector<Member>> choose_nodeset(const NodesetWish& wish,
     if (!in_all[i].alive) away.push_back(in_all[i].member);
   }
   if (auto fits = check_nodeset(chosen, wish.replication); !fits) {
-    return fail(Code::retry_later, "too few nodes can be written to: " + fits.error().detail);
+    return fail(Code::retry_later, "too few writable log nodes: " + fits.error().detail);
   }
   const Nodes here = nodes_of(chosen);
   for (const Member& member : away) {

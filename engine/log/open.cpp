@@ -86,8 +86,9 @@ class Opening {
     const Loglet& loglet = chain.loglets[i];
     if (!only_here(loglet)) {
       if (cluster_ != nullptr) return {};
-      return fail(Code::retry_elsewhere, "loglet " + std::to_string(loglet.id.raw()) +
-                                             " is on other nodes, and this one stands alone");
+      return fail(Code::retry_elsewhere,
+                  "loglet " + std::to_string(loglet.id.raw()) +
+                      " is stored on other nodes, but this node is not connected to a cluster");
     }
     const wal::Wal& wal = store_of(loglet.id).wal();
     const auto held = wal.find(loglet.id);
@@ -96,11 +97,12 @@ class Opening {
     const bool all_trimmed = tail != Lsn(0) && tail <= chain.trim_point.next();
     if (tail != Lsn(0) && held_tail < tail && !all_trimmed) {
       return fail(Code::corrupt, "loglet " + std::to_string(loglet.id.raw()) + " ends at " +
-                                     std::to_string(held_tail.raw()) + ", its chain says " +
+                                     std::to_string(held_tail.raw()) +
+                                     " on this disk, but its chain records the tail " +
                                      std::to_string(tail.raw()));
     }
     if (const std::uint64_t missing = wal.missing(loglet.id); missing > 0) {
-      return fail(Code::corrupt, "loglet " + std::to_string(loglet.id.raw()) + " lacks " +
+      return fail(Code::corrupt, "loglet " + std::to_string(loglet.id.raw()) + " is missing " +
                                      std::to_string(missing) + " records");
     }
     return {};

@@ -70,7 +70,7 @@ Result<void> take_scope(std::string_view& text, Replication& replication) {
   if (understood && name == "region") replication.regions = copies;
   if (!understood || (name != "node" && name != "zone" && name != "region")) {
     return fail(Code::invalid, "'" + std::string(text.substr(0, end)) +
-                                   "' is none of node: N, zone: N, region: N");
+                                   "' is not valid: expected 'node: N', 'zone: N' or 'region: N'");
   }
   text.remove_prefix(std::min(end + 1, text.size()));
   return {};
@@ -109,17 +109,18 @@ Result<void> check_nodeset(const std::vector<Member>& nodeset, Replication repli
   Nodes all;
   for (const Member& member : nodeset) {
     if (has(all, member.node)) {
-      return fail(Code::invalid, "node " + std::to_string(member.node.raw()) + " is named twice");
+      return fail(Code::invalid,
+                  "node " + std::to_string(member.node.raw()) + " appears twice in the nodeset");
     }
     all.push_back(member.node);
   }
   const bool makes_sense = 1 <= replication.regions && replication.regions <= replication.zones &&
                            replication.zones <= replication.copies;
   if (!makes_sense) {
-    return fail(Code::invalid, "replication of " + std::to_string(replication.copies) +
+    return fail(Code::invalid, "invalid replication of " + std::to_string(replication.copies) +
                                    " copies in " + std::to_string(replication.zones) +
                                    " zones and " + std::to_string(replication.regions) +
-                                   " regions");
+                                   " regions: it needs 1 <= regions <= zones <= copies");
   }
   if (!is_write_quorum(nodeset, replication, all)) {
     return fail(Code::invalid, "a nodeset of " + std::to_string(nodeset.size()) + " cannot hold " +

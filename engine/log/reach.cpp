@@ -31,12 +31,13 @@ Result<std::string> Reach::ask(NodeId node, const Question& question, LogletId l
                                Instant deadline) const {
   const std::string bytes = wire::encode(question);
   if (node == self) {
-    if (here == nullptr) return fail(Code::retry_elsewhere, "no copies are on this shard");
+    if (here == nullptr) return fail(Code::retry_elsewhere, "this shard stores no loglet copies");
     return answer_question(*here, fibers, bytes);
   }
   if (servers == nullptr) {
     return fail(Code::retry_elsewhere,
-                "node " + std::to_string(node.raw()) + " has copies, and this node is alone");
+                "node " + std::to_string(node.raw()) +
+                    " stores the copies, but this node is not connected to a cluster");
   }
   return servers->ask(node, partition_of(loglet), bytes, deadline);
 }
@@ -47,8 +48,8 @@ Result<Reply> Reach::put(NodeId node, Ask asked, Instant deadline) const {
   TRY(bytes, ask(node, Question{.what = std::move(asked)}, loglet, deadline));
   Result<Reply> reply = wire::decode<Reply>(bytes);
   if (reply && !is_sound(*reply)) {
-    return fail(Code::corrupt,
-                "node " + std::to_string(node.raw()) + " speaks of offsets that no loglet has");
+    return fail(Code::corrupt, "node " + std::to_string(node.raw()) +
+                                   " replied with offsets that are out of range");
   }
   return reply;
 }
@@ -97,9 +98,10 @@ Result<Reach::Fetched> Reach::fetch(const std::vector<Member>& nodeset, const Re
       return Fetched{.trim_point = reply->trim_point, .records = std::move(reply->records)};
     }
   }
-  if (why) return fail(Code::failed, "no copy can be read now: " + why->detail);
+  if (why) return fail(Code::failed, "no copy of the loglet is readable: " + why->detail);
   return fail(Code::corrupt, "loglet " + std::to_string(ask.loglet.raw()) + ", offset " +
-                                 std::to_string(ask.first.raw()) + " is on none of its nodes");
+                                 std::to_string(ask.first.raw()) +
+                                 " was not found on any node of the nodeset");
 }
 
 States Reach::states() const {

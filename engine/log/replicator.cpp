@@ -85,7 +85,8 @@ void Replicator::keep_time(Instant now) {
   for (Link& link : links_) keep_time(link, now);
   if (in_flight && now - progress_at_ >= parts_.stall_timeout) {
     parts_.log.end({Code::failed, "no write quorum of loglet " +
-                                      std::to_string(parts_.loglet.id.raw()) + " answers"});
+                                      std::to_string(parts_.loglet.id.raw()) +
+                                      " responded in time"});
   }
 }
 
@@ -205,7 +206,7 @@ void Replicator::stored(NodeId by, const Stored& stored) {
     case StoredStatus::durable: break;
     case StoredStatus::sealed:
       return parts_.log.end({Code::fenced, "node " + std::to_string(by.raw()) +
-                                               " says that loglet " +
+                                               " reports that loglet " +
                                                std::to_string(stored.loglet.raw()) + " is sealed"});
     case StoredStatus::gap:
       if (stored.round != link->round) break;

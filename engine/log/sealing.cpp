@@ -101,7 +101,7 @@ class Journey {
   Result<void> pause(Duration span) {
     if (reach_.fibers.now() >= deadline_) {
       return fail(Code::timed_out, "loglet " + std::to_string(loglet_.id.raw()) +
-                                       ": its nodes do not answer, or too few of them");
+                                       ": too few nodes of its nodeset responded in time");
     }
     return reach_.fibers.sleep_until(std::min(deadline_, reach_.fibers.now() + span));
   }
@@ -216,9 +216,9 @@ class Journey {
       trace_.event(io::Level::warn, "log.repair.stuck",
                    {{"loglet", loglet_.id.raw()}, {"offset", stuck->at.raw()}});
       return fail(Code::corrupt, name + ": offset " + std::to_string(stuck->at.raw()) +
-                                     " is on none of its nodes");
+                                     " was not found on any node of the nodeset");
     }
-    return fail(Code::timed_out, name + ": too few nodes say what they hold");
+    return fail(Code::timed_out, name + ": too few nodes reported which records they store");
   }
 
   // Oldest first; `committed` lets the first in where there is a hole before it.
@@ -254,7 +254,8 @@ class Journey {
       if (why && why->code == Code::cancelled) break;
     }
     if (why) return std::unexpected(*why);
-    return fail(Code::retry_later, "those who held it hold it no more");
+    return fail(Code::retry_later, "cannot repair loglet " + std::to_string(loglet_.id.raw()) +
+                                       ": the nodes that reported a record no longer return it");
   }
 
   const Reach& reach_;

@@ -27,14 +27,15 @@ Result<Offset> Sequencer::submit(std::string record) {
     return fail(Code::fenced, "loglet " + std::to_string(options_.loglet.raw()) + " is sealed");
   }
   if (in_flight_.size() >= options_.window_records) {
-    return fail(Code::retry_later,
-                "window of " + std::to_string(options_.window_records) + " records is full");
+    return fail(
+        Code::retry_later,
+        "the append window of " + std::to_string(options_.window_records) + " records is full");
   }
   // A large one would wait for ever for a moment in which nothing else is in flight.
   const std::uint64_t counts_as = std::min<std::uint64_t>(record.size(), options_.window_bytes / 2);
   if (in_flight_bytes_ + counts_as > options_.window_bytes) {
     return fail(Code::retry_later,
-                "window of " + std::to_string(options_.window_bytes) + " bytes is full");
+                "the append window of " + std::to_string(options_.window_bytes) + " bytes is full");
   }
   in_flight_bytes_ += record.size();
   in_flight_.push_back(std::move(record));

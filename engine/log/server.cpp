@@ -33,7 +33,7 @@ bool all_durable(LogletStore& store, const RepairAsk& ask) {
 
 Result<std::string> repair(LogletStore& store, const RepairAsk& ask, Instant deadline) {
   if (!is_an_offset(ask.first) || ask.records.empty()) {
-    return fail(Code::invalid, "a repair of nothing");
+    return fail(Code::invalid, "repair request without records or with an invalid offset");
   }
   const std::vector<std::string_view> records(ask.records.begin(), ask.records.end());
   TRY(taken, store.offer(ask.loglet,
@@ -44,13 +44,13 @@ Result<std::string> repair(LogletStore& store, const RepairAsk& ask, Instant dea
                           .repair = true},
                          records));
   if (taken.verdict != Verdict::take) {
-    return fail(Code::conflict, "a repair was refused: " + std::string(name_of(taken.verdict)));
+    return fail(Code::conflict, "the repair was rejected: " + std::string(name_of(taken.verdict)));
   }
   TRY_VOID(store.wal().wait_durable(taken.at, deadline));
   if (!all_durable(store, ask)) {  // another staged some of them just now
     TRY_VOID(store.wal().wait_durable(store.wal().head().prev(), deadline));
   }
-  if (!all_durable(store, ask)) return fail(Code::conflict, "dropped meanwhile");
+  if (!all_durable(store, ask)) return fail(Code::conflict, "the loglet was dropped meanwhile");
   return wire::encode(store.tail(ask.loglet));
 }
 
@@ -59,7 +59,7 @@ Result<std::string> trim(LogletStore& store, const TrimAsk& ask) {
     TRY_VOID(store.trim(ask.loglet, ask.point));
   } else if (ask.successor <= ask.loglet ||
              partition_of(ask.successor) != partition_of(ask.loglet)) {
-    return fail(Code::invalid, "no successor of that loglet");
+    return fail(Code::invalid, "the given successor is not a later loglet of the same partition");
   } else {
     TRY_VOID(store.drop(ask.loglet, ask.successor));
   }
@@ -72,7 +72,7 @@ Result<LogletId> loglet_of(const Question& question) {
   return match(
       question.what,
       [](std::monostate) -> Result<LogletId> {
-        return fail(Code::corrupt, "a question of an unknown kind");
+        return fail(Code::corrupt, "unknown type of log request");
       },
       [](const SealAsk& ask) -> Result<LogletId> { return ask.loglet; },
       [](const TailAsk& ask) -> Result<LogletId> { return ask.loglet; },
@@ -89,7 +89,7 @@ Result<std::string> answer_question(LogletStore& store, io::Fibers& fibers,
   return match(
       question.what,
       [](std::monostate) -> Result<std::string> {
-        return fail(Code::corrupt, "a question of an unknown kind");
+        return fail(Code::corrupt, "unknown type of log request");
       },
       [&](const SealAsk& ask) { return encoded(store.seal(ask.loglet, deadline)); },
       [&](const TailAsk& ask) {
@@ -99,13 +99,13 @@ Result<std::string> answer_question(LogletStore& store, io::Fibers& fibers,
       [&](const DigestAsk& ask) -> Result<std::string> {
         if (!is_an_offset(ask.last) || ask.last < ask.first ||
             ask.last - ask.first >= digest_offsets_max) {
-          return fail(Code::invalid, "a digest of too much");
+          return fail(Code::invalid, "digest request with an invalid or too large offset range");
         }
         return wire::encode(store.digest(ask.loglet, ask.first, ask.last));
       },
       [&](ReadAsk ask) -> Result<std::string> {
         if (!is_an_offset(ask.first) || ask.last < ask.first) {
-          return fail(Code::invalid, "a read of nothing");
+          return fail(Code::invalid, "read request with an invalid offset range");
         }
         ask.bytes_max = std::min(ask.bytes_max, read_bytes_max);
         return encoded(store.read(ask));
@@ -128,7 +128,7 @@ Result<std::string> Server::answer(std::string_view bytes) {
   if (store == nullptr) {
     return fail(Code::retry_elsewhere, "no copies of partition " +
                                            std::to_string(partition_of(loglet).raw()) +
-                                           " are on this shard");
+                                           " are stored on this shard");
   }
   return answer_question(*store, parts_.fibers, bytes);
 }

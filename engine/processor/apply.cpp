@@ -14,19 +14,23 @@ Result<void> all_known(Lsn lsn, const wire::Record& record, std::uint32_t featur
   for (const auto& command : record.commands) {
     const auto* announce = std::get_if<wire::AnnounceLeader>(&command.body);
     if (announce && announce->features > features) {
-      return fail(Code::invalid, "from record " + std::to_string(lsn.raw()) +
-                                     " on features up to " + std::to_string(announce->features) +
-                                     " are in use, this build knows those up to " +
-                                     std::to_string(features) + ": it takes a newer release");
+      return fail(Code::invalid, "log record " + std::to_string(lsn.raw()) +
+                                     " enables feature level " +
+                                     std::to_string(announce->features) +
+                                     ", but this release supports only level " +
+                                     std::to_string(features) + "; use a newer release");
     }
     if (command.body.index() == 0) {
-      return fail(Code::invalid, "record " + std::to_string(lsn.raw()) +
-                                     " has a command that this version does not know");
+      return fail(Code::invalid,
+                  "record " + std::to_string(lsn.raw()) +
+                      " has a command that this release does not support; use a newer release");
     }
     const auto* entry = std::get_if<wire::Entry>(&command.body);
     if (entry && name_of(entry->type) == "unknown") {
-      return fail(Code::invalid, "record " + std::to_string(lsn.raw()) +
-                                     " has a journal entry that this version does not know");
+      return fail(
+          Code::invalid,
+          "record " + std::to_string(lsn.raw()) +
+              " has a journal entry that this release does not support; use a newer release");
     }
   }
   return {};
@@ -39,17 +43,19 @@ Result<tables::PartitionRow> partition_row(const Owner& owner, tables::Store& st
   }
   TRY(row, wire::decode<tables::PartitionRow>(*bytes));
   if (row.partition != owner.partition || row.partitions != owner.partitions) {
-    return fail(Code::conflict, "tables are of partition " + std::to_string(row.partition.raw()) +
-                                    " of " + std::to_string(row.partitions));
+    return fail(Code::conflict, "the tables belong to a different partition: number " +
+                                    std::to_string(row.partition.raw()) + " of " +
+                                    std::to_string(row.partitions));
   }
   if (row.storage > tables::storage_version) {
-    return fail(Code::invalid, "tables are of storage version " + std::to_string(row.storage) +
-                                   ", this build knows " + std::to_string(tables::storage_version));
+    return fail(Code::invalid, "the tables have storage version " + std::to_string(row.storage) +
+                                   ", but this release supports only version " +
+                                   std::to_string(tables::storage_version));
   }
   if (row.features > owner.features) {
-    return fail(Code::invalid, "tables use features up to " + std::to_string(row.features) +
-                                   ", this build knows those up to " +
-                                   std::to_string(owner.features) + ": it takes a newer release");
+    return fail(Code::invalid, "the tables use feature level " + std::to_string(row.features) +
+                                   ", but this release supports only level " +
+                                   std::to_string(owner.features) + "; use a newer release");
   }
   return row;
 }

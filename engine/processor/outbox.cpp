@@ -205,7 +205,8 @@ Result<void> Outbox::truncate() {
   commands.push_back({.body = wire::TruncateOutbox{.through = next - 1}});
   TRY_VOID(proposer_.propose(std::move(commands)));
   truncated_ = next;
-  if (next < done_before) return fail(Code::retry_later, "there are more");
+  if (next < done_before)
+    return fail(Code::retry_later, "more outbox messages remain to be truncated");
   return {};
 }
 

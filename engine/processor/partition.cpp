@@ -13,7 +13,9 @@ namespace {
 constexpr Duration long_after = std::chrono::seconds(1);  // what was begun may have ended by then
 constexpr std::uint64_t dirtier_by = 1 << 20;             // of the log, which is worth telling
 
-Error elsewhere() { return {.code = Code::retry_elsewhere, .detail = "this node does not lead"}; }
+Error elsewhere() {
+  return {.code = Code::retry_elsewhere, .detail = "this node is not the partition's leader"};
+}
 
 bool empty(const tables::Reads& reads) { return reads.keys.empty() && reads.ranges.empty(); }
 
@@ -75,13 +77,14 @@ Result<void> Partition::open(log::Log& log) {
   if (broken_) return std::unexpected(*broken_);
   TRY_VOID(open_tables());
   if (applied_ < log.trim_point()) {
-    return fail(Code::not_found, "the log begins at " + std::to_string(log.trim_point().raw() + 1) +
-                                     ", these tables end at " + std::to_string(applied_.raw()));
+    return fail(Code::not_found,
+                "the log starts at LSN " + std::to_string(log.trim_point().raw() + 1) +
+                    ", but the tables end at LSN " + std::to_string(applied_.raw()));
   }
   if (log.committed() < applied_) {
-    return fail(Code::corrupt, "tables are ahead of their log: " + std::to_string(applied_.raw()) +
-                                   " applied, " + std::to_string(log.committed().raw()) +
-                                   " committed");
+    return fail(Code::corrupt, "the tables are ahead of their log: LSN " +
+                                   std::to_string(applied_.raw()) + " is applied, but only LSN " +
+                                   std::to_string(log.committed().raw()) + " is committed");
   }
   log_ = &log;
   log_end_.reset();
@@ -102,10 +105,11 @@ Result<void> Partition::open(log::Log& log) {
 }
 
 Result<void> Partition::lead(Epoch epoch, std::uint32_t features) {
-  if (log_ended()) return fail(Code::failed, "its log has ended");
+  if (log_ended()) return fail(Code::failed, "the partition's log is closed");
   if (broken_) return std::unexpected(*broken_);
   if (epoch <= epoch_)
-    return fail(Code::fenced, "epoch " + std::to_string(epoch_.raw()) + " leads");
+    return fail(Code::fenced,
+                "the partition already has a leader with epoch " + std::to_string(epoch_.raw()));
   announcing_ = epoch;
   wire::Record record{.at = world_.clock.wall()};
   record.commands.push_back(
@@ -134,7 +138,7 @@ void Partition::close() {
     if (!applied_grew_.wait(io::never, io::Heed::deadline_only)) break;
   }
   announcing_.reset();
-  forget_pending({.code = Code::failed, .detail = "this node leads no longer"});
+  forget_pending({.code = Code::failed, .detail = "this node is no longer the partition's leader"});
   log_ = nullptr;
   log_end_.reset();
 }
@@ -149,7 +153,7 @@ void Partition::stop() {
   step_down(elsewhere());
   fibers_.stop();
   running_ = false;
-  forget_pending({.code = Code::failed, .detail = "the partition stops"});
+  forget_pending({.code = Code::failed, .detail = "the partition is stopping"});
   log_ = nullptr;
 }
 
@@ -170,7 +174,8 @@ Result<Submitted> Partition::submit(std::string bytes, Instant deadline,
                                     const wire::InvocationId* unseen) {
   if (!leads() || log_ended()) return std::unexpected(elsewhere());
   auto decoded = wire::decode<wire::Record>(bytes);
-  if (!decoded) return fail(Code::invalid, "no record: " + decoded.error().detail);
+  if (!decoded)
+    return fail(Code::invalid, "cannot decode the submitted record: " + decoded.error().detail);
   wire::Record& record = *decoded;
   TRY_VOID(check_submitted(record));
   if (leaves_it_to_the_handler(record)) return Submitted{.lsn = applied_};
@@ -228,15 +233,18 @@ Result<Submitted> Partition::wait_for(Ticket<Submitted>& ticket, Lsn lsn, Instan
     TRY_VOID(world_.fibers.sleep_until(std::min(deadline, world_.fibers.now() + long_after)));
   }
   if (late || world_.trace.rarely("processor.answer_lost")) {
-    return fail(Code::timed_out, "it is applied, and nobody hears of it");
+    return fail(Code::timed_out,
+                "the record was applied, but its response was not delivered in time");
   }
   return submitted;
 }
 
 Result<Lsn> Partition::append_own(std::vector<wire::Command>&& commands,
                                   std::optional<wire::InvocationId> about) {
-  if (!leads() || log_ended()) return fail(Code::fenced, "this node leads no longer");
-  if (world_.trace.rarely("processor.proposal_waits")) return fail(Code::retry_later, "not now");
+  if (!leads() || log_ended())
+    return fail(Code::fenced, "this node is no longer the partition's leader");
+  if (world_.trace.rarely("processor.proposal_waits"))
+    return fail(Code::retry_later, "the proposal was delayed by a buggify point");
   wire::Record record{
       .at = world_.clock.wall(),
       .producer = wire::SelfProducer{.epoch = epoch_, .seq = next_seq_, .applied = applied_},
@@ -268,7 +276,7 @@ Result<Lsn> Partition::propose(std::vector<wire::Command>&& commands) {
 
 Result<void> Partition::wait_applied(Lsn lsn, Instant deadline) {
   while (applied_ < lsn) {
-    if (!leads()) return fail(Code::fenced, "this node leads no longer");
+    if (!leads()) return fail(Code::fenced, "this node is no longer the partition's leader");
     TRY_VOID(applied_grew_.wait(deadline));
   }
   return {};
@@ -297,7 +305,7 @@ void Partition::run() {
     }
     if (log_end_ && (leader_ || !pending_.empty())) {
       // Before it parks, while the log that ended is the one that is open.
-      forget_pending({.code = Code::failed, .detail = "the log ended: " + log_end_->detail});
+      forget_pending({.code = Code::failed, .detail = "the log was closed: " + log_end_->detail});
       step_down(elsewhere());
       applied_grew_.notify_all();
     }
@@ -347,7 +355,7 @@ Result<void> Partition::apply_bytes(std::span<const std::pair<Lsn, std::string>>
     auto record = wire::decode<wire::Record>(bytes);
     if (!record) {
       return fail(Code::corrupt, "record " + std::to_string(lsn.raw()) +
-                                     " does not decode: " + record.error().detail);
+                                     " cannot be decoded: " + record.error().detail);
     }
     decoded.push_back(std::move(*record));
   }
@@ -530,7 +538,7 @@ Result<InvocationStatus> Partition::await_completion(const wire::InvocationId& i
 }
 
 Result<Replay> Partition::replay(const wire::InvocationId& id, std::uint64_t state_bytes_max) {
-  if (!leads()) return fail(Code::fenced, "this node leads no longer");
+  if (!leads()) return fail(Code::fenced, "this node is no longer the partition's leader");
   return reader_.replay(id, state_bytes_max);
 }
 
@@ -549,7 +557,7 @@ tables::Dirt Partition::dirt() const {
 
 // Apply never parks, so wherever this runs is the border of a record.
 Result<Lsn> Partition::checkpoint() {
-  if (checkpointing_) return fail(Code::retry_later, "a checkpoint is under way");
+  if (checkpointing_) return fail(Code::retry_later, "a checkpoint is already in progress");
   if (!store_.frozen()) {
     frozen_at_ = applied_;
     store_.freeze();

@@ -165,11 +165,12 @@ Result<std::string> Reader::kept_journal(const wire::InvocationId& id,
 
 Result<Past> Reader::past(const wire::InvocationId& id, WallTime now) {
   TRY(ended_bytes, store_.read(tables::ended_key(id)));
-  if (!ended_bytes) return fail(Code::not_found, "it has not completed, or is forgotten");
+  if (!ended_bytes)
+    return fail(Code::not_found, "the invocation has not completed or is no longer retained");
   TRY(ended, wire::decode<tables::EndedRow>(*ended_bytes));
-  if (ended.kept_until <= now) return fail(Code::not_found, "it is forgotten");
+  if (ended.kept_until <= now) return fail(Code::not_found, "the invocation is no longer retained");
   TRY(bytes, store_.read(tables::completed_key(tables::bucket_of(ended.kept_until), id)));
-  if (!bytes) return fail(Code::not_found, "it is forgotten");
+  if (!bytes) return fail(Code::not_found, "the invocation is no longer retained");
   TRY(row, wire::decode<tables::CompletedRow>(*bytes));
   TRY(frames, kept_journal(id, ended, now));
   tables::InvocationRow& was = row.invocation;
@@ -218,7 +219,7 @@ Result<void> Reader::add_state(const tables::ObjectName& object, std::uint64_t b
 Result<Replay> Reader::replay(const wire::InvocationId& id, std::uint64_t state_bytes_max) {
   tables::InvocationRow row;
   TRY(state, live(id, true, row));
-  if (state != State::running) return fail(Code::not_found, "it is not running");
+  if (state != State::running) return fail(Code::not_found, "the invocation is not running");
   Replay replay;
   TRY(frames, journal(id, row.journal));
   replay.frames = std::move(frames);

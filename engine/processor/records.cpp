@@ -12,14 +12,16 @@ bool begins_work(const wire::Record& record) {
 }
 
 Result<void> check_submitted(const wire::Record& record) {
-  if (record.commands.empty()) return fail(Code::invalid, "a record without commands");
+  if (record.commands.empty()) return fail(Code::invalid, "the submitted record has no commands");
   if (std::holds_alternative<wire::SelfProducer>(record.producer)) {
-    return fail(Code::invalid, "a record of the leader's own, from somebody else");
+    return fail(Code::invalid, "a submitted record cannot name the leader as its producer");
   }
   for (const auto& command : record.commands) {
-    if (command.body.index() == 0) return fail(Code::invalid, "a command of another version");
+    if (command.body.index() == 0)
+      return fail(Code::invalid,
+                  "the submitted record has a command that this release does not support");
     if (std::holds_alternative<wire::AnnounceLeader>(command.body)) {
-      return fail(Code::invalid, "leaders are announced by lead()");
+      return fail(Code::invalid, "a submitted record cannot contain AnnounceLeader");
     }
   }
   return {};

@@ -99,7 +99,8 @@ class Scanner {
     std::size_t end = 1;
     while (true) {
       end = rest_.find(quote, end);
-      if (end == std::string_view::npos) return fail(Code::invalid, "a quote is not closed");
+      if (end == std::string_view::npos)
+        return fail(Code::invalid, "unterminated quoted string or identifier");
       if (rest_.substr(end + 1, 1) != std::string_view(&quote, 1)) return take(kind, end + 1);
       end += 2;  // a doubled one stands for itself
     }
@@ -147,7 +148,7 @@ Result<void> check_parentheses(const Tokens& tokens) {
   for (const Token& token : tokens) {
     if (token.is("(")) ++depth;
     if (token.is(")")) --depth;
-    if (depth < 0) return fail(Code::invalid, "a parenthesis is closed that was not opened");
+    if (depth < 0) return fail(Code::invalid, "unmatched closing parenthesis");
     if (depth > nested_max) {
       return fail(Code::invalid,
                   "parentheses are nested deeper than " + std::to_string(nested_max));
@@ -174,7 +175,7 @@ Result<void> check_queries(const Tokens& tokens) {
   }
   if (queries <= queries_max) return {};
   return fail(Code::invalid,
-              "the statement is made of more than " + std::to_string(queries_max) + " queries");
+              "the statement contains more than " + std::to_string(queries_max) + " queries");
 }
 
 // --- words of the other dialect ---
@@ -241,8 +242,10 @@ Result<std::string> modifiers(std::string_view interval, std::string_view sign) 
     std::string_view unit = next([](char c) { return c != ' ' && !is_digit(c); });
     if (unit.ends_with('s')) unit.remove_suffix(1);
     if (number.empty() || std::ranges::find(units, unit) == units.end()) {
-      return fail(Code::invalid, "interval " + std::string(interval) +
-                                     " is not like '1 day 2 hours', of seconds to years");
+      return fail(
+          Code::invalid,
+          "interval " + std::string(interval) +
+              " is not valid: write it like '1 day 2 hours', with units from seconds to years");
     }
     all.append(", '").append(sign).append(number).append(" ").append(unit).append("'");
   } while (rest.find_first_not_of(' ') != std::string_view::npos);
@@ -254,7 +257,7 @@ Result<void> add_intervals(Tokens& tokens) {
   for (std::size_t i = 0; i + 1 < tokens.size(); ++i) {
     if (!tokens[i].is("interval") || tokens[i + 1].kind != Kind::text) continue;
     if (i < 2 || (!tokens[i - 1].is("+") && !tokens[i - 1].is("-"))) {
-      return fail(Code::invalid, "an interval can only be added to a time or taken from it");
+      return fail(Code::invalid, "an interval can only be added to or subtracted from a time");
     }
     const bool unit_follows =
         i + 2 < tokens.size() &&
@@ -417,9 +420,9 @@ void note_selected(const Tokens& tokens, Statement& statement) {
 Result<Statement> in_sqlite(std::string_view sql) {
   TRY(tokens, Scanner(sql).run());
   while (!tokens.empty() && tokens.back().is(";")) tokens.pop_back();
-  if (tokens.empty()) return fail(Code::invalid, "there is no statement");
+  if (tokens.empty()) return fail(Code::invalid, "the query is empty");
   if (std::ranges::any_of(tokens, [](const Token& token) { return token.is(";"); })) {
-    return fail(Code::invalid, "one statement at a time");
+    return fail(Code::invalid, "the query must contain only one statement");
   }
   TRY_VOID(check_parentheses(tokens));
   const Token& first = tokens.front();
@@ -433,7 +436,7 @@ Result<Statement> in_sqlite(std::string_view sql) {
                          tokens[1].text + "'"};
   }
   if (!first.is("select") && !first.is("with") && !first.is("values")) {
-    return fail(Code::invalid, "'" + first.text + "': only SELECT is possible");
+    return fail(Code::invalid, "'" + first.text + "': only SELECT statements are supported");
   }
   Statement statement;
   note_selected(tokens, statement);

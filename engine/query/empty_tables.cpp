@@ -141,16 +141,23 @@ constexpr Column vqueues[] = {{"partition_key", key, ""},
 
 // Without rows any column is a key.
 constexpr Table all[] = {
-    {"sys_journal_events", "Empty: failures of attempts are in sys_invocation while they matter.",
+    {"sys_journal_events",
+     "Always empty. The last failure of a retrying invocation is in `sys_invocation`.",
      "partition_key", journal_events, nothing},
-    {"sys_locks", "Empty: see sys_keyed_service_status.", "partition_key", locks, nothing},
-    {"sys_rules", "Empty: there are no limit rules.", "pattern", rules, nothing},
-    {"sys_scheduler", "Empty: there are no vqueues.", "partition_key", scheduler, nothing},
-    {"sys_user_limits", "Empty: there are no limit rules.", "partition_key", user_limits, nothing},
-    {"sys_vqueue_entry_status", "Empty: there are no vqueues.", "partition_key",
-     vqueue_entry_status, nothing},
-    {"sys_vqueue_meta", "Empty: there are no vqueues.", "partition_key", vqueue_meta, nothing},
-    {"sys_vqueues", "Empty: there are no vqueues.", "partition_key", vqueues, nothing},
+    {"sys_locks", "Always empty. Use `sys_keyed_service_status` instead.", "partition_key", locks,
+     nothing},
+    {"sys_rules", "Always empty, because Perdure does not support limit rules.", "pattern", rules,
+     nothing},
+    {"sys_scheduler", "Always empty, because Perdure does not support vqueues.", "partition_key",
+     scheduler, nothing},
+    {"sys_user_limits", "Always empty, because Perdure does not support limit rules.",
+     "partition_key", user_limits, nothing},
+    {"sys_vqueue_entry_status", "Always empty, because Perdure does not support vqueues.",
+     "partition_key", vqueue_entry_status, nothing},
+    {"sys_vqueue_meta", "Always empty, because Perdure does not support vqueues.", "partition_key",
+     vqueue_meta, nothing},
+    {"sys_vqueues", "Always empty, because Perdure does not support vqueues.", "partition_key",
+     vqueues, nothing},
 };
 
 }  // namespace

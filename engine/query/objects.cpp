@@ -55,15 +55,16 @@ class ObjectRows {
 using O = ObjectRows;
 using Cell = query::Cell<ObjectRows>;
 
-constexpr Cell partition_key = {{"partition_key", Type::key, "Says which partition has it."},
-                                [](const O& o) -> Value { return key_value(o.partition_key); }};
-constexpr Cell scope = {{"scope", Type::text, "Always null: there are no scopes."},
+constexpr Cell partition_key = {
+    {"partition_key", Type::key, "Hash that determines the row's partition."},
+    [](const O& o) -> Value { return key_value(o.partition_key); }};
+constexpr Cell scope = {{"scope", Type::text, "Always null: scopes are not supported."},
                         [](const O&) -> Value { return {}; }};
-constexpr Cell service_name = {{"service_name", Type::text, ""},
+constexpr Cell service_name = {{"service_name", Type::text, "Name of the service."},
                                [](const O& o) -> Value { return std::string(o.service); }};
-constexpr Cell service_key = {{"service_key", Type::text, "The object's."},
+constexpr Cell service_key = {{"service_key", Type::text, "Key of the virtual object or workflow."},
                               [](const O& o) -> Value { return std::string(o.key); }};
-constexpr Cell name = {{"key", Type::text, "Its name."},
+constexpr Cell name = {{"key", Type::text, "Name of the entry."},
                        [](const O& o) -> Value { return std::string(o.name); }};
 
 template <tables::Kind kind>
@@ -81,12 +82,12 @@ constexpr std::array state_cells = {
     service_name,
     service_key,
     name,
-    Cell{{"key_length", Type::number, ""},
+    Cell{{"key_length", Type::number, "Size of `key` in bytes."},
          [](const O& o) -> Value { return static_cast<std::int64_t>(o.name.size()); }},
-    Cell{{"value_utf8", Type::text, "If it is text."},
+    Cell{{"value_utf8", Type::text, "The value as text, or null if it is not valid UTF-8."},
          [](const O& o) { return utf8_or_null(*o.value); }},
-    Cell{{"value", Type::bytes, ""}, [](const O& o) -> Value { return Blob{*o.value}; }},
-    Cell{{"value_length", Type::number, ""},
+    Cell{{"value", Type::bytes, "The value."}, [](const O& o) -> Value { return Blob{*o.value}; }},
+    Cell{{"value_length", Type::number, "Size of `value` in bytes."},
          [](const O& o) -> Value { return static_cast<std::int64_t>(o.value->size()); }}};
 constexpr auto state_columns = columns_of(state_cells);
 
@@ -102,21 +103,23 @@ constexpr std::array promise_cells = {
     service_name,
     service_key,
     name,
-    Cell{{"completed", Type::truth, ""},
+    Cell{{"completed", Type::truth, "Whether the promise is resolved or rejected."},
          [](const O& o) -> Value { return std::int64_t{promise(o).result.index() != 0}; }},
-    Cell{{"completion_success_value", Type::bytes, ""},
+    Cell{{"completion_success_value", Type::bytes, "The value of a resolved promise."},
          [](const O& o) -> Value {
            const auto row = promise(o);
            const auto* value = std::get_if<wire::Value>(&row.result);
            return value ? Value(Blob{value->content}) : Value();
          }},
-    Cell{{"completion_success_value_utf8", Type::text, "If it is text."},
+    Cell{{"completion_success_value_utf8", Type::text,
+          "The value as text, or null if it is not valid UTF-8."},
          [](const O& o) {
            const auto row = promise(o);
            const auto* value = std::get_if<wire::Value>(&row.result);
            return value ? utf8_or_null(value->content) : Value();
          }},
-    Cell{{"completion_failure", Type::text, "\"[code] message\"."}, [](const O& o) -> Value {
+    Cell{{"completion_failure", Type::text, "The failure, as `[code] message`."},
+         [](const O& o) -> Value {
            const auto row = promise(o);
            const auto* failure = std::get_if<wire::Failure>(&row.result);
            if (!failure) return {};
@@ -139,7 +142,8 @@ class Held : public Of<tables::Kind::lock> {
 
 constexpr std::array holder_cells = {
     partition_key, service_name, service_key,
-    Cell{{"invocation_id", Type::text, "Who holds it."}, [](const O& o) -> Value {
+    Cell{{"invocation_id", Type::text, "ID of the invocation that holds the lock."},
+         [](const O& o) -> Value {
            const auto holder = tables::LockView(*o.value).holder();
            return holder ? Value(holder->text()) : Value();
          }}};
@@ -186,32 +190,35 @@ class Inbox {
 
 using W = Waits;
 constexpr std::array inbox_cells = {
-    query::Cell<Waits>{{"partition_key", Type::key, "Says which partition has it."},
+    query::Cell<Waits>{{"partition_key", Type::key, "Hash that determines the row's partition."},
                        [](const W& w) -> Value { return key_value(w.object->partition_key); }},
-    query::Cell<Waits>{{"service_name", Type::text, ""},
+    query::Cell<Waits>{{"service_name", Type::text, "Name of the service."},
                        [](const W& w) -> Value { return std::string(w.object->service); }},
-    query::Cell<Waits>{{"service_key", Type::text, "The object's."},
+    query::Cell<Waits>{{"service_key", Type::text, "Key of the virtual object or workflow."},
                        [](const W& w) -> Value { return std::string(w.object->key); }},
-    query::Cell<Waits>{{"id", Type::text, "Of the invocation that waits."},
+    query::Cell<Waits>{{"id", Type::text, "ID of the waiting invocation."},
                        [](const W& w) -> Value { return w.id.text(); }},
-    query::Cell<Waits>{{"sequence_number", Type::number, "Its place among those that wait."},
-                       [](const W& w) -> Value { return w.number; }},
+    query::Cell<Waits>{
+        {"sequence_number", Type::number, "Position in the queue; lower numbers run first."},
+        [](const W& w) -> Value { return w.number; }},
     query::Cell<Waits>{{"created_at", Type::time, "Always null: see sys_invocation."},
                        [](const W&) -> Value { return {}; }}};
 constexpr auto inbox_columns = columns_of(inbox_cells);
 
 }  // namespace
 
-constexpr Table object_state = {"state", "What objects and workflows keep.",
+constexpr Table object_state = {"state",
+                                "The state of virtual objects and workflows, one row per entry.",
                                 "service_name, service_key, key", state_columns,
                                 open_cells<Of<tables::Kind::state>, state_cells>};
-constexpr Table sys_promise = {"sys_promise", "Promises of workflows.",
+constexpr Table sys_promise = {"sys_promise", "The durable promises of workflows.",
                                "service_name, service_key, key", promise_columns,
                                open_cells<Of<tables::Kind::promise>, promise_cells>};
 constexpr Table sys_keyed_service_status = {
-    "sys_keyed_service_status", "Which invocation holds an object.", "service_name, service_key",
-    holder_columns, open_cells<Held, holder_cells>};
-constexpr Table sys_inbox = {"sys_inbox", "Invocations that wait for their object, in order.", "id",
+    "sys_keyed_service_status", "The virtual objects that an invocation has locked.",
+    "service_name, service_key", holder_columns, open_cells<Held, holder_cells>};
+constexpr Table sys_inbox = {"sys_inbox",
+                             "The invocations that are queued for a locked virtual object.", "id",
                              inbox_columns, open_cells<Inbox, inbox_cells>};
 
 }  // namespace perdure::query

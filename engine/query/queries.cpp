@@ -120,7 +120,8 @@ Result<Prepared> prepare(sqlite3* connection, const std::string& sql) {
       ::sqlite3_prepare_v2(connection, sql.data(), static_cast<int>(sql.size()), &raw, nullptr);
   Prepared statement(raw);
   if (prepared != SQLITE_OK) return std::unexpected(last_error(connection));
-  if (!::sqlite3_stmt_readonly(raw)) return fail(Code::invalid, "only SELECT is possible");
+  if (!::sqlite3_stmt_readonly(raw))
+    return fail(Code::invalid, "only SELECT statements are supported");
   return statement;
 }
 
@@ -137,8 +138,8 @@ Result<Answer> rows_of(sqlite3_stmt* raw, const Statement& told, std::size_t byt
       row.push_back(value_of(raw, static_cast<int>(i)));
       bytes += size_of(row.back());
       if (bytes <= bytes_max) continue;
-      return fail(Code::full, "the answer is larger than " + std::to_string(bytes_max >> 20) +
-                                  " MiB: ask for less, or with LIMIT");
+      return fail(Code::full, "the result is larger than " + std::to_string(bytes_max >> 20) +
+                                  " MiB; select fewer columns or add a LIMIT");
     }
   }
   if (stepped == SQLITE_DONE) return answer;
@@ -170,8 +171,11 @@ Result<std::string> Queries::answer(std::string_view sql, Format format, Instant
 }
 
 Result<std::string> Queries::run(std::string_view sql, Format format, Instant deadline) {
-  if (sql.size() > options_.text_bytes_max) return fail(Code::invalid, "the statement is too long");
-  if (running_ >= options_.running_max) return fail(Code::retry_later, "too many queries run");
+  if (sql.size() > options_.text_bytes_max)
+    return fail(Code::invalid, "the statement is longer than " +
+                                   std::to_string(options_.text_bytes_max) + " bytes");
+  if (running_ >= options_.running_max)
+    return fail(Code::retry_later, "too many queries are running; retry later");
   const io::Counted counted(running_);
   std::optional<Result<std::string>> done;
   io::Event ended(fibers_);
@@ -187,7 +191,7 @@ Result<std::string> Queries::run(std::string_view sql, Format format, Instant de
     if (!ended.wait()) break;  // who asked is gone
   }
   fiber.stop();
-  return done ? std::move(*done) : fail(Code::cancelled, "nobody waits for it");
+  return done ? std::move(*done) : fail(Code::cancelled, "the query was cancelled");
 }
 
 }  // namespace perdure::query

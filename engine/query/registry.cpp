@@ -25,15 +25,21 @@ using D = wire::Deployment;
 const std::vector<D>& deployments(const wire::Schema& schema) { return schema.deployments; }
 
 constexpr std::array deployment_cells = {
-    Cell<D>{{"id", Type::text, "dp_1…"}, [](const D& d) -> Value { return d.id.text(); }},
-    Cell<D>{{"ty", Type::text, "http."}, [](const D&) -> Value { return "http"; }},
-    Cell<D>{{"endpoint", Type::text, "Its address."}, [](const D& d) -> Value { return d.uri; }},
-    Cell<D>{{"created_at", Type::time, ""}, [](const D& d) { return time_or_null(d.created_at); }},
-    Cell<D>{{"min_service_protocol_version", Type::number, ""},
+    Cell<D>{{"id", Type::text, "Deployment ID, starting with `dp_1`."},
+            [](const D& d) -> Value { return d.id.text(); }},
+    Cell<D>{{"ty", Type::text, "Always `http`."}, [](const D&) -> Value { return "http"; }},
+    Cell<D>{{"endpoint", Type::text, "URI of the deployment."},
+            [](const D& d) -> Value { return d.uri; }},
+    Cell<D>{{"created_at", Type::time, "Time of creation."},
+            [](const D& d) { return time_or_null(d.created_at); }},
+    Cell<D>{{"min_service_protocol_version", Type::number,
+             "Oldest service protocol version that it supports."},
             [](const D& d) -> Value { return std::int64_t{d.min_protocol_version}; }},
-    Cell<D>{{"max_service_protocol_version", Type::number, ""},
+    Cell<D>{{"max_service_protocol_version", Type::number,
+             "Newest service protocol version that it supports."},
             [](const D& d) -> Value { return std::int64_t{d.max_protocol_version}; }},
-    Cell<D>{{"services", Type::list, "Names."}, [](const D& d) -> Value {
+    Cell<D>{{"services", Type::list, "Names of the deployment's services."},
+            [](const D& d) -> Value {
               std::string names;
               for (const wire::Service& service : d.services) {  // names need no escapes
                 names += (names.empty() ? "\"" : ",\"") + service.name + "\"";
@@ -48,16 +54,18 @@ using S = wire::Service;
 const std::vector<S>& services(const wire::Schema& schema) { return schema.services; }
 
 constexpr std::array service_cells = {
-    Cell<S>{{"name", Type::text, ""}, [](const S& s) -> Value { return s.name; }},
-    Cell<S>{{"revision", Type::number, "One more with each deployment that has it."},
-            [](const S& s) -> Value { return std::int64_t{s.revision}; }},
-    Cell<S>{{"public", Type::truth, "May be called through the ingress."},
+    Cell<S>{{"name", Type::text, "Name of the service."},
+            [](const S& s) -> Value { return s.name; }},
+    Cell<S>{
+        {"revision", Type::number, "Increases with each deployment that registers the service."},
+        [](const S& s) -> Value { return std::int64_t{s.revision}; }},
+    Cell<S>{{"public", Type::truth, "Whether clients can call the service through the ingress."},
             [](const S& s) -> Value {
               return std::int64_t{!s.options.ingress_private.value_or(false)};
             }},
-    Cell<S>{{"ty", Type::text, "service, virtual_object or workflow."},
+    Cell<S>{{"ty", Type::text, "`service`, `virtual_object` or `workflow`."},
             [](const S& s) -> Value { return service_type(s.type); }},
-    Cell<S>{{"deployment_id", Type::text, "Where new invocations go."},
+    Cell<S>{{"deployment_id", Type::text, "The deployment that receives new invocations."},
             [](const S& s) -> Value { return s.deployment.text(); }}};
 constexpr auto service_columns = columns_of(service_cells);
 
@@ -113,10 +121,10 @@ constexpr std::array column_cells = {
     table_name,
     Cell<T>{{"column_name", Type::text, ""},
             [](const T& t) -> Value { return std::string(t.table->columns[t.column].name); }},
-    Cell<T>{{"ordinal_position", Type::number, "From 0 on."},
+    Cell<T>{{"ordinal_position", Type::number, "Position of the column, starting at 0."},
             [](const T& t) -> Value { return static_cast<std::int64_t>(t.column); }},
     Cell<T>{{"is_nullable", Type::text, ""}, [](const T&) -> Value { return "YES"; }},
-    Cell<T>{{"data_type", Type::text, "In Arrow's words."}, [](const T& t) -> Value {
+    Cell<T>{{"data_type", Type::text, "Name of the Arrow data type."}, [](const T& t) -> Value {
               return std::string(arrow_name(t.table->columns[t.column].type));
             }}};
 constexpr auto table_columns = columns_of(table_cells);
@@ -124,15 +132,18 @@ constexpr auto column_columns = columns_of(column_cells);
 
 }  // namespace
 
-constexpr Table sys_deployment = {"sys_deployment", "Deployments.", "id", deployment_columns,
+constexpr Table sys_deployment = {"sys_deployment", "The registered deployments.", "id",
+                                  deployment_columns,
                                   open_cells<Listed<deployments>, deployment_cells>};
-constexpr Table sys_service = {"sys_service", "Services, as new invocations see them.", "name",
+constexpr Table sys_service = {"sys_service", "The latest revision of each service.", "name",
                                service_columns, open_cells<Listed<services>, service_cells>};
-constexpr Table information_schema_tables = {"information_schema_tables", "These tables.",
-                                             "table_name", table_columns,
-                                             open_cells<Listed<all_tables>, table_cells>};
-constexpr Table information_schema_columns = {"information_schema_columns", "Their columns.",
-                                              "table_name, column_name", column_columns,
-                                              open_cells<Listed<all_columns>, column_cells>};
+constexpr Table information_schema_tables = {
+    "information_schema_tables",
+    "The tables on this page. Also available as `information_schema.tables`.", "table_name",
+    table_columns, open_cells<Listed<all_tables>, table_cells>};
+constexpr Table information_schema_columns = {
+    "information_schema_columns",
+    "The columns of all tables. Also available as `information_schema.columns`.",
+    "table_name, column_name", column_columns, open_cells<Listed<all_columns>, column_cells>};
 
 }  // namespace perdure::query

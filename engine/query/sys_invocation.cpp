@@ -54,121 +54,145 @@ Value of_attempt(const I& i, Of of) {
 
 // --- columns that more than one table has ---
 
-constexpr Cell partition_key = {{"partition_key", Type::key, "Says which partition has it."},
-                                [](const I& i) -> Value { return key_value(i.id.partition_key); }};
-constexpr Cell id = {{"id", Type::text, "inv_1…"}, [](const I& i) -> Value { return i.id.text(); }};
-constexpr Cell vqueue_id = {{"vqueue_id", Type::text, "Always null: there are no vqueues."}, null};
+constexpr Cell partition_key = {
+    {"partition_key", Type::key, "Hash that determines the row's partition."},
+    [](const I& i) -> Value { return key_value(i.id.partition_key); }};
+constexpr Cell id = {{"id", Type::text, "Invocation ID, starting with `inv_1`."},
+                     [](const I& i) -> Value { return i.id.text(); }};
+constexpr Cell vqueue_id = {{"vqueue_id", Type::text, "Always null: vqueues are not supported."},
+                            null};
 constexpr Cell completion_result = {
-    {"completion_result", Type::text, "success or failure."}, [](const I& i) -> Value {
+    {"completion_result", Type::text, "`success` or `failure`."}, [](const I& i) -> Value {
       if (!i.completed_at) return {};
       return std::holds_alternative<wire::Failure>(i.row.output) ? "failure" : "success";
     }};
 constexpr Cell completion_failure = {
-    {"completion_failure", Type::text, "\"[code] message\"."}, [](const I& i) -> Value {
+    {"completion_failure", Type::text, "The failure, as `[code] message`."},
+    [](const I& i) -> Value {
       const auto* failure = std::get_if<wire::Failure>(&i.row.output);
       if (!i.completed_at || !failure) return {};
       return "[" + std::to_string(failure->code) + "] " + failure->message;
     }};
-constexpr Cell target = {{"target", Type::text, "Service/handler, or Object/key/handler."},
+constexpr Cell target = {{"target", Type::text, "`Service/handler` or `Object/key/handler`."},
                          [](const I& i) -> Value { return i.row.target.text(); }};
-constexpr Cell target_service_name = {{"target_service_name", Type::text, ""},
-                                      [](const I& i) -> Value { return i.row.target.service; }};
+constexpr Cell target_service_name = {
+    {"target_service_name", Type::text, "Name of the invoked service."},
+    [](const I& i) -> Value { return i.row.target.service; }};
 constexpr Cell target_service_key = {
-    {"target_service_key", Type::text, "Of an object or workflow."}, [](const I& i) -> Value {
+    {"target_service_key", Type::text, "Key of the virtual object or workflow."},
+    [](const I& i) -> Value {
       if (i.row.target.service_type == wire::ServiceType::service) return {};
       return i.row.target.key;
     }};
-constexpr Cell target_handler_name = {{"target_handler_name", Type::text, ""},
-                                      [](const I& i) -> Value { return i.row.target.handler; }};
+constexpr Cell target_handler_name = {
+    {"target_handler_name", Type::text, "Name of the invoked handler."},
+    [](const I& i) -> Value { return i.row.target.handler; }};
 constexpr Cell target_service_ty = {
-    {"target_service_ty", Type::text, "service, virtual_object or workflow."},
+    {"target_service_ty", Type::text, "`service`, `virtual_object` or `workflow`."},
     [](const I& i) -> Value { return service_type(i.row.target.service_type); }};
-constexpr Cell scope = {{"scope", Type::text, "Always null: there are no scopes."}, null};
-constexpr Cell limit_key = {{"limit_key", Type::text, "The same."}, null};
-constexpr Cell idempotency_key = {{"idempotency_key", Type::text, ""}, [](const I& i) -> Value {
-                                    return i.row.idempotency_key ? Value(*i.row.idempotency_key)
-                                                                 : Value();
-                                  }};
+constexpr Cell scope = {{"scope", Type::text, "Always null: scopes are not supported."}, null};
+constexpr Cell limit_key = {{"limit_key", Type::text, "Always null: limit keys are not supported."},
+                            null};
+constexpr Cell idempotency_key = {
+    {"idempotency_key", Type::text, "Idempotency key of the request, if any."},
+    [](const I& i) -> Value {
+      return i.row.idempotency_key ? Value(*i.row.idempotency_key) : Value();
+    }};
 constexpr Cell invoked_by = {
-    {"invoked_by", Type::text, "ingress or service."},
+    {"invoked_by", Type::text, "`ingress` or `service`."},
     [](const I& i) -> Value { return i.row.invoked_by ? "service" : "ingress"; }};
 constexpr Cell invoked_by_id = {
-    {"invoked_by_id", Type::text, "Which invocation did."}, [](const I& i) -> Value {
+    {"invoked_by_id", Type::text, "ID of the calling invocation."}, [](const I& i) -> Value {
       return i.row.invoked_by ? Value(i.row.invoked_by->text()) : Value();
     }};
 constexpr Cell invoked_by_subscription_id = {
-    {"invoked_by_subscription_id", Type::text, "Always null: there are no subscriptions."}, null};
+    {"invoked_by_subscription_id", Type::text, "Always null: subscriptions are not supported."},
+    null};
 constexpr Cell invoked_by_service_name = {
-    {"invoked_by_service_name", Type::text, ""}, [](const I& i) -> Value {
+    {"invoked_by_service_name", Type::text, "Service of the calling invocation."},
+    [](const I& i) -> Value {
       return i.row.invoked_by_target ? Value(i.row.invoked_by_target->service) : Value();
     }};
 constexpr Cell invoked_by_target = {
-    {"invoked_by_target", Type::text, ""}, [](const I& i) -> Value {
+    {"invoked_by_target", Type::text, "Target of the calling invocation."},
+    [](const I& i) -> Value {
       return i.row.invoked_by_target ? Value(i.row.invoked_by_target->text()) : Value();
     }};
-constexpr Cell restarted_from = {{"restarted_from", Type::text, "Always null: not kept."}, null};
+constexpr Cell restarted_from = {{"restarted_from", Type::text, "Always null: not stored."}, null};
 constexpr Cell pinned_deployment_id = {
-    {"pinned_deployment_id", Type::text, "Where it has to run, once it has begun there."},
+    {"pinned_deployment_id", Type::text,
+     "The deployment that the invocation started on and must continue on."},
     [](const I& i) -> Value {
       return i.row.deployment ? Value(i.row.deployment->text()) : Value();
     }};
 constexpr Cell pinned_service_protocol_version = {
-    {"pinned_service_protocol_version", Type::number, ""}, [](const I& i) -> Value {
+    {"pinned_service_protocol_version", Type::number,
+     "Service protocol version used with that deployment."},
+    [](const I& i) -> Value {
       return i.row.deployment ? Value(std::int64_t{i.row.protocol_version}) : Value();
     }};
 constexpr Cell trace_id = {
-    {"trace_id", Type::text, "Of the caller's trace, if it had one."}, [](const I& i) -> Value {
+    {"trace_id", Type::text, "The caller's trace ID, if the request had one."},
+    [](const I& i) -> Value {
       constexpr std::size_t begin = 3, length = 32;  // 00-<trace id>-<span id>-<flags>
       if (i.row.traceparent.size() < begin + length) return {};
       return i.row.traceparent.substr(begin, length);
     }};
 constexpr Cell journal_size = {
-    {"journal_size", Type::number, "Entries, commands and notifications."},
+    {"journal_size", Type::number, "Number of journal entries: commands and notifications."},
     [](const I& i) -> Value {
       return has_begun(i) ? Value(std::int64_t{i.row.journal.entries}) : Value();
     }};
 constexpr Cell journal_commands_size = {
-    {"journal_commands_size", Type::number, "Commands."}, [](const I& i) -> Value {
+    {"journal_commands_size", Type::number, "Number of commands in the journal."},
+    [](const I& i) -> Value {
       return has_begun(i) ? Value(std::int64_t{i.row.journal.commands}) : Value();
     }};
-constexpr Cell created_at = {{"created_at", Type::time, ""},
+constexpr Cell created_at = {{"created_at", Type::time, "Time of creation."},
                              [](const I& i) -> Value { return time_or_null(i.row.times.created); }};
 constexpr Cell created_using_restate_version = {
-    {"created_using_restate_version", Type::text, "Always null: this is another server."}, null};
-constexpr Cell modified_at = {{"modified_at", Type::time, ""}, [](const I& i) -> Value {
-                                return time_or_null(i.row.times.modified);
-                              }};
-constexpr Cell inboxed_at = {{"inboxed_at", Type::time, "It began to wait for its object."},
-                             [](const I& i) -> Value { return time_or_null(i.row.times.queued); }};
+    {"created_using_restate_version", Type::text, "Always null: specific to Restate."}, null};
+constexpr Cell modified_at = {
+    {"modified_at", Type::time, "When the invocation last changed."},
+    [](const I& i) -> Value { return time_or_null(i.row.times.modified); }};
+constexpr Cell inboxed_at = {
+    {"inboxed_at", Type::time, "When the invocation was queued for its virtual object."},
+    [](const I& i) -> Value { return time_or_null(i.row.times.queued); }};
 constexpr Cell scheduled_at = {
-    {"scheduled_at", Type::time, "It was told to begin later."},
+    {"scheduled_at", Type::time, "When the invocation was scheduled for a delayed start."},
     [](const I& i) -> Value { return time_or_null(i.row.times.scheduled); }};
 constexpr Cell scheduled_start_at = {
-    {"scheduled_start_at", Type::time, "When it is to begin, until then."},
+    {"scheduled_start_at", Type::time,
+     "When a scheduled invocation will start; null in any other status."},
     [](const I& i) -> Value {
       const auto* scheduled = std::get_if<tables::Scheduled>(&i.row.status);
       return scheduled ? time_or_null(scheduled->due) : Value();
     }};
-constexpr Cell running_at = {{"running_at", Type::time, "It began."},
+constexpr Cell running_at = {{"running_at", Type::time, "When the invocation started running."},
                              [](const I& i) -> Value { return time_or_null(i.row.times.running); }};
-constexpr Cell completed_at = {{"completed_at", Type::time, ""},
+constexpr Cell completed_at = {{"completed_at", Type::time, "When the invocation completed."},
                                [](const I& i) -> Value { return time_or_null(i.completed_at); }};
 constexpr Cell completion_retention = {
-    {"completion_retention", Type::span, "How long its result is kept."},
+    {"completion_retention", Type::span, "How long the result is kept after completion."},
     [](const I& i) -> Value { return span_value(i.row.retention.completion); }};
 constexpr Cell journal_retention = {
-    {"journal_retention", Type::span, "How long its journal is kept."},
+    {"journal_retention", Type::span, "How long the journal is kept after completion."},
     [](const I& i) -> Value { return span_value(i.row.retention.journal); }};
 constexpr Cell suspended_waiting_for_completions = {
-    {"suspended_waiting_for_completions", Type::list, "Numbers."}, [](const I& i) {
+    {"suspended_waiting_for_completions", Type::list,
+     "IDs that the suspended invocation is waiting for."},
+    [](const I& i) {
       return of_future(i, [](const wire::Future& f) { return numbers(f.completions); });
     }};
 constexpr Cell suspended_waiting_for_signals = {
-    {"suspended_waiting_for_signals", Type::list, "Numbers."}, [](const I& i) {
+    {"suspended_waiting_for_signals", Type::list,
+     "IDs that the suspended invocation is waiting for."},
+    [](const I& i) {
       return of_future(i, [](const wire::Future& f) { return numbers(f.signals); });
     }};
 constexpr Cell suspended_waiting_future_json = {
-    {"suspended_waiting_future_json", Type::text, "All that it waits for, as a tree."},
+    {"suspended_waiting_future_json", Type::text,
+     "Everything that the suspended invocation is waiting for, as a JSON tree."},
     [](const I& i) {
       return of_future(i, [](const wire::Future& f) -> Value { return future_as_json(f); });
     }};
@@ -176,34 +200,38 @@ constexpr Cell suspended_waiting_future_json = {
 // --- of attempts ---
 
 constexpr Cell in_flight = {
-    {"in_flight", Type::truth, "An attempt runs."}, [](const I& i) {
+    {"in_flight", Type::truth, "Whether an attempt is running."}, [](const I& i) {
       return of_attempt(i, [](const Attempt& a) -> Value { return std::int64_t{a.in_flight}; });
     }};
 constexpr Cell retry_count = {
-    {"retry_count", Type::number, "Attempts since its partition has this leader."}, [](const I& i) {
+    {"retry_count", Type::number, "Number of attempts since the partition's leader last changed."},
+    [](const I& i) {
       return of_attempt(i, [](const Attempt& a) -> Value { return std::int64_t{a.attempts}; });
     }};
 constexpr Cell last_start_at = {
-    {"last_start_at", Type::time, "Of the last attempt."}, [](const I& i) {
+    {"last_start_at", Type::time, "When the last attempt started."}, [](const I& i) {
       return of_attempt(i, [](const Attempt& a) { return time_or_null(a.last_start); });
     }};
 constexpr Cell next_retry_at = {
-    {"next_retry_at", Type::time, ""}, [](const I& i) {
+    {"next_retry_at", Type::time, "When the next retry is due."}, [](const I& i) {
       return of_attempt(i, [](const Attempt& a) { return time_or_null(a.next_retry); });
     }};
 constexpr Cell last_attempt_deployment_id = {
-    {"last_attempt_deployment_id", Type::text, ""}, [](const I& i) {
+    {"last_attempt_deployment_id", Type::text, "Deployment that served the last attempt."},
+    [](const I& i) {
       return of_attempt(i, [](const Attempt& a) -> Value {
         return a.deployment ? Value(a.deployment->text()) : Value();
       });
     }};
 constexpr Cell last_attempt_server = {
-    {"last_attempt_server", Type::text, "The SDK and its version."}, [](const I& i) {
+    {"last_attempt_server", Type::text,
+     "Name and version of the SDK that served the last attempt."},
+    [](const I& i) {
       return of_attempt(i, [](const Attempt& a) { return text_or_null(a.server); });
     }};
 constexpr Cell last_failure = {
     {"last_failure", Type::text,
-     "Why the last attempt failed that did: the first 4 KiB of its message and of its stack."},
+     "The most recent attempt failure: the first 4 KiB of its message and of its stack trace."},
     [](const I& i) -> Value {
       if (const auto* paused = std::get_if<tables::Paused>(&i.row.status)) {
         return paused->last_failure ? text_or_null(paused->last_failure->message) : Value();
@@ -211,7 +239,7 @@ constexpr Cell last_failure = {
       return of_attempt(i, [](const Attempt& a) { return text_or_null(a.failure); });
     }};
 constexpr Cell last_failure_error_code = {
-    {"last_failure_error_code", Type::text, "Like RT0007, which Restate's documentation explains."},
+    {"last_failure_error_code", Type::text, "A Restate error code, such as RT0007."},
     [](const I& i) {
       return of_attempt(i, [](const Attempt& a) { return text_or_null(a.failure_code); });
     }};
@@ -227,21 +255,31 @@ Value command_type(const I& i) {
   return of_attempt(i, [](const Attempt& a) { return text_or_null(a.command_type); });
 }
 constexpr Cell last_failure_related_command_index = {
-    {"last_failure_related_command_index", Type::number, "The step that it has to do with."},
+    {"last_failure_related_command_index", Type::number,
+     "Index of the journal command that the failure relates to."},
     command_index};
 constexpr Cell last_failure_related_command_name = {
-    {"last_failure_related_command_name", Type::text, ""}, command_name};
+    {"last_failure_related_command_name", Type::text,
+     "Name of the command that the failure relates to."},
+    command_name};
 constexpr Cell last_failure_related_command_type = {
-    {"last_failure_related_command_type", Type::text, ""}, command_type};
+    {"last_failure_related_command_type", Type::text,
+     "Type of the command that the failure relates to."},
+    command_type};
 constexpr Cell last_failure_related_entry_index = {
-    {"last_failure_related_entry_index", Type::number, "The same under its older name."},
+    {"last_failure_related_entry_index", Type::number,
+     "Older name of `last_failure_related_command_index`."},
     command_index};
 constexpr Cell last_failure_related_entry_name = {
-    {"last_failure_related_entry_name", Type::text, ""}, command_name};
+    {"last_failure_related_entry_name", Type::text,
+     "Older name of `last_failure_related_command_name`."},
+    command_name};
 constexpr Cell last_failure_related_entry_type = {
-    {"last_failure_related_entry_type", Type::text, ""}, command_type};
+    {"last_failure_related_entry_type", Type::text,
+     "Older name of `last_failure_related_command_type`."},
+    command_type};
 constexpr Cell last_awaiting_on_future_json = {
-    {"last_awaiting_on_future_json", Type::text, "Always null: not kept."}, null};
+    {"last_awaiting_on_future_json", Type::text, "Always null: not stored."}, null};
 
 // --- the tables ---
 
@@ -249,7 +287,8 @@ constexpr std::array of_status = {
     partition_key,
     id,
     vqueue_id,
-    Cell{{"status", Type::text, "scheduled, inboxed, invoked, suspended, paused or completed."},
+    Cell{{"status", Type::text,
+          "`scheduled`, `inboxed`, `invoked`, `suspended`, `paused` or `completed`."},
          [](const I& i) -> Value { return std::string(stored_status(i)); }},
     completion_result,
     completion_failure,
@@ -354,8 +393,8 @@ constexpr std::array of_both = {
     last_failure_related_command_type,
     last_awaiting_on_future_json,
     Cell{{"status", Type::text,
-          "scheduled, pending (behind others, for its object), ready, running, backing-off, "
-          "suspended, paused or completed."},
+          "`scheduled`, `pending` (queued for its virtual object), `ready`, `running`, "
+          "`backing-off`, `suspended`, `paused` or `completed`."},
          [](const I& i) -> Value { return std::string(status_for_people(i)); }},
     completion_result,
     completion_failure};
@@ -386,13 +425,15 @@ class Attempted : public Whole {
 
 }  // namespace
 
-constexpr Table sys_invocation = {"sys_invocation", "Every invocation, and how it goes.", "id",
-                                  both_columns, open_cells<Whole, of_both>};
-constexpr Table sys_invocation_state = {"sys_invocation_state",
-                                        "What is only in memory of those that should run.", "id",
-                                        state_columns, open_cells<Attempted, of_state>};
+constexpr Table sys_invocation = {
+    "sys_invocation", "All invocations, with their stored status and the state of their attempts.",
+    "id", both_columns, open_cells<Whole, of_both>};
+constexpr Table sys_invocation_state = {
+    "sys_invocation_state",
+    "The leader's in-memory attempt state of invocations that are running or due to run.", "id",
+    state_columns, open_cells<Attempted, of_state>};
 constexpr Table sys_invocation_status = {"sys_invocation_status",
-                                         "What is stored of every invocation.", "id",
+                                         "The stored status of every invocation.", "id",
                                          status_columns, open_cells<Stored, of_status>};
 
 }  // namespace perdure::query

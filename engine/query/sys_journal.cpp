@@ -106,37 +106,39 @@ Value of_call(const E& e, Of of) {
 }
 
 constexpr std::array cells = {
-    Cell{{"partition_key", Type::key, "Of its invocation."},
+    Cell{{"partition_key", Type::key, "Partition key of the invocation."},
          [](const E& e) -> Value { return key_value(e.invocation->id.partition_key); }},
-    Cell{{"id", Type::text, "Of its invocation."},
+    Cell{{"id", Type::text, "ID of the invocation."},
          [](const E& e) -> Value { return e.invocation->id.text(); }},
-    Cell{{"index", Type::number, "Its place, from 0 on; commands and notifications count alike."},
+    Cell{{"index", Type::number,
+          "Position in the journal, starting at 0. Commands and notifications both count."},
          [](const E& e) -> Value { return std::int64_t{e.index}; }},
-    Cell{{"entry_type", Type::text, "Like \"Command: Run\" and \"Notification: Run\"."},
+    Cell{{"entry_type", Type::text, "For example `Command: Run` or `Notification: Run`."},
          [](const E& e) -> Value { return entry_type(e.frame.header.type); }},
-    Cell{{"name", Type::text, "That the handler gave the command."},
+    Cell{{"name", Type::text, "The name that the handler gave the command."},
          [](const E& e) -> Value {
            if (!wire::is_command(e.frame.header.type)) return {};
            const auto named = wire::decode<Named>(e.frame.payload);
            return named ? Value(named->name) : Value();
          }},
-    Cell{{"completed", Type::truth, "Always null: a notification says it."},
+    Cell{{"completed", Type::truth, "Always null: a completion is a separate notification entry."},
          [](const E&) -> Value { return {}; }},
-    Cell{{"invoked_id", Type::text, "Whom a call reached."},
+    Cell{{"invoked_id", Type::text, "For a call, the ID of the invocation it started."},
          [](const E& e) {
            return of_call(e, [&e](const auto& call) -> Value {
              const auto callee = e.context->callees.find(call.invocation_id_notification_idx);
              return callee == e.context->callees.end() ? Value() : Value(callee->second);
            });
          }},
-    Cell{{"invoked_target", Type::text, "The same, as Service/handler or Object/key/handler."},
+    Cell{{"invoked_target", Type::text,
+          "For a call, its target: `Service/handler` or `Object/key/handler`."},
          [](const E& e) {
            return of_call(e, [](const auto& call) -> Value {
              const std::string key = call.key.empty() ? "" : call.key + "/";
              return call.service_name + "/" + key + call.handler_name;
            });
          }},
-    Cell{{"sleep_wakeup_at", Type::time, ""},
+    Cell{{"sleep_wakeup_at", Type::time, "For a sleep, when it ends."},
          [](const E& e) {
            return of_command<wire::SleepCommand>(
                e, wire::MessageType::sleep_command, [](const wire::SleepCommand& sleep) {
@@ -144,29 +146,30 @@ constexpr std::array cells = {
                      std::chrono::milliseconds(static_cast<std::int64_t>(sleep.wake_up_time))));
                });
          }},
-    Cell{{"promise_name", Type::text, ""},
+    Cell{{"promise_name", Type::text,
+          "For a command that awaits a promise, the name of the promise."},
          [](const E& e) {
            return of_command<wire::PromiseCommand>(
                e, wire::MessageType::get_promise_command,
                [](const wire::PromiseCommand& get) -> Value { return get.key; });
          }},
-    Cell{{"raw", Type::bytes, "As the service protocol has it."},
+    Cell{{"raw", Type::bytes, "The entry in the service protocol's encoding."},
          [](const E& e) -> Value { return Blob{std::string(e.frame.payload)}; }},
-    Cell{{"raw_length", Type::number, ""},
+    Cell{{"raw_length", Type::number, "Size of `raw` in bytes."},
          [](const E& e) -> Value { return static_cast<std::int64_t>(e.frame.payload.size()); }},
-    Cell{{"version", Type::number, "Of the journal's format: 2."},
+    Cell{{"version", Type::number, "Version of the journal format; always 2."},
          [](const E&) -> Value { return std::int64_t{2}; }},
-    Cell{{"entry_json", Type::text, "All of it, but of each payload the first 64 KiB."},
+    Cell{{"entry_json", Type::text, "The entry as JSON, with each payload truncated to 64 KiB."},
          [](const E& e) -> Value { return entry_as_json(e.frame, *e.context, Detail::all); }},
-    Cell{{"entry_lite_json", Type::text, "Without values."},
+    Cell{{"entry_lite_json", Type::text, "The entry as JSON, without payloads."},
          [](const E& e) -> Value { return entry_as_json(e.frame, *e.context, Detail::lite); }},
-    Cell{{"appended_at", Type::time, "Always null: not kept."},
+    Cell{{"appended_at", Type::time, "Always null: not stored."},
          [](const E&) -> Value { return {}; }}};
 constexpr auto columns = columns_of(cells);
 
 }  // namespace
 
-constexpr Table sys_journal = {"sys_journal", "The entries of invocations, in their order.",
+constexpr Table sys_journal = {"sys_journal", "The journal entries of invocations.",
                                "id, \"index\"", columns, open_cells<Entries, cells>};
 
 }  // namespace perdure::query

@@ -19,7 +19,7 @@ bool may_compare(sqlite3_context* context, Session& session, sqlite3_value** val
   };
   const auto [shorter, longer] = std::minmax({bytes(values[0]), bytes(values[1])});
   if (shorter > shorter_bytes_max || shorter * longer > compared_bytes_max) {
-    ::sqlite3_result_error(context, "two texts are too long to be compared", -1);
+    ::sqlite3_result_error(context, "the two strings are too long to be compared", -1);
     return false;
   }
   session.given_bytes += shorter * longer;

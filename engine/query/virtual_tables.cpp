@@ -221,9 +221,10 @@ void give_first(sqlite3_context* context) {
 bool give_way(Session& session) {
   session.given_bytes = 0;
   if (!below_sqlite(session, [&] { session.fibers.yield(); })) return false;
-  if (session.running.cancelled()) session.error = Error{Code::cancelled, "nobody waits for it"};
+  if (session.running.cancelled())
+    session.error = Error{Code::cancelled, "the query was cancelled"};
   if (session.fibers.now() >= session.reading.deadline) {
-    session.error = Error{Code::timed_out, "the query took too long"};
+    session.error = Error{Code::timed_out, "the query exceeded its time limit"};
   }
   return !session.error;
 }

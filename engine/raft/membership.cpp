@@ -22,15 +22,16 @@ constexpr Index index_max{std::uint64_t{1} << 56};
 // somewhere without our knowing.
 Result<Index> Raft::State::change(Configuration wanted) {
   if (role != Role::leader) return not_leader();
-  if (giving_way) return fail(Code::retry_later, "leadership is being given away");
+  if (giving_way) return fail(Code::retry_later, "a leadership transfer is in progress");
   TRY(next, checked(std::move(wanted)));
   if (log.configured_at() > commit || commit < first_own) {
-    return fail(Code::retry_later, "the change before this one is not committed yet");
+    return fail(Code::retry_later, "the previous membership change is not committed yet");
   }
   const std::vector<NodeId>& voters = log.configuration().voters;
   std::vector<NodeId> different;
   std::ranges::set_symmetric_difference(voters, next.voters, std::back_inserter(different));
-  if (different.size() > 1) return fail(Code::invalid, "one voter comes or goes at a time");
+  if (different.size() > 1)
+    return fail(Code::invalid, "a membership change can add or remove only one voter");
   append_own(EntryKind::configuration, wire::encode(next));
   meet_peers();
   advance_commit();
@@ -65,7 +66,8 @@ void Raft::State::retire() {
 
 Result<void> Raft::State::transfer(NodeId to) {
   if (role != Role::leader) return not_leader();
-  if (!log.configuration().is_voter(to)) return fail(Code::invalid, "it has no vote in the group");
+  if (!log.configuration().is_voter(to))
+    return fail(Code::invalid, "cannot transfer leadership to a node that is not a voter");
   if (to == options.self) return {};
   giving_way = Transfer{.to = to, .until = now + options.election_timeout};
   give_way_if_ready();

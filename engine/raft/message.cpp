@@ -19,11 +19,13 @@ Result<Configuration> checked(Configuration configuration) {
   std::vector<NodeId> all;
   std::ranges::merge(configuration.voters, configuration.learners, std::back_inserter(all));
   if (std::ranges::adjacent_find(all) != all.end()) {
-    return fail(Code::invalid, "a member stands twice in the configuration");
+    return fail(Code::invalid, "the Raft configuration lists a member twice");
   }
-  if (configuration.voters.empty()) return fail(Code::invalid, "a group has one voter at least");
+  if (configuration.voters.empty())
+    return fail(Code::invalid, "a Raft group needs at least one voter");
   if (all.size() > members_max) {
-    return fail(Code::invalid, "a group has " + std::to_string(members_max) + " members at most");
+    return fail(Code::invalid,
+                "a Raft group can have at most " + std::to_string(members_max) + " members");
   }
   return configuration;
 }

@@ -29,17 +29,22 @@ Result<void> check(const Saved& saved) {
   Index last = saved.snapshot ? saved.snapshot->last : Index(0);
   Term term = saved.snapshot ? saved.snapshot->term : Term(0);
   for (const Entry& entry : saved.entries) {
-    if (entry.index != last.next()) return fail(Code::corrupt, "the Raft log has a hole");
-    if (entry.term < term) return fail(Code::corrupt, "a term in the Raft log goes back");
+    if (entry.index != last.next())
+      return fail(Code::corrupt,
+                  "the Raft log has a gap after index " + std::to_string(last.raw()));
+    if (entry.term < term)
+      return fail(Code::corrupt, "the term decreases in the Raft log at index " +
+                                     std::to_string(entry.index.raw()));
     if (entry.kind == EntryKind::configuration &&
         !wire::decode<Configuration>(entry.bytes).has_value()) {
-      return fail(Code::corrupt, "a configuration in the Raft log cannot be read");
+      return fail(Code::corrupt, "cannot decode the configuration in the Raft log at index " +
+                                     std::to_string(entry.index.raw()));
     }
     last = entry.index;
     term = entry.term;
   }
   if (term > saved.ballot.term) {
-    return fail(Code::corrupt, "the Raft log is of a later term than the ballot");
+    return fail(Code::corrupt, "the Raft log has a later term than the persisted current term");
   }
   return {};
 }
@@ -152,7 +157,7 @@ Effects Raft::State::take_effects() {
 std::unexpected<Error> Raft::State::not_leader() const {
   return fail(Code::retry_elsewhere, leader && *leader != options.self
                                          ? "the leader is n" + std::to_string(leader->raw())
-                                         : std::string("there is no leader known here"));
+                                         : std::string("no leader is known"));
 }
 
 void Raft::State::check_invariants() const {
@@ -200,10 +205,11 @@ Effects Raft::take_effects() { return state_->take_effects(); }
 Result<Index> Raft::propose(std::string command) {
   State& s = *state_;
   if (s.role != Role::leader) return s.not_leader();
-  if (s.giving_way) return fail(Code::retry_later, "leadership is being given away");
+  if (s.giving_way) return fail(Code::retry_later, "a leadership transfer is in progress");
   if (s.uncommitted_bytes > s.options.uncommitted_bytes_max ||
       s.log.bytes() > s.options.log_bytes_max) {
-    return fail(Code::retry_later, "too much of the Raft log waits to be committed or compacted");
+    return fail(Code::retry_later,
+                "too many Raft entries are waiting to be committed or compacted");
   }
   s.append_own(EntryKind::command, std::move(command));
   return s.log.last();
@@ -212,7 +218,8 @@ Result<Index> Raft::propose(std::string command) {
 Result<void> Raft::read(ReadId id) {
   State& s = *state_;
   if (s.role != Role::leader) return s.not_leader();
-  if (s.reads_waiting >= s.options.reads_max) return fail(Code::retry_later, "too many reads wait");
+  if (s.reads_waiting >= s.options.reads_max)
+    return fail(Code::retry_later, "too many reads are pending");
   s.unasked.push_back(id);
   ++s.reads_waiting;
   return {};

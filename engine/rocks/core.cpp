@@ -150,7 +150,7 @@ Result<void> Core::make_folder(const std::string& path, const std::string& paren
   std::unique_ptr<rocksdb::Directory> names;
   if (status.ok() && !parent.empty()) status = env_->NewDirectory(parent, &names);
   if (names) status = names->Fsync();
-  if (!status.ok()) return std::unexpected(error_of(status, "make folder"));
+  if (!status.ok()) return std::unexpected(error_of(status, "cannot create the tables directory"));
   return {};
 }
 
@@ -164,7 +164,7 @@ Result<void> Core::open_database() {
   if (env_->FileExists(database_folder_ + "/CURRENT").ok()) {
     const Status listed =
         rocksdb::DB::ListColumnFamilies(*database_options_, database_folder_, &names);
-    if (!listed.ok()) return std::unexpected(error_of(listed, "list families"));
+    if (!listed.ok()) return std::unexpected(error_of(listed, "cannot list column families"));
   }
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
   for (const std::string& name : names) families.emplace_back(name, *family_options_);
@@ -172,7 +172,7 @@ Result<void> Core::open_database() {
   rocksdb::DB* db = nullptr;
   const Status opened =
       rocksdb::DB::Open(*database_options_, database_folder_, families, &handles, &db);
-  if (!opened.ok()) return std::unexpected(error_of(opened, "open tables"));
+  if (!opened.ok()) return std::unexpected(error_of(opened, "cannot open the tables"));
   db_.reset(db);
   for (std::size_t i = 0; i < names.size(); ++i) adopt(names[i], handles[i]);
   std::vector<std::string> left_over;  // of runs that a crash cut short
@@ -195,7 +195,7 @@ Core::~Core() {
 Result<void> Core::destroy(const Options& options, rocksdb::Env* env) {
   const Core names(options, env);
   const Status gone = rocksdb::DestroyDB(names.database_folder_, *names.database_options_);
-  if (!gone.ok()) return std::unexpected(error_of(gone, "destroy tables"));
+  if (!gone.ok()) return std::unexpected(error_of(gone, "cannot delete the tables"));
   return {};
 }
 
@@ -217,7 +217,7 @@ Result<Core::Handle> Core::open_family(std::string_view name) {
   if (const Handle known = find_family(name)) return known;
   Handle handle = nullptr;
   const Status made = db_->CreateColumnFamily(*family_options_, std::string(name), &handle);
-  if (!made.ok()) return std::unexpected(error_of(made, "make family"));
+  if (!made.ok()) return std::unexpected(error_of(made, "cannot create a column family"));
   return adopt(name, handle);
 }
 
@@ -231,7 +231,7 @@ Result<void> Core::drop_family(std::string_view name) {
     handles_.erase(known);
   }
   const Status dropped = db_->DropColumnFamily(handle.get());
-  if (!dropped.ok()) return std::unexpected(error_of(dropped, "drop family"));
+  if (!dropped.ok()) return std::unexpected(error_of(dropped, "cannot drop a column family"));
   return {};
 }
 
@@ -249,7 +249,7 @@ std::vector<std::string> Core::families() {
 std::optional<Error> Core::broken() const {
   const Status worst = listener_->worst();
   if (worst.ok() || worst.severity() < Status::Severity::kFatalError) return std::nullopt;
-  return error_of(worst, "tables stopped");
+  return error_of(worst, "RocksDB stopped after a fatal background error");
 }
 
 // A full disk stops the database until it is asked to go on; anything worse is final.
@@ -258,7 +258,8 @@ Result<void> Core::resume_if_broken() {
   const Status worst = listener_->worst();
   if (worst.ok()) return {};
   const Status resumed = db_->Resume();
-  if (!resumed.ok()) return std::unexpected(error_of(resumed, "resume tables"));
+  if (!resumed.ok())
+    return std::unexpected(error_of(resumed, "cannot resume RocksDB after a background error"));
   listener_->forget();
   return {};
 }

@@ -34,19 +34,19 @@ Result<rocksdb::ExportImportFilesMetaData> read_manifest(std::string_view text) 
   const auto last_line = text.rfind("checksum ");
   if (last_line == text.npos ||
       text.substr(last_line) != checksum_line(text.substr(0, last_line))) {
-    return fail(Code::corrupt, "manifest of an export does not match its checksum");
+    return fail(Code::corrupt, "the export manifest does not match its checksum");
   }
   std::istringstream in{std::string(text.substr(0, last_line))};
   rocksdb::ExportImportFilesMetaData files;
   std::string line;
   std::getline(in, line);
-  if (line != version_line) return fail(Code::invalid, "unknown form of export: " + line);
+  if (line != version_line) return fail(Code::invalid, "unknown export format: " + line);
   std::getline(in, files.db_comparator_name);
   while (std::getline(in, line)) {
     std::istringstream words(line);
     rocksdb::LiveFileMetaData file;
     words >> file.name >> file.level >> file.size >> file.smallest_seqno >> file.largest_seqno;
-    if (!words) return fail(Code::corrupt, "manifest of an export has an odd line: " + line);
+    if (!words) return fail(Code::corrupt, "malformed line in the export manifest: " + line);
     file.name.insert(0, "/");  // as RocksDB has it
     files.files.push_back(std::move(file));
   }

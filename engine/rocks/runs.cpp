@@ -64,7 +64,7 @@ Result<void> Core::write_run(const std::string& name, const io::Run& run,
     Status status = writer.Open(files.back());
     if (status.ok()) status = fill(writer);
     if (status.ok()) status = writer.Finish();
-    if (!status.ok()) return std::unexpected(error_of(status, "write run"));
+    if (!status.ok()) return std::unexpected(error_of(status, "cannot write an SST file"));
     return {};
   };
   if (!run.erase_ranges.empty()) {
@@ -94,7 +94,7 @@ Result<void> Core::link_run(Handle family, const std::vector<std::string>& files
   options.move_files = true;
   options.write_global_seqno = false;  // a file never changes: exports link it
   const Status status = db_->IngestExternalFile(family, files, options);
-  if (!status.ok()) return std::unexpected(error_of(status, "ingest run"));
+  if (!status.ok()) return std::unexpected(error_of(status, "cannot ingest SST files"));
   return {};
 }
 
@@ -119,7 +119,7 @@ Result<void> Core::drop_files(Handle family, const io::Run& run) {
     const rocksdb::Slice from = slice_of(range.from), to = slice_of(range.to);
     const Status status =
         rocksdb::DeleteFilesInRange(db_.get(), family, &from, &to, /*include_end=*/false);
-    if (!status.ok()) return std::unexpected(error_of(status, "drop files"));
+    if (!status.ok()) return std::unexpected(error_of(status, "cannot delete SST files"));
   }
   return {};
 }
@@ -130,7 +130,7 @@ Result<void> Core::drop_files(Handle family, const io::Run& run) {
 Result<std::vector<std::pair<std::string, std::string>>> Core::tombstone_spans(Handle family) {
   rocksdb::TablePropertiesCollection properties;
   const Status status = db_->GetPropertiesOfAllTables(family, &properties);
-  if (!status.ok()) return std::unexpected(error_of(status, "look at files"));
+  if (!status.ok()) return std::unexpected(error_of(status, "cannot read SST file properties"));
   rocksdb::ColumnFamilyMetaData files;
   db_->GetColumnFamilyMetaData(family, &files);
   std::vector<std::pair<std::string, std::string>> spans;
@@ -157,10 +157,10 @@ Result<void> Core::settle_tombstones(Handle family) {
       options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
       const rocksdb::Slice from(first), to(last);
       const Status status = db_->CompactRange(options, family, &from, &to);
-      if (!status.ok()) return std::unexpected(error_of(status, "compact erased ranges"));
+      if (!status.ok()) return std::unexpected(error_of(status, "cannot compact deleted ranges"));
     }
   }
-  return fail(Code::retry_later, "erased ranges are not compacted yet");
+  return fail(Code::retry_later, "deleted ranges are not compacted yet");
 }
 
 Result<void> Core::export_family(Handle family, std::string_view folder) {
@@ -173,7 +173,8 @@ Result<void> Core::export_family(Handle family, std::string_view folder) {
   if (status.ok()) status = checkpoint->ExportColumnFamily(family, path, &files);
   const std::unique_ptr<rocksdb::ExportImportFilesMetaData> owned(files);
   TRY(spans, tombstone_spans(family));
-  if (!spans.empty()) return fail(Code::retry_later, "a run with erased ranges came between");
+  if (!spans.empty())
+    return fail(Code::retry_later, "a range deletion was ingested during the export");
   if (status.ok()) {
     status = rocksdb::WriteStringToFile(env_, manifest_of(*owned),
                                         path + "/" + std::string(manifest_name), true);
@@ -181,7 +182,7 @@ Result<void> Core::export_family(Handle family, std::string_view folder) {
   std::unique_ptr<rocksdb::Directory> names;
   if (status.ok()) status = env_->NewDirectory(path, &names);
   if (status.ok()) status = names->Fsync();
-  if (!status.ok()) return std::unexpected(error_of(status, "export family"));
+  if (!status.ok()) return std::unexpected(error_of(status, "cannot export a column family"));
   return {};
 }
 
@@ -190,14 +191,15 @@ Result<rocksdb::ExportImportFilesMetaData> Core::read_export(const std::string& 
   std::string text;
   const Status read =
       rocksdb::ReadFileToString(env_, path + "/" + std::string(manifest_name), &text);
-  if (!read.ok()) return std::unexpected(error_of(read, "read manifest of export"));
+  if (!read.ok()) return std::unexpected(error_of(read, "cannot read the export manifest"));
   TRY(files, read_manifest(text));
   const rocksdb::Options options(*database_options_, *family_options_);
   for (const rocksdb::LiveFileMetaData& file : files.files) {
     rocksdb::SstFileReader reader(options);
     Status status = reader.Open(path + file.name);
     if (status.ok()) status = reader.VerifyChecksum();
-    if (!status.ok()) return std::unexpected(error_of(status, "verify export"));
+    if (!status.ok())
+      return std::unexpected(error_of(status, "cannot verify an exported SST file"));
   }
   return files;
 }
@@ -211,7 +213,8 @@ Result<void> Core::verify_export(std::string_view folder) {
 Result<void> Core::import_family(std::string_view name, std::string_view folder) {
   {
     const std::lock_guard guard(lock_);
-    if (handles_.contains(name)) return fail(Code::conflict, "there is such a family");
+    if (handles_.contains(name))
+      return fail(Code::conflict, "column family '" + std::string(name) + "' already exists");
   }
   const std::string path = options_.data_folder + "/" + std::string(folder);
   TRY(files, read_export(path));
@@ -219,7 +222,7 @@ Result<void> Core::import_family(std::string_view name, std::string_view folder)
   for (rocksdb::LiveFileMetaData& file : files.files) {
     const std::string link = linked + "-" + file.name.substr(1);
     const Status status = env_->LinkFile(path + file.name, link);
-    if (!status.ok()) return std::unexpected(error_of(status, "link file of export"));
+    if (!status.ok()) return std::unexpected(error_of(status, "cannot link an exported SST file"));
     file.db_path = runs_folder_;
     file.name = link.substr(runs_folder_.size());
   }
@@ -230,7 +233,7 @@ Result<void> Core::import_family(std::string_view name, std::string_view folder)
                             ? db_->CreateColumnFamily(*family_options_, std::string(name), &handle)
                             : db_->CreateColumnFamilyWithImport(*family_options_, std::string(name),
                                                                 options, files, &handle);
-  if (!status.ok()) return std::unexpected(error_of(status, "import family"));
+  if (!status.ok()) return std::unexpected(error_of(status, "cannot import a column family"));
   adopt(name, handle);
   return {};
 }

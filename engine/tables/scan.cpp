@@ -98,7 +98,7 @@ Result<void> Scan::open() {
     cursor_ = std::move(cursor);
     if (store_.base_version_ == version) return {};
   }
-  return fail(Code::retry_later, "checkpoints overtake the scan");
+  return fail(Code::retry_later, "the scan was interrupted by too many checkpoints; retry it");
 }
 
 void Scan::save(std::string_view key, const Row* row) {
@@ -148,7 +148,7 @@ Result<Scan::Rows> Scan::next(std::size_t bytes_max) {
   Rows rows;
   while (rows.empty()) {
     TRY_VOID(fill_base(bytes_max));
-    if (outrun_) return fail(Code::retry_later, "the scan was outrun by changes");
+    if (outrun_) return fail(Code::retry_later, "too many rows changed during the scan; retry it");
     const bool last = base_ended_;
     merge_into(rows, bytes_max);
     if (last) break;

@@ -209,17 +209,22 @@ std::optional<Lsn> Snapshots::trim_point() const {
 
 Result<SnapshotManifest> Snapshots::read_manifest(const std::string& folder) {
   TRY(bytes, read_all(disk_, folder + "/manifest"));
-  if (bytes.size() < checksum_bytes) return fail(Code::corrupt, "manifest is cut off");
+  if (bytes.size() < checksum_bytes)
+    return fail(Code::corrupt, "the snapshot manifest is truncated");
   const std::string_view body(bytes.data(), bytes.size() - checksum_bytes);
   if (get_be<std::uint64_t>(std::string_view(bytes).substr(body.size())) != hash64(body)) {
-    return fail(Code::corrupt, "manifest does not match its checksum");
+    return fail(Code::corrupt, "the snapshot manifest does not match its checksum");
   }
   TRY(snapshot, wire::decode<SnapshotManifest>(body));
   if (snapshot.version != SnapshotManifest::version_now) {
-    return fail(Code::invalid, "manifest is of version " + std::to_string(snapshot.version));
+    return fail(Code::invalid, "the snapshot manifest has unsupported version " +
+                                   std::to_string(snapshot.version));
   }
-  if (snapshot.partition != partition_) return fail(Code::invalid, "of another partition");
-  if (folder_of(snapshot) != folder) return fail(Code::corrupt, "manifest of another folder");
+  if (snapshot.partition != partition_)
+    return fail(Code::invalid,
+                "the snapshot belongs to partition " + std::to_string(snapshot.partition.raw()));
+  if (folder_of(snapshot) != folder)
+    return fail(Code::corrupt, "the manifest in " + folder + " describes a different snapshot");
   return snapshot;
 }
 
@@ -254,7 +259,7 @@ void Snapshots::distrust(SnapshotManifest snapshot) {
 }
 
 Result<SnapshotManifest> Snapshots::restore(io::Tables& tables, std::string_view family) {
-  std::string last_reason = "there is none";
+  std::string last_reason = "none exists";
   for (std::size_t at = kept_.size(); at-- > 0;) {
     const std::string folder = folder_of(kept_[at]);
     Result<void> done = verify(kept_[at]);

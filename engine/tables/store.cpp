@@ -253,13 +253,15 @@ Result<void> Store::fetch_range(Pins& pins, const KeyRange& range, std::size_t b
       TRY(piece, cursor->next(range_piece_bytes));
       if (piece.empty()) break;
       for (const auto& [key, value] : piece) bytes += key.size() + value.size();
-      if (bytes > bytes_max) return fail(Code::invalid, "the range is larger than it may be");
+      if (bytes > bytes_max)
+        return fail(Code::invalid,
+                    "the key range holds more than " + std::to_string(bytes_max) + " bytes");
       std::ranges::move(piece, std::back_inserter(rows));
     }
     if (base_version_ == version) pins.cover(range, std::move(rows));
   }
   if (pins.covered_.covers(range.from, range.to)) return {};
-  return fail(Code::retry_later, "checkpoints overtake the prefetch");
+  return fail(Code::retry_later, "the prefetch was interrupted by too many checkpoints; retry it");
 }
 
 // --- queries ---------------------------------------------------------------------------

@@ -116,16 +116,17 @@ std::string encode_head(const SegmentHead& head) {
 }
 
 Result<SegmentHead> decode_head(std::string_view bytes) {
-  if (bytes.size() < head_used) return fail(Code::corrupt, "segment head is cut off");
+  if (bytes.size() < head_used) return fail(Code::corrupt, "the segment header is truncated");
   if (get<std::uint64_t>(bytes.data() + 32) != hash64(bytes.substr(0, 32))) {
-    return fail(Code::corrupt, "segment head does not verify");
+    return fail(Code::corrupt, "the segment header does not match its checksum");
   }
   if (bytes.substr(0, head_magic.size()) != head_magic) {
-    return fail(Code::corrupt, "not a segment");
+    return fail(Code::corrupt, "not a write-ahead log segment");
   }
   if (const auto version = get<std::uint32_t>(bytes.data() + 8); version != head_version) {
-    return fail(Code::invalid, "segment of version " + std::to_string(version) +
-                                   ", this program knows version " + std::to_string(head_version));
+    return fail(Code::invalid, "the segment has format version " + std::to_string(version) +
+                                   ", but this release supports version " +
+                                   std::to_string(head_version));
   }
   return SegmentHead{.number = get<std::uint32_t>(bytes.data() + 12),
                      .capacity = get<std::uint32_t>(bytes.data() + 16),
@@ -146,7 +147,8 @@ std::string encode_roster(const std::vector<RosterLine>& lines) {
 }
 
 Result<std::vector<RosterLine>> decode_roster(std::string_view bytes) {
-  if (bytes.size() % roster_line_bytes != 0) return fail(Code::corrupt, "roster is cut off");
+  if (bytes.size() % roster_line_bytes != 0)
+    return fail(Code::corrupt, "the segment's list of loglets is truncated");
   std::vector<RosterLine> lines;
   lines.reserve(bytes.size() / roster_line_bytes);
   for (std::size_t at = 0; at < bytes.size(); at += roster_line_bytes) {

@@ -19,7 +19,7 @@ Result<void> Loglets::apply(const Header& header, std::string_view bytes, Place 
     case Kind::seal: loglets_[header.loglet].sealed = true; return {};
     case Kind::trim:
       if (header.offset > offset_max) {
-        return contradiction(header.loglet, "trimmed beyond reason at", header.offset);
+        return contradiction(header.loglet, "trim point out of range:", header.offset);
       }
       trim(loglets_[header.loglet], header.offset);
       return {};
@@ -30,9 +30,9 @@ Result<void> Loglets::apply(const Header& header, std::string_view bytes, Place 
     }
     case Kind::end: return {};
   }
-  return fail(Code::invalid, "a frame of kind " +
+  return fail(Code::invalid, "the write-ahead log has a frame of type " +
                                  std::to_string(static_cast<unsigned>(header.kind)) +
-                                 ", which this program does not know");
+                                 ", which this release does not support; use a newer release");
 }
 
 std::optional<LogletState> Loglets::find(LogletId id) const {
@@ -100,7 +100,7 @@ std::vector<RosterLine> Loglets::roster() const {
 // A place that was known already is replaced: the later frame is the one that stays.
 Result<void> Loglets::put(LogletId id, Offset offset, Place place) {
   if (offset == Offset(0) || offset > offset_max) {
-    return contradiction(id, "no such offset as", offset);
+    return contradiction(id, "invalid record offset", offset);
   }
   Loglet& loglet = loglets_[id];
   if (offset <= loglet.trim_point) return {};
@@ -127,7 +127,8 @@ void Loglets::drop(LogletId id) {
 Result<void> Loglets::merge(const std::vector<RosterLine>& roster) {
   for (const RosterLine& line : roster) {
     if (line.last > offset_max || line.trim_point > line.last) {
-      return contradiction(line.loglet, "a roster that says last is", line.last);
+      return contradiction(line.loglet, "the segment's list of loglets has the invalid last offset",
+                           line.last);
     }
     Loglet& loglet = loglets_[line.loglet];
     trim(loglet, line.trim_point);

@@ -31,7 +31,8 @@ Result<OldFrames::Frame> OldFrames::read(Segment& segment, Place place, std::uin
   if (!header || header->length != place.length || !frame_verifies(frame, seed)) {
     window->segment = 0;  // the disk may answer better when asked again
     return fail(Code::corrupt, "segment " + std::to_string(segment.number) + ", byte " +
-                                   std::to_string(place.byte) + ": the frame does not verify");
+                                   std::to_string(place.byte) +
+                                   ": the frame does not match its checksum");
   }
   return Frame{.kind = header->kind, .bytes = frame.substr(header_bytes)};
 }

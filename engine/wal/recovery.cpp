@@ -165,15 +165,17 @@ class Scan {
 
   Result<void> take_next_number(Offset number) {
     if (number.raw() <= segment_.number || number.raw() > UINT32_MAX) {
-      return fail(Code::corrupt, name(end) + ": ends with number " + std::to_string(number.raw()));
+      return fail(Code::corrupt, name(end) + ": the end frame names the invalid next segment " +
+                                     std::to_string(number.raw()));
     }
     next_number = static_cast<std::uint32_t>(number.raw());
     return {};
   }
 
   Result<void> rot(std::uint32_t witness) const {
-    return fail(Code::corrupt, name(end) + ": does not verify, and the frame at byte " +
-                                   std::to_string(witness) + " knew it durable");
+    return fail(Code::corrupt,
+                name(end) + ": corrupt frame; it is not a torn write, because the frame at byte " +
+                    std::to_string(witness) + " shows that it had been synced");
   }
 
   std::string name(std::uint32_t at) const {
@@ -194,8 +196,8 @@ Result<void> check_unused(Segments& segments, std::size_t from, Loglets& loglets
     TRY(used, scan.has_frames());
     if (!used) continue;
     return fail(Code::corrupt, "segment " + std::to_string(segments.at(from - 1).number) +
-                                   " has lost its end: segment " +
-                                   std::to_string(segments.at(i).number) + " was begun");
+                                   " is truncated: it has no end frame, but the later segment " +
+                                   std::to_string(segments.at(i).number) + " has data");
   }
   return {};
 }
@@ -226,7 +228,7 @@ Result<Recovered> recover(Segments& segments, LastBatch& copy, Loglets& loglets,
     if (i + 1 == segments.all() || segments.at(i + 1).number != scan->next_number) {
       return fail(Code::corrupt, "segment " + std::to_string(scan->next_number) +
                                      " is missing: segment " + std::to_string(segment.number) +
-                                     " names it as the next");
+                                     " names it as its successor");
     }
     before = std::move(scan);
   }

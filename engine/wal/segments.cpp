@@ -80,7 +80,8 @@ Result<void> Segments::load_segment(const std::string& name, std::uint32_t numbe
   auto head = decode_head(bytes);
   if (!head) return fail(head.error().code, where + ": " + head.error().detail);
   if (head->number != number) {
-    return fail(Code::corrupt, where + ": its head says number " + std::to_string(head->number));
+    return fail(Code::corrupt,
+                where + ": its header has the segment number " + std::to_string(head->number));
   }
   if (head->stream_id != options_.stream_id) {
     return fail(Code::corrupt, where + ": belongs to another data directory");
@@ -140,14 +141,16 @@ Result<void> Segments::prepare(std::uint32_t capacity) {
 Result<void> Segments::make_new(std::uint32_t capacity) {
   if (bytes() + capacity > options_.bytes_max) {
     return fail(Code::full, options_.folder + " holds " + std::to_string(bytes()) +
-                                " bytes, its limit is " + std::to_string(options_.bytes_max));
+                                " bytes; another segment would exceed its limit of " +
+                                std::to_string(options_.bytes_max));
   }
   // A disk that is full is not filled to the brim with each try.  What is left to others lets
   // the tables be laid down, which is what frees the log.
   if (const auto free = disk_.bytes_free();
       free && *free < std::uint64_t{capacity} + options_.left_to_others_bytes) {
-    return fail(Code::full, "the disk has " + std::to_string(*free) + " bytes free, a segment of " +
-                                std::to_string(capacity) + " must leave " +
+    return fail(Code::full, "the disk has " + std::to_string(*free) +
+                                " bytes free, too few for a new segment of " +
+                                std::to_string(capacity) + " bytes plus a reserve of " +
                                 std::to_string(options_.left_to_others_bytes));
   }
   const std::uint32_t number = next_number_++;

@@ -39,8 +39,8 @@ std::optional<std::string_view> take_line(std::string_view& text, std::string_vi
 
 std::unexpected<Error> damaged() {
   return fail(Code::corrupt,
-              "the storage marker is damaged: restore the data directory, or "
-              "start with an empty one");
+              "the storage marker is corrupt: restore the data directory from a backup, or start "
+              "with an empty one");
 }
 
 Result<std::string> read_all(io::File& file) {
@@ -73,11 +73,11 @@ Result<bool> has_log(io::Disk& disk) {
 Result<void> check_ours(const StorageMarker& found, const StorageMarker& ours) {
   if (found.cluster != ours.cluster) {
     return fail(Code::conflict, "the data directory belongs to cluster '" + found.cluster +
-                                    "', this node is of cluster '" + ours.cluster + "'");
+                                    "', but --cluster-name is '" + ours.cluster + "'");
   }
   if (found.node != ours.node) {
     return fail(Code::conflict, "the data directory belongs to node " +
-                                    std::to_string(found.node.raw()) + ", this is node " +
+                                    std::to_string(found.node.raw()) + ", but this is node " +
                                     std::to_string(ours.node.raw()));
   }
   return {};
@@ -102,8 +102,8 @@ Result<StorageMarker> decode_marker(std::string_view text) {
   const auto version_number = version ? number_in(*version, 10) : std::nullopt;
   if (!version_number) return damaged();
   if (*version_number != storage_version) {
-    return fail(Code::invalid, "the data directory is of version " + std::string(*version) +
-                                   ", this program knows version " +
+    return fail(Code::invalid, "the data directory has format version " + std::string(*version) +
+                                   ", but this release supports version " +
                                    std::to_string(storage_version));
   }
   const auto cluster = take_line(text, "cluster ");

@@ -17,7 +17,7 @@ constexpr std::uint32_t end_room_bytes = 3 * sector_bytes;
 
 Result<void> check_offset(Offset offset) {
   if (offset <= offset_max) return {};
-  return fail(Code::invalid, "no loglet has an offset " + std::to_string(offset.raw()));
+  return fail(Code::invalid, "loglet offset out of range: " + std::to_string(offset.raw()));
 }
 
 Options in_whole_sectors(Options options) {
@@ -122,7 +122,8 @@ Result<Position> Wal::drop(LogletId loglet) {
 Result<void> Wal::admit(std::size_t bytes, Admission admission) const {
   if (failure_) return fail(Code::failed, failure_->detail);
   if (bytes > record_bytes_max()) {
-    return fail(Code::invalid, "a record of " + std::to_string(bytes) + " bytes, the limit is " +
+    return fail(Code::invalid, "a record of " + std::to_string(bytes) +
+                                   " bytes exceeds the limit of " +
                                    std::to_string(record_bytes_max()));
   }
   const std::uint32_t wanted = frame_bytes(static_cast<std::uint32_t>(bytes));
@@ -133,7 +134,7 @@ Result<void> Wal::admit(std::size_t bytes, Admission admission) const {
   const std::uint32_t counts_as = std::min(wanted, options_.unsynced_bytes_max / 2);
   if (may_wait && unsynced_bytes_ + counts_as + left > options_.unsynced_bytes_max) {
     return fail(Code::retry_later,
-                std::to_string(unsynced_bytes_) + " bytes wait for the disk already");
+                std::to_string(unsynced_bytes_) + " bytes are already waiting for a disk sync");
   }
   if (!fits_here(wanted) && !fits_in_a_ready_one(wanted)) return no_room();
   if (bytes_left(wanted) < std::uint64_t{wanted} + held_back(admission)) return no_room();
@@ -141,9 +142,9 @@ Result<void> Wal::admit(std::size_t bytes, Admission admission) const {
 }
 
 std::unexpected<Error> Wal::no_room() const {
-  if (!no_next_) return fail(Code::retry_later, "the next segment is being made");
+  if (!no_next_) return fail(Code::retry_later, "the next segment is still being created");
   if (no_next_->code == Code::full) return fail(Code::full, no_next_->detail);
-  return fail(Code::retry_later, "no next segment: " + no_next_->detail);
+  return fail(Code::retry_later, "cannot create the next segment: " + no_next_->detail);
 }
 
 bool Wal::fits_here(std::uint32_t bytes) const {
@@ -313,7 +314,7 @@ Result<std::vector<Record>> Wal::read(LogletId loglet, Offset from, Offset to,
     if (place.segment == 0) {
       if (!records.empty()) break;
       return fail(Code::not_found, "loglet " + std::to_string(loglet.raw()) + " has no offset " +
-                                       std::to_string(offset.raw()) + " here");
+                                       std::to_string(offset.raw()) + " on this node");
     }
     TRY(frame, fetch(place));
     records.push_back({.offset = offset, .bytes = std::string(frame.bytes)});

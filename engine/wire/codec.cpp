@@ -7,7 +7,7 @@ namespace perdure::wire::detail {
 std::uint64_t Reader::long_varint() {
   std::uint64_t value = 0;
   for (std::size_t i = 0; i < 10; ++i) {
-    if (i == rest.size()) return broken("varint is cut off");
+    if (i == rest.size()) return broken("truncated varint");
     const auto byte = static_cast<unsigned char>(rest[i]);
     value |= std::uint64_t{byte & 0x7Fu} << (7 * i);
     if (byte >= 0x80) continue;
@@ -28,7 +28,7 @@ void Reader::skip(WireType type) {
 }
 
 void Reader::drop(std::size_t size) {
-  if (size > rest.size()) return void(broken("fixed field is cut off"));
+  if (size > rest.size()) return void(broken("truncated fixed-size field"));
   rest.remove_prefix(size);
 }
 

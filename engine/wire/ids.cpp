@@ -72,7 +72,7 @@ Result<Wide> from_base62(std::string_view text, int bytes) {
 Result<std::string_view> after_prefix(std::string_view text, std::string_view prefix,
                                       std::size_t digits) {
   if (!text.starts_with(prefix)) {
-    return fail(Code::invalid, "expected '" + std::string(prefix) + "' in front");
+    return fail(Code::invalid, "expected '" + std::string(prefix) + "' as the prefix");
   }
   text.remove_prefix(prefix.size());
   if (text.size() != digits) {
@@ -111,7 +111,7 @@ char* InvocationId::put_bytes(char* at) const {
 }
 
 Result<InvocationId> InvocationId::from_bytes(std::string_view bytes) {
-  if (bytes.size() != bytes_size) return fail(Code::invalid, "an invocation id has 24 bytes");
+  if (bytes.size() != bytes_size) return fail(Code::invalid, "an invocation id must have 24 bytes");
   return InvocationId{.partition_key = get_be<std::uint64_t>(bytes),
                       .uuid = {.high = get_be<std::uint64_t>(bytes.substr(8)),
                                .low = get_be<std::uint64_t>(bytes.substr(16))}};
@@ -141,7 +141,7 @@ std::string DeploymentId::bytes() const {
 char* DeploymentId::put_bytes(char* at) const { return put_be(put_be(at, ulid.high), ulid.low); }
 
 Result<DeploymentId> DeploymentId::from_bytes(std::string_view bytes) {
-  if (bytes.size() != bytes_size) return fail(Code::invalid, "a deployment id has 16 bytes");
+  if (bytes.size() != bytes_size) return fail(Code::invalid, "a deployment id must have 16 bytes");
   return DeploymentId{
       {.high = get_be<std::uint64_t>(bytes), .low = get_be<std::uint64_t>(bytes.substr(8))}};
 }
@@ -166,12 +166,12 @@ std::string AwakeableId::text() const {
 
 Result<AwakeableId> AwakeableId::from_text(std::string_view text) {
   if (!text.starts_with("sign_1") && !text.starts_with("prom_1")) {
-    return fail(Code::invalid, "expected 'sign_1' or 'prom_1' in front");
+    return fail(Code::invalid, "expected 'sign_1' or 'prom_1' as the prefix");
   }
   std::string_view digits = text.substr(6);
   for (int padding = 0; padding < 2 && digits.ends_with('='); ++padding) digits.remove_suffix(1);
   TRY(raw, base64url_decode(digits));
-  if (raw.size() != 28) return fail(Code::invalid, "an awakeable id has 28 bytes");
+  if (raw.size() != 28) return fail(Code::invalid, "an awakeable id must have 28 bytes");
   TRY(invocation, InvocationId::from_bytes(std::string_view(raw).substr(0, 24)));
   return AwakeableId{.invocation = invocation,
                      .signal = get_be<std::uint32_t>(std::string_view(raw).substr(24))};
@@ -265,8 +265,9 @@ Result<std::string> base64url_decode(std::string_view text) {
       bytes.push_back(static_cast<char>((group >> bits) & 0xFF));
     }
   }
-  if (bits >= 6) return fail(Code::invalid, "base64url text is cut off");
-  if ((group & ((1u << bits) - 1)) != 0) return fail(Code::invalid, "bits are left over");
+  if (bits >= 6) return fail(Code::invalid, "truncated base64url text");
+  if ((group & ((1u << bits) - 1)) != 0)
+    return fail(Code::invalid, "base64url text has non-zero trailing bits");
   return bytes;
 }
 

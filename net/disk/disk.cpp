@@ -79,7 +79,7 @@ Error disk_error(std::string_view doing, std::string_view path, int error) {
       default: return Code::failed;
     }
   }();
-  return {code, std::string(doing) + " '" + std::string(path) +
+  return {code, "error " + std::string(doing) + " '" + std::string(path) +
                     "': " + std::generic_category().message(error)};
 }
 
@@ -87,7 +87,8 @@ Result<std::string> FolderDisk::inside(std::string_view path) const {
   const fs::path relative = path;
   const bool leads_out = relative.is_absolute() || path.contains('\0') ||
                          std::ranges::find(relative, fs::path("..")) != relative.end();
-  if (leads_out) return fail(Code::invalid, "path '" + std::string(path) + "' leads out");
+  if (leads_out)
+    return fail(Code::invalid, "path '" + std::string(path) + "' is outside the data directory");
   return path.empty() ? root_ : root_ + "/" + std::string(path);
 }
 
@@ -124,7 +125,7 @@ Result<void> FolderDisk::make_folder(std::string_view path) {
   TRY(full, inside(path));
   int error = 0;
   others_.run([&] { error = make_folder_now(full); });
-  if (error != 0) return std::unexpected(disk_error("making folder", path, error));
+  if (error != 0) return std::unexpected(disk_error("creating directory", path, error));
   return {};
 }
 
@@ -132,7 +133,7 @@ Result<void> FolderDisk::remove_folder(std::string_view path) {
   TRY(full, inside(path));
   int error = 0;
   others_.run([&] { error = remove_folder_now(full); });
-  if (error != 0) return std::unexpected(disk_error("removing folder", path, error));
+  if (error != 0) return std::unexpected(disk_error("removing directory", path, error));
   return {};
 }
 
@@ -140,7 +141,7 @@ Result<void> FolderDisk::sync_folder(std::string_view path) {
   TRY(full, inside(path));
   int error = 0;
   syncs_.run([&] { error = sync_folder_now(full); });
-  if (error != 0) return std::unexpected(disk_error("syncing folder", path, error));
+  if (error != 0) return std::unexpected(disk_error("syncing directory", path, error));
   return {};
 }
 
@@ -157,7 +158,7 @@ Result<std::uint64_t> FolderDisk::bytes_free() {
   struct statvfs facts = {};
   int error = 0;
   others_.run([&] { error = ::statvfs(root_.c_str(), &facts) == 0 ? 0 : errno; });
-  if (error != 0) return std::unexpected(disk_error("asking for free space of", "", error));
+  if (error != 0) return std::unexpected(disk_error("reading the free space of", "", error));
   return std::uint64_t{facts.f_bavail} * facts.f_frsize;
 }
 
@@ -169,7 +170,8 @@ Result<void> lock(const Fd& file, int how, const std::string& folder) {
   if (errno != EWOULDBLOCK) return std::unexpected(disk_error("locking", folder, errno));
   char pid[16] = {};
   [[maybe_unused]] const auto count = ::pread(file.get(), pid, sizeof pid - 1, 0);
-  return fail(Code::conflict, "data directory '" + folder + "' is in use by process " + pid);
+  return fail(Code::conflict, "data directory '" + folder + "' is in use by process " + pid +
+                                  "; stop that process or use another --data-dir");
 }
 
 }  // namespace
@@ -177,7 +179,7 @@ Result<void> lock(const Fd& file, int how, const std::string& folder) {
 Result<FolderLock> FolderLock::take(const std::string& folder) {
   std::error_code made;
   fs::create_directories(folder, made);
-  if (made) return std::unexpected(disk_error("making folder", folder, made.value()));
+  if (made) return std::unexpected(disk_error("creating directory", folder, made.value()));
   const std::string path = folder + "/lock";
   Fd file(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
   if (!file.open()) return std::unexpected(disk_error("opening", path, errno));

@@ -133,7 +133,7 @@ Result<std::shared_ptr<ScratchDisk::Content>> ScratchDisk::find(std::string_view
   if (!file.open()) return std::unexpected(disk_error("opening", path, errno));
   struct stat facts = {};
   if (::fstat(file.get(), &facts) != 0) {
-    return std::unexpected(disk_error("looking at", path, errno));
+    return std::unexpected(disk_error("reading the size of", path, errno));
   }
   if (!S_ISREG(facts.st_mode)) return std::unexpected(disk_error("opening", path, EISDIR));
   auto content = std::make_shared<Content>(std::string(path), std::move(file),
@@ -176,7 +176,8 @@ Result<void> ScratchDisk::make_folder(std::string_view path) {
 }
 
 Result<void> ScratchDisk::remove_folder(std::string_view path) {
-  return fail(Code::invalid, "'" + std::string(path) + "' is kept: somebody is only looking");
+  return fail(Code::invalid, "'" + std::string(path) +
+                                 "' cannot be removed: the data directory is open read-only");
 }
 
 Result<void> ScratchDisk::sync_folder(std::string_view) { return {}; }

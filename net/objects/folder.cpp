@@ -102,7 +102,7 @@ Result<void> sync_folder_now(const std::string& folder) {
 }
 
 std::unexpected<Error> condition_fails(const std::string& path) {
-  return fail(Code::conflict, "object '" + path + "' is not as the condition says");
+  return fail(Code::conflict, "object '" + path + "' does not meet the precondition of the write");
 }
 
 // Gives the finished file `fresh` its name.  All puts pass here one by one.
@@ -111,7 +111,7 @@ Result<void> name_now(const std::string& folder, const std::string& fresh, const
   if (condition.kind == io::PutIf::Kind::absent) {
     if (::link(fresh.c_str(), path.c_str()) == 0) return sync_folder_now(folder);
     if (errno == EEXIST) return condition_fails(path);
-    return std::unexpected(disk_error("naming object", path, errno));
+    return std::unexpected(disk_error("committing object", path, errno));
   }
   const Fd lock(::open((folder + "/.lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
   if (!lock.open() || ::flock(lock.get(), LOCK_EX) != 0) {
@@ -124,7 +124,7 @@ Result<void> name_now(const std::string& folder, const std::string& fresh, const
     if (!current || etag_of(*current) != condition.etag) return condition_fails(path);
   }
   if (::rename(fresh.c_str(), path.c_str()) != 0) {
-    return std::unexpected(disk_error("naming object", path, errno));
+    return std::unexpected(disk_error("committing object", path, errno));
   }
   return sync_folder_now(folder);
 }
@@ -133,7 +133,7 @@ Result<void> put_now(const std::string& folder, const std::string& fresh, const 
                      std::string_view bytes, const io::PutIf& condition) {
   std::error_code error;
   fs::create_directories(folder, error);
-  if (error) return std::unexpected(disk_error("making bucket", folder, error.value()));
+  if (error) return std::unexpected(disk_error("creating bucket", folder, error.value()));
   Result<void> done = write_new_now(fresh, bytes);
   if (done) done = name_now(folder, fresh, path, condition);
   ::unlink(fresh.c_str());  // gone already after a rename
@@ -145,7 +145,8 @@ Result<void> put_now(const std::string& folder, const std::string& fresh, const 
 Result<std::string> FolderObjects::path_of(std::string_view key) const {
   std::string name = name_of_key(key);
   if (name.empty() || name.size() > 250) {
-    return fail(Code::invalid, "'" + std::string(key) + "' is no key for an object here");
+    return fail(Code::invalid, "'" + std::string(key) +
+                                   "' is not a valid object key: it must encode to 1 to 250 bytes");
   }
   return folder_ + "/" + name;
 }

@@ -20,13 +20,13 @@ Result<std::string> expect(MovableStream& stream, FrameDecoder& decoder, FrameKi
   while (!frame) {
     std::array<std::byte, 4096> buffer;
     TRY(count, stream.read(buffer, deadline));
-    if (count == 0) return fail(Code::failed, "the other side closed the connection");
+    if (count == 0) return fail(Code::failed, "the peer closed the connection");
     TRY_VOID(decoder.take({reinterpret_cast<const char*>(buffer.data()), count}));
     frame = decoder.next();
   }
   if (frame->kind == kind) return std::move(frame->body);
   if (frame->kind != FrameKind::refusal) {
-    return fail(Code::corrupt, "an unexpected message of the peer protocol");
+    return fail(Code::corrupt, "unexpected message in the peer protocol");
   }
   TRY(refusal, wire::decode<Refusal>(frame->body));
   return fail(refusal.crossed ? Code::conflict : Code::invalid, refusal.why);

@@ -47,7 +47,7 @@ void FrameDecoder::filled(std::size_t bytes) {
 Result<void> FrameDecoder::complete() {
   if (!in_body_ || got_ < frame_.body.size()) return {};
   if (check_of(frame_.kind, frame_.body) != check_) {
-    return fail(Code::corrupt, "the check of a frame does not hold");
+    return fail(Code::corrupt, "frame checksum mismatch");
   }
   whole_.push_back(std::exchange(frame_, {}));
   in_body_ = false;
@@ -67,9 +67,11 @@ Result<void> FrameDecoder::take(std::string_view bytes) {
       const auto kind = static_cast<std::uint8_t>(head.back());
       const bool known = kind >= static_cast<std::uint8_t>(FrameKind::hello) &&
                          kind <= static_cast<std::uint8_t>(FrameKind::pong);
-      if (!known) return fail(Code::corrupt, "unknown kind of frame");
+      if (!known) return fail(Code::corrupt, "unknown frame type " + std::to_string(kind));
       if (size > body_bytes_max_) {
-        return fail(Code::corrupt, "a frame of " + std::to_string(size) + " bytes is too large");
+        return fail(Code::corrupt, "a frame of " + std::to_string(size) +
+                                       " bytes exceeds the limit of " +
+                                       std::to_string(body_bytes_max_));
       }
       check_ = get_be<std::uint32_t>(std::string_view(head).substr(4));
       frame_ = {.kind = static_cast<FrameKind>(kind), .body = std::string(size, '\0')};

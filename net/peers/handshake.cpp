@@ -19,7 +19,8 @@ std::string proof_of(std::string_view side, const Hello& hello, Challenge challe
   return hmac_sha256(secret, message + one + two);
 }
 
-constexpr std::string_view another_secret = "the secret of the other node is another one";
+constexpr std::string_view another_secret =
+    "the nodes have different secrets; check --secret-file on both";
 
 }  // namespace
 
@@ -60,8 +61,10 @@ host::Introduction introduction_of(const Hello& hello) {
 Result<Challenge> challenge(const io::Identity& mine, std::uint32_t my_shards, const Hello& hello,
                             Nonce nonce, std::string_view secret) {
   if (hello.oldest > newest_version || hello.newest < oldest_version) {
-    return fail(Code::invalid, "peer protocol " + std::to_string(hello.oldest) + " to " +
-                                   std::to_string(hello.newest) + " is not known here");
+    return fail(Code::invalid,
+                "peer protocol version " + std::to_string(hello.oldest) + " to " +
+                    std::to_string(hello.newest) +
+                    " is not supported by this node; run compatible releases on all nodes");
   }
   if (const auto why = host::objection(mine, my_shards, introduction_of(hello), 0)) {
     return fail(Code::invalid, *why);
@@ -79,7 +82,9 @@ Result<Challenge> challenge(const io::Identity& mine, std::uint32_t my_shards, c
 Result<Proof> prove(const host::Introduction& mine, const Hello& hello, const Challenge& theirs,
                     std::string_view secret) {
   if (theirs.version < oldest_version || theirs.version > newest_version) {
-    return fail(Code::invalid, "peer protocol " + std::to_string(theirs.version) + " is not known");
+    return fail(Code::invalid,
+                "peer protocol version " + std::to_string(theirs.version) +
+                    " is not supported by this node; run compatible releases on all nodes");
   }
   if (NodeId(theirs.node) != mine.wanted.node) {
     return fail(Code::invalid, "this is node " + std::to_string(theirs.node) + ", not " +

@@ -54,7 +54,7 @@ void Links::set_address(NodeId node, std::string address) {
                    .connection = link.number,
                    .incarnation = link.connection ? link.connection->origin.incarnation : 0,
                    .was_up = link.connection != nullptr,
-                   .why = "node was forgotten"});
+                   .why = "the node's address was removed"});
     }
     return;
   }
@@ -69,18 +69,20 @@ void Links::set_address(NodeId node, std::string address) {
 }
 
 Result<void> Links::send(io::ShardAddress to, std::string frame) {
-  if (frame.size() > io::Peers::frame_bytes_max) return fail(Code::invalid, "frame is too large");
+  if (frame.size() > io::Peers::frame_bytes_max)
+    return fail(Code::invalid, "a frame of " + std::to_string(frame.size()) +
+                                   " bytes is too large to send to another node");
   const auto full = [&](std::size_t held) {
     return held > 0 && held + frame.size() + frame_overhead > queue_bytes_max;
   };
   const auto no_room = [&] {
     return fail(Code::retry_later,
-                "the queue to node " + std::to_string(to.node.raw()) + " is full");
+                "the send queue to node " + std::to_string(to.node.raw()) + " is full");
   };
   auto found = links_.find(to);
   if (found == links_.end()) {
     if (!identity_ || !addresses_.contains(to.node) || closed_) {
-      return fail(Code::not_found, "no way to node " + std::to_string(to.node.raw()));
+      return fail(Code::not_found, "no known address for node " + std::to_string(to.node.raw()));
     }
     found = links_.emplace(to, Link()).first;
     start_connecting(to, found->second, State::opening);
@@ -173,7 +175,7 @@ void Links::read_on(const Held& connection) {
 Result<void> Links::hear(Connection& connection, std::span<std::byte> buffer) {
   const std::span<std::byte> room = connection.decoder.room();
   TRY(count, connection.stream->read(room.empty() ? buffer : room, io::never));
-  if (count == 0) return fail(Code::failed, "the other side closed the connection");
+  if (count == 0) return fail(Code::failed, "the peer closed the connection");
   connection.heard = now();
   // The writer waits for the answer no longer, but for the next silence.
   if (std::exchange(connection.pinged, std::nullopt)) connection.filled.notify_all();
@@ -191,7 +193,7 @@ bool Links::take_in(const Held& connection) {
       case FrameKind::data: parts_.deliver(connection->origin, std::move(frame->body)); break;
       case FrameKind::ping: push(*connection, FrameKind::pong, {}); break;
       case FrameKind::pong: break;
-      default: return lost(connection, "an unexpected message of the peer protocol"), false;
+      default: return lost(connection, "unexpected message in the peer protocol"), false;
     }
     if (connection->over) return false;
   }
@@ -230,7 +232,7 @@ bool Links::keep_alive(const Held& connection) {
   parts_.loop.scheduler.yield();  // what has arrived is looked at first
   parts_.loop.scheduler.yield();
   if (!connection->pinged) return true;
-  lost(connection, "nothing was heard for too long");
+  lost(connection, "the peer did not respond to a ping in time");
   return false;
 }
 

@@ -59,7 +59,7 @@ Result<Links::Dialed> Links::dial(io::ShardAddress peer) {
   const Instant deadline = now() + host::handshake_patience;
   const host::Introduction mine = {.identity = *identity_, .self = self(), .wanted = peer};
   const auto address = addresses_.find(peer.node);
-  if (address == addresses_.end()) return fail(Code::not_found, "its address is not known");
+  if (address == addresses_.end()) return fail(Code::not_found, "the node's address is unknown");
   TRY(stream, parts_.streams.open(std::string(address->second), deadline));
 
   const Hello hello = hello_of(mine, draw_nonce());
@@ -124,7 +124,7 @@ Result<Hello> Links::shake_hands(MovableStream& stream) {
     if (count == 0) return fail(Code::failed, "closed");
     got += count;
   }
-  if (first != magic) return fail(Code::corrupt, "not the peer protocol");
+  if (first != magic) return fail(Code::corrupt, "the connection does not use the peer protocol");
   const auto say_no = [&](const Error& why) -> std::unexpected<Error> {
     (void)say(stream, FrameKind::refusal, Refusal{.why = why.detail}, deadline);
     stream.finish();
@@ -137,7 +137,7 @@ Result<Hello> Links::shake_hands(MovableStream& stream) {
   FrameDecoder decoder(handshake_bytes_max);
   TRY(said, expect(stream, decoder, FrameKind::hello, deadline));
   TRY(hello, wire::decode<Hello>(said));
-  if (!identity_) return say_no({Code::invalid, "this node is not open yet"});
+  if (!identity_) return say_no({Code::invalid, "this node is still starting"});
   const Result<Challenge> challenged =
       challenge(*identity_, shards_, hello, draw_nonce(), parts_.secret);
   if (!challenged) return say_no(challenged.error());
@@ -155,7 +155,7 @@ void Links::arrive(Arrival arrival) {
   std::unique_ptr<MovableStream> stream = arrival.stream(parts_.loop);
   const host::Introduction introduction = introduction_of(arrival.hello);
   const io::ShardAddress dialer = introduction.self;
-  if (!identity_) return refuse(std::move(stream), {.why = "this shard is not open yet"});
+  if (!identity_) return refuse(std::move(stream), {.why = "this shard is still starting"});
   if (const auto why = host::objection(*identity_, shards_, introduction, newest_[dialer.node])) {
     parts_.trace.event(io::Level::warn, "peers.refused", {{"from", stream->peer()}, {"why", *why}});
     return refuse(std::move(stream), {.why = *why});
@@ -168,9 +168,12 @@ void Links::arrive(Arrival arrival) {
     const bool just_up = link.state == State::up && link.connection->dialed &&
                          now() < link.connection->since + host::handshake_patience;
     if (keep && (link.state == State::opening || just_up)) {
-      return refuse(std::move(stream), {.why = "our own dial came first", .crossed = true});
+      return refuse(
+          std::move(stream),
+          {.why = "both nodes connected at the same time; this node keeps its own connection",
+           .crossed = true});
     }
-    if (link.state == State::up) lost(Held(link.connection), "it connected anew");
+    if (link.state == State::up) lost(Held(link.connection), "the peer opened a new connection");
   }
   const auto connection = std::make_shared<Connection>(parts_.loop.scheduler, std::move(stream));
   push(*connection, FrameKind::welcome, {});
@@ -188,7 +191,8 @@ void Links::fence_older(NodeId node, std::uint64_t incarnation) {
       older.push_back(link.connection);
     }
   }
-  for (const Held& connection : older) lost(connection, "a later incarnation of it is there");
+  for (const Held& connection : older)
+    lost(connection, "the peer restarted with a newer incarnation");
 }
 
 void Links::refuse(std::unique_ptr<MovableStream> stream, Refusal refusal) {

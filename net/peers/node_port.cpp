@@ -89,14 +89,21 @@ std::optional<Opened> Door::open(std::unique_ptr<SocketStream> socket) {
 // One has TLS, the other has not.
 void Door::refuse(SocketStream& socket, char first) {
   const bool secure = parts.streams.secure();
-  note_refusal(socket.peer(), secure ? "it does not speak TLS, and this node nothing else"
-                                     : "it speaks TLS, and this node has no certificate");
+  note_refusal(socket.peer(), secure
+                                  ? "the peer connected without TLS, but this node requires it"
+                                  : "the peer connected with TLS, but this node has no --tls-cert");
   if (!secure) return;
   const Instant deadline = now() + refusal_patience;
   if (first == magic.front()) {
-    (void)say(socket, FrameKind::refusal, Refusal{.why = "this node speaks TLS only"}, deadline);
+    (void)say(
+        socket, FrameKind::refusal,
+        Refusal{
+            .why =
+                "this node accepts TLS only; set --tls-cert, --tls-key and --tls-ca on all nodes"},
+        deadline);
   } else {
-    constexpr std::string_view body = R"({"message":"this node port speaks TLS only"})";
+    constexpr std::string_view body =
+        R"({"message":"this node port accepts TLS only; pass --tls-cert, --tls-key and --tls-ca"})";
     (void)write_all(socket,
                     "HTTP/1.1 400 Bad Request\r\ncontent-type: application/json\r\n"
                     "connection: close\r\ncontent-length: " +

@@ -110,13 +110,13 @@ void ShardPeers::set_address(NodeId node, std::string address) {
 Result<std::unique_ptr<io::HttpServer>> ShardPeers::listen(std::string_view address,
                                                            io::HttpLimits limits,
                                                            io::Http::Serve serve) {
-  if (http_ == nullptr) return fail(Code::invalid, "shard 0 has the node's port");
+  if (http_ == nullptr) return fail(Code::invalid, "only shard 0 can use the node port");
   return http_->serve(address, limits, std::move(serve));
 }
 
 Result<std::unique_ptr<io::HttpCall>> ShardPeers::call(std::string_view address,
                                                        io::Request request, Instant deadline) {
-  if (http_ == nullptr) return fail(Code::invalid, "shard 0 has the node's port");
+  if (http_ == nullptr) return fail(Code::invalid, "only shard 0 can use the node port");
   return http_->call({.scheme = "http", .authority = std::string(address)}, std::move(request),
                      deadline);
 }

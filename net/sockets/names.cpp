@@ -61,8 +61,8 @@ Result<Addresses> SystemNames::resolve(std::string_view host, Instant deadline) 
     if (question->answered) break;
     if (woken == io::Woken::by_waker) continue;
     question->given_up = true;
-    if (woken == io::Woken::by_cancel) return fail(Code::cancelled, "the look-up was cancelled");
-    return fail(Code::timed_out, "no answer for the name '" + question->host + "' in time");
+    if (woken == io::Woken::by_cancel) return fail(Code::cancelled, "the DNS lookup was cancelled");
+    return fail(Code::timed_out, "the DNS lookup of '" + question->host + "' timed out");
   }
   return std::move(question->answer);
 }

@@ -29,13 +29,14 @@ bool out_of_descriptors(int error) {
 
 std::unexpected<Error> cannot_listen(const SocketAddress& address, int error) {
   if (error == EADDRINUSE) {
-    return fail(Code::conflict,
-                "port " + std::to_string(address.port()) + " is in use (" + address.text() + ")");
+    return fail(Code::conflict, "port " + std::to_string(address.port()) + " is in use (" +
+                                    address.text() +
+                                    "); stop the process that uses it or choose another port");
   }
   // An address that is not there may come with its network: another start may have it.
   const bool impossible = error == EACCES || error == EAFNOSUPPORT;
   return fail(impossible ? Code::invalid : Code::failed,
-              "cannot listen at " + address.text() + ": " + message(error));
+              "cannot listen on " + address.text() + ": " + message(error));
 }
 
 class SocketListener : public io::Listener, private Watcher {
@@ -87,7 +88,8 @@ Result<std::unique_ptr<io::Stream>> SocketListener::accept(Instant deadline) {
       TRY_VOID(loop_.scheduler.sleep_until(until));
       return fail(Code::retry_later, "cannot accept a connection: " + message(error));
     } else if (error == EBADF || error == EINVAL || error == ENOTSOCK) {
-      return fail(Code::failed, "cannot accept at " + address() + ": " + message(error));
+      return fail(Code::failed,
+                  "cannot accept connections on " + address() + ": " + message(error));
     }
     // Anything else is the fate of one connection that ended before we saw it.
   }
@@ -150,7 +152,7 @@ Result<std::unique_ptr<SocketStream>> SocketStreams::open(std::string_view text,
   if (where.port == 0) return fail(Code::invalid, "'" + std::string(text) + "' has no port");
   TRY(hosts, names_.resolve(where.host, deadline));
   Result<std::unique_ptr<SocketStream>> last =
-      fail(Code::not_found, "no address for " + where.host);
+      fail(Code::not_found, "no IP address found for " + where.host);
   auto left = static_cast<std::int64_t>(hosts.size());
   for (const std::string& host : hosts) {
     const Instant now = loop_.clock.steady();
@@ -166,7 +168,7 @@ Result<std::unique_ptr<SocketStream>> SocketStreams::open(std::string_view text,
 Result<std::unique_ptr<SocketStream>> SocketStreams::connect_to(const SocketAddress& to,
                                                                 Instant deadline) {
   const auto refused = [&](int error) {
-    return fail(Code::failed, "connecting to " + to.text() + ": " + message(error));
+    return fail(Code::failed, "cannot connect to " + to.text() + ": " + message(error));
   };
   Fd socket = new_socket(to.family());
   if (!socket.open()) return refused(errno);

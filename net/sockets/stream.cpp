@@ -74,8 +74,8 @@ void SocketStream::happened(std::uint32_t events) {
 
 std::unexpected<Error> SocketStream::broken(std::string_view doing) const {
   const int error = socket_.open() ? errno : ECONNRESET;
-  return fail(Code::failed,
-              std::string(doing) + " " + peer() + ": " + std::generic_category().message(error));
+  return fail(Code::failed, "error " + std::string(doing) + " " + peer() + ": " +
+                                std::generic_category().message(error));
 }
 
 Result<void> SocketStream::wait_to_read(Instant deadline) {

@@ -15,7 +15,7 @@ Result<void> readable(const char* option, const std::string& file) {
 }
 
 std::unexpected<Error> unfit(const char* option, const std::string& file) {
-  return fail(Code::invalid, std::string(option) + ": '" + file + "': " + tls_error());
+  return fail(Code::invalid, std::string(option) + ": cannot load '" + file + "': " + tls_error());
 }
 
 }  // namespace
@@ -24,7 +24,7 @@ std::string tls_error() {
   const unsigned long error = ::ERR_peek_last_error();
   ::ERR_clear_error();
   const char* const reason = ::ERR_reason_error_string(error);
-  return reason != nullptr ? reason : "unknown trouble";
+  return reason != nullptr ? reason : "unknown TLS error";
 }
 
 void EndSession::operator()(ssl_st* session) const { ::SSL_free(session); }
@@ -34,7 +34,7 @@ void Credentials::Free::operator()(ssl_ctx_st* context) const { ::SSL_CTX_free(c
 Result<std::shared_ptr<const Credentials>> Credentials::load(const TlsFiles& files) {
   if (files.cert.empty() && files.key.empty() && files.ca.empty()) return nullptr;
   if (files.cert.empty() || files.key.empty() || files.ca.empty()) {
-    return fail(Code::invalid, "--tls-cert, --tls-key and --tls-ca go together: all, or none");
+    return fail(Code::invalid, "--tls-cert, --tls-key and --tls-ca must be given together");
   }
   TRY_VOID(readable("--tls-cert", files.cert));
   TRY_VOID(readable("--tls-key", files.key));

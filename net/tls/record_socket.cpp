@@ -135,7 +135,7 @@ void RecordSocket::end_output() {
 
 void RecordSocket::reset() {
   socket_->reset();
-  broke({Code::failed, "the stream to " + socket_->peer() + " was reset"});
+  broke({Code::failed, "the connection to " + socket_->peer() + " was reset"});
 }
 
 void RecordSocket::leave() { left_ = true; }

@@ -80,8 +80,8 @@ std::unexpected<Error> TlsStream::broken() {
   if (!by_tls && records_->failure()) {
     broken_ = records_->failure();
   } else if (verdict != X509_V_OK) {
-    broken_ = {Code::failed, "TLS with " + peer() +
-                                 ": its certificate: " + ::X509_verify_cert_error_string(verdict)};
+    broken_ = {Code::failed, "TLS with " + peer() + ": the peer's certificate was rejected: " +
+                                 ::X509_verify_cert_error_string(verdict)};
   } else {
     broken_ = {Code::failed, "TLS with " + peer() + ": " + reason};
   }

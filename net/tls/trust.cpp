@@ -60,7 +60,7 @@ Result<std::unique_ptr<io::Stream>> SecureStreams::connect_secure(std::string_vi
                                      trust_->session(host_of(address), protocol), deadline));
   // Who is silent speaks HTTP/1.1, as ever.
   const bool agreed = stream->protocol() == protocol || protocol == "http/1.1";
-  if (!agreed) return fail(Code::failed, "it does not speak " + std::string(protocol));
+  if (!agreed) return fail(Code::failed, "the server does not support " + std::string(protocol));
   return std::move(stream);
 }
 

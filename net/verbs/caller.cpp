@@ -34,7 +34,7 @@ Result<Answer> converse(io::Http& http, const std::string& address, io::Request 
 Result<Answer> call(const std::string& address, io::Request request, const std::string& body,
                     Duration within, const std::shared_ptr<const Credentials>& credentials) {
   Pool pool("names", 1);
-  Result<Answer> answer = fail(Code::failed, "nothing was asked");
+  Result<Answer> answer = fail(Code::failed, "the request was not sent");
   {
     Loop loop;
     Offload offload(loop, pool);

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "net/verbs/cluster.h"
+#include "net/verbs/help.h"
 #include "net/verbs/talk.h"
 
 namespace perdure::net {
@@ -24,7 +25,7 @@ int get(const ToldOfCluster& told) {
   if (!told.file.empty()) {
     std::ofstream file(told.file, std::ios::binary);
     file << answer->body;
-    if (!file.flush()) return complain("cannot write '" + told.file + "'", file_trouble);
+    if (!file.flush()) return complain("cannot write --out '" + told.file + "'", file_trouble);
   }
   const Json line = {{"key", told.key},
                      {"version", std::stoull(version ? *version : "0")},
@@ -40,7 +41,7 @@ int get(const ToldOfCluster& told) {
 
 int put(const ToldOfCluster& told) {
   std::ifstream file(told.file, std::ios::binary);
-  if (!file) return complain("cannot read '" + told.file + "'", file_trouble);
+  if (!file) return complain("cannot read --file '" + told.file + "'", file_trouble);
   const std::string value(std::istreambuf_iterator<char>(file), {});
   io::Request request = {.method = "PUT", .target = "/cluster/metadata/" + told.key};
   request.headers.push_back({"expected-version", std::to_string(told.expected_version)});
@@ -50,28 +51,46 @@ int put(const ToldOfCluster& told) {
                            .body = value,
                            .secret_file = told.secret_file});
   if (!answer) return answer.error();
-  std::printf("%s is version %llu now\n", told.key.c_str(),
+  std::printf("wrote %s, version %llu\n", told.key.c_str(),
               static_cast<unsigned long long>(told.expected_version + 1));
   return 0;
 }
 
 void add_metadata(CLI::App* cluster, const ToldHere& told, const Chosen& chosen) {
   CLI::App* const metadata =
-      cluster->add_subcommand("metadata", "Objects that the whole cluster agrees on.");
+      cluster->add_subcommand("metadata", "Read or write raw values in the metadata store.");
+  set_help(
+      metadata,
+      "The metadata store is a versioned key-value store, replicated by Raft. It holds the node "
+      "list (key 'nodes'), the placement ('partitions'), the registered deployments ('schema'), "
+      "the cluster's settings ('cluster') and each partition's loglets ('chain/N').",
+      {"perdure cluster metadata get schema --out schema.bin"});
   metadata->require_subcommand(1);
-  CLI::App* const reads =
-      cluster_verb(metadata, "get", "Tells an object's version, and writes it down.", told);
-  reads->add_option("key", told->key, "Such as \"schema\".")->required();
-  reads->add_option("--out", told->file, "File for the object's bytes.")->type_name("FILE");
+  CLI::App* const reads = cluster_verb(
+      metadata, "get", "Print a value's version and size, and optionally save it.", told);
+  set_help(reads, "", {"perdure cluster metadata get schema --out schema.bin"});
+  reads->add_option("KEY", told->key, "The key to read, such as 'schema'.")->required();
+  reads->add_option("--out", told->file, "Write the value to this file.")->type_name("FILE");
   reads->callback([=] { chosen([=] { return get(*told); }); });
 
-  CLI::App* const writes =
-      cluster_verb(metadata, "put", "Replaces an object, if nobody was faster.", told);
-  writes->add_option("key", told->key, "Such as \"schema\".")->required();
-  writes->add_option("--file", told->file, "The new bytes.")->type_name("FILE")->required();
-  writes->add_option("--expected-version", told->expected_version, "As `get` told it; 0: none yet.")
+  CLI::App* const writes = cluster_verb(
+      metadata, "put", "Replace a value if its version matches (compare-and-set).", told);
+  set_help(writes,
+           "Use this only for manual repair: the server does not validate the value, and a wrong "
+           "one can break the cluster.",
+           {"perdure cluster metadata put schema --file schema.bin --expected-version 7"});
+  writes->add_option("KEY", told->key, "The key to write, such as 'schema'.")->required();
+  writes->add_option("--file", told->file, "Read the new value from this file.")
+      ->type_name("FILE")
       ->required();
-  writes->add_option("--secret-file", told->secret_file, "The cluster's secret, if it has one.")
+  writes
+      ->add_option("--expected-version", told->expected_version,
+                   "The current version, as printed by 'get', or 0 to create the key.")
+      ->type_name("N")
+      ->required();
+  writes
+      ->add_option("--secret-file", told->secret_file,
+                   "File with the cluster's shared secret, if the nodes use one.")
       ->type_name("FILE");
   writes->callback([=] { chosen([=] { return put(*told); }); });
 }
@@ -80,15 +99,19 @@ void add_metadata(CLI::App* cluster, const ToldHere& told, const Chosen& chosen)
 
 CLI::App* cluster_verb(CLI::App* noun, const char* name, const char* doc, const ToldHere& told) {
   CLI::App* const made = noun->add_subcommand(name, doc);
-  made->add_option("--node", told->node, "Node port of any node. [127.0.0.1:5122]")
+  made->add_option("--node", told->node,
+                   "Node address of any node of the cluster. Default: 127.0.0.1:5122.")
       ->type_name("HOST:PORT");
   take_tls(made, told->tls);
-  made->add_flag("--json", told->json, "Prints JSON.");
+  made->add_flag("--json", told->json, "Print JSON instead of text.");
   return made;
 }
 
 void add_cluster(CLI::App& app, const Chosen& chosen) {
-  CLI::App* const cluster = app.add_subcommand("cluster", "Looks at a cluster, and changes it.");
+  CLI::App* const cluster = app.add_subcommand("cluster", "Inspect and manage a running cluster.");
+  set_help(cluster,
+           "These subcommands connect to the node port of any node of the cluster (--node).",
+           {"perdure cluster status", "perdure cluster drain n3 --node 10.0.0.1:5122"});
   cluster->require_subcommand(1);
   const auto told = std::make_shared<ToldOfCluster>();
   add_cluster_looks(cluster, told, chosen);

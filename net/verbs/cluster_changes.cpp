@@ -7,6 +7,7 @@
 
 #include "engine/wire/json.h"
 #include "net/verbs/cluster.h"
+#include "net/verbs/help.h"
 #include "net/verbs/talk.h"
 
 namespace perdure::net {
@@ -48,7 +49,9 @@ std::expected<std::string, int> number_of(const ToldOfCluster& told, const std::
 int provision(const ToldOfCluster& told) {
   const auto answer = post(told, "/cluster/provision");
   if (!answer) return answer.error();
-  std::puts(told.json ? "{}" : "it makes its cluster now");
+  std::puts(told.json
+                ? "{}"
+                : "provisioning started; run 'perdure cluster status' to see the new cluster");
   return 0;
 }
 
@@ -62,7 +65,8 @@ int change_node(const ToldOfCluster& told, const std::string& state) {
     return 0;
   }
   const Result<Json> now = wire::json_from_text<Json>(answer->body);
-  std::printf("N%s is %s now\n", number->c_str(), now ? text_of(*now, "state").c_str() : "changed");
+  std::printf("node N%s is now %s\n", number->c_str(),
+              now ? text_of(*now, "state").c_str() : "changed");
   return 0;
 }
 
@@ -92,8 +96,10 @@ int reconfigure(const ToldOfCluster& told, bool of_partition) {
   const auto steps = steps_of(told, of_partition);
   if (!steps) return steps.error();
   if (steps->empty()) {
-    return complain("reconfigure what? --replication, or --partition with what is to become of it",
-                    64);
+    return complain(
+        "nothing to reconfigure: pass --replication, or --partition with --leader, --pin, --unpin, "
+        "--freeze or --unfreeze",
+        64);
   }
   std::string plan;
   for (const Step& step : *steps) {
@@ -106,24 +112,38 @@ int reconfigure(const ToldOfCluster& told, bool of_partition) {
 
 CLI::App* change(CLI::App* cluster, const char* name, const char* doc, const ToldHere& told) {
   CLI::App* const made = cluster_verb(cluster, name, doc, told);
-  made->add_option("--secret-file", told->secret_file, "The cluster's secret, if it has one.")
+  made->add_option("--secret-file", told->secret_file,
+                   "File with the cluster's shared secret, if the nodes use one.")
       ->type_name("FILE");
   return made;
 }
 
 void add_node_changes(CLI::App* cluster, const ToldHere& told, const Chosen& chosen) {
   struct Verb {
-    const char *name, *doc, *state;
+    const char *name, *doc, *state, *details, *example;
   };
   for (const Verb& each :
-       {Verb{"drain", "Moves everything off a node, which stays until it is removed.", "draining"},
-        Verb{"activate", "Takes a drain back.", "active"},
-        Verb{"remove", "A node that is drained, or whose disk is lost, is gone for good.",
-             "gone"}}) {
+       {Verb{"drain", "Move all replicas and log writes off a node.", "draining",
+             "The node gets no new replicas or log writes, and keeps running until you remove it. "
+             "The command returns at once; the drain is complete when 'perdure cluster partitions' "
+             "no longer lists the node. It is refused if too few active nodes would remain for the "
+             "replication setting.",
+             "perdure cluster drain n3"},
+        Verb{"activate", "Cancel a drain and make the node active again.", "active",
+             "The node can be given replicas and log writes again.", "perdure cluster activate n3"},
+        Verb{"remove", "Remove a node from the cluster permanently.", "gone",
+             "Drain the node first, or pass --lost if its disk is lost. The node's process exits, "
+             "and it can rejoin only with an empty data directory.",
+             "perdure cluster remove n3"}}) {
     CLI::App* const made = change(cluster, each.name, each.doc, told);
-    made->add_option("which", told->which, "The node: its number, or its name.")->required();
+    set_help(made, each.details, {each.example});
+    made->add_option("NODE", told->which,
+                     "The node's name (n3) or ID (3 or N3), as shown by 'perdure cluster nodes'.")
+        ->required();
     const bool removes = std::string_view(each.name) == "remove";
-    if (removes) made->add_flag("--lost", told->lost, "Its disk is lost: gone, drained or not.");
+    if (removes)
+      made->add_flag("--lost", told->lost,
+                     "Remove the node without a drain, because its disk is lost.");
     made->callback([=, state = std::string(each.state)] {
       chosen([=] { return change_node(*told, removes && told->lost ? "lost" : state); });
     });
@@ -132,26 +152,35 @@ void add_node_changes(CLI::App* cluster, const ToldHere& told, const Chosen& cho
 
 void add_reconfigure(CLI::App* cluster, const ToldHere& told, const Chosen& chosen) {
   CLI::App* const made =
-      change(cluster, "reconfigure",
-             "Changes the replication, or what is to become of a partition.", told);
-  made->add_option("--replication", told->replication, "As of serve: 2, or {node: 3, zone: 2}.")
+      change(cluster, "reconfigure", "Change the replication, or the leader of a partition.", told);
+  set_help(made,
+           "--leader, --pin, --unpin, --freeze and --unfreeze require --partition. NODE is a "
+           "node's name or ID, and that node must have a replica of the partition. The command "
+           "prints the resulting placement.",
+           {"perdure cluster reconfigure --replication 3",
+            "perdure cluster reconfigure --partition 3 --pin n2"});
+  made->add_option("--replication", told->replication,
+                   "New number of copies for the whole cluster, such as 2 or '{node: 3, zone: 2}'.")
       ->type_name("COPIES");
   CLI::Option* const partition =
-      made->add_option("--partition", told->partition, "The partition that the rest is about.")
-          ->type_name("NUMBER");
-  made->add_option("--leader", told->leader, "Leads it from now on, and the plan may change that.")
+      made->add_option("--partition", told->partition, "The partition to change.")->type_name("N");
+  made->add_option("--leader", told->leader,
+                   "Make this node the leader now. The controller may move the leader again later.")
       ->type_name("NODE")
       ->needs(partition);
   CLI::Option* const pin =
-      made->add_option("--pin", told->pin, "Leads it whenever it can.")->type_name("NODE");
+      made->add_option("--pin", told->pin, "Make this node the leader whenever it is available.")
+          ->type_name("NODE");
   pin->needs(partition);
-  made->add_flag("--unpin", told->unpin, "Whoever the plan likes leads it.")
+  made->add_flag("--unpin", told->unpin,
+                 "Remove the leader pin; the controller chooses the leader again.")
       ->needs(partition)
       ->excludes(pin);
-  CLI::Option* const freeze =
-      made->add_flag("--freeze", told->freeze, "Nothing of it changes, even if its leader dies.");
+  CLI::Option* const freeze = made->add_flag("--freeze", told->freeze,
+                                             "Stop the controller from changing the partition's "
+                                             "replicas or leader, even if the leader fails.");
   freeze->needs(partition);
-  made->add_flag("--unfreeze", told->unfreeze, "The plan may change it again.")
+  made->add_flag("--unfreeze", told->unfreeze, "Let the controller change the partition again.")
       ->needs(partition)
       ->excludes(freeze);
   made->callback([=] { chosen([=] { return reconfigure(*told, partition->count() > 0); }); });
@@ -161,7 +190,12 @@ void add_reconfigure(CLI::App* cluster, const ToldHere& told, const Chosen& chos
 
 void add_cluster_changes(CLI::App* cluster, const ToldHere& told, const Chosen& chosen) {
   CLI::App* const makes =
-      change(cluster, "provision", "A node that waits for it makes its cluster.", told);
+      change(cluster, "provision",
+             "Create a new cluster on a node that is waiting to be provisioned.", told);
+  set_help(makes,
+           "Send this to one node that was started with '--auto-provision false' and an empty data "
+           "directory. The other nodes then join it.",
+           {"perdure cluster provision --node 10.0.0.1:5122"});
   makes->callback([=] { chosen([=] { return provision(*told); }); });
   add_node_changes(cluster, told, chosen);
   add_reconfigure(cluster, told, chosen);

@@ -10,6 +10,7 @@
 
 #include "engine/wire/json.h"
 #include "net/verbs/cluster.h"
+#include "net/verbs/help.h"
 #include "net/verbs/table.h"
 #include "net/verbs/talk.h"
 
@@ -22,6 +23,7 @@ struct Look {
   const char *name, *doc, *path;
   const char* member;  // that its answer has
   std::string (*show)(const Json&);
+  const char* details;  // Explains the columns in --help.
 };
 
 // A node, or nobody.
@@ -43,8 +45,8 @@ std::string nodes_text(const Json& status) {
     leads += text_of(partition, "mode") == "leader" ? 1 : 0;
     ++all;
   }
-  Table table({"NODE", "NAME", "STATE", "HEALTH", "ZONE", "VERSION", "SHARDS", "LEADS",
-               "PARTITIONS", "ADDRESS", "INGRESS", "ROLES"});
+  Table table({"NODE", "NAME", "STATE", "HEALTH", "ZONE", "VERSION", "SHARDS", "LEADERS",
+               "REPLICAS", "ADDRESS", "INGRESS", "ROLES"});
   for (const Json& node : status.at("nodes")) {
     const auto& [leads, all] = held[text_of(node, "id")];
     table.add({"N" + text_of(node, "id") + ":" + text_of(node, "incarnation"),
@@ -65,7 +67,7 @@ std::string metadata_text(const Json& status) {
 }
 
 std::string status_text(const Json& status) {
-  Table table({"PARTITION", "NODE", "SHARD", "MODE", "EPOCH", "APPLIED", "DIRTY-BYTES"});
+  Table table({"PARTITION", "NODE", "SHARD", "MODE", "EPOCH", "APPLIED-LSN", "DIRTY-BYTES"});
   for (const Json& partition : status.at("partitions")) {
     table.add({text_of(partition, "id"), node_text(partition, "node"), text_of(partition, "shard"),
                text_of(partition, "mode"), text_of(partition, "epoch"),
@@ -82,8 +84,8 @@ std::string plan_text(const Json& plan) {
     table.add({text_of(line, "id"), node_text(line, "leader"), nodes_list(line.at("replicas")),
                node_text(line, "pinned"), line.at("frozen").get<bool>() ? "yes" : "no"});
   }
-  return "plan " + text_of(plan, "version") + ", replication " + text_of(plan, "replication") +
-         "\n\n" + table.text();
+  return "placement version " + text_of(plan, "version") + ", replication " +
+         text_of(plan, "replication") + "\n\n" + table.text();
 }
 
 std::string logs_text(const Json& logs) {
@@ -99,19 +101,51 @@ std::string logs_text(const Json& logs) {
   return table.text();
 }
 
-constexpr Look status_look = {"status", "Nodes, and what every partition does.", "/cluster/status",
-                              "nodes", &status_text};
-constexpr Look nodes_look = {"nodes", "Nodes, and how many partitions each leads.",
-                             "/cluster/status", "nodes", &nodes_text};
-constexpr Look plan_look = {"partitions", "Where partitions are to be, and who is to lead them.",
-                            "/cluster/partitions", "partitions", &plan_text};
-constexpr Look logs_look = {"logs", "The loglets of each log, and the nodes that have copies.",
-                            "/cluster/logs", "logs", &logs_text};
+constexpr Look status_look = {
+    "status",
+    "Show the nodes and the state of every partition replica.",
+    "/cluster/status",
+    "nodes",
+    &status_text,
+    "The first table is explained in 'perdure cluster nodes --help'. The second shows each "
+    "replica's mode, the partition's leader epoch, the last log sequence number (LSN) applied, and "
+    "the size of the changes that are not yet checkpointed."};
+constexpr Look nodes_look = {
+    "nodes",
+    "List the nodes with their state and health.",
+    "/cluster/status",
+    "nodes",
+    &nodes_text,
+    "NODE is the node's ID and incarnation, which increases at each restart. STATE is the "
+    "membership state, set by drain, activate and remove. HEALTH is what the failure detector of "
+    "the queried node reports. LEADERS counts the partitions that the node leads, and REPLICAS all "
+    "its replicas, leaders included."};
+constexpr Look plan_look = {
+    "partitions",
+    "Show the placement: each partition's leader and replicas.",
+    "/cluster/partitions",
+    "partitions",
+    &plan_text,
+    "The placement is the desired state; 'perdure cluster status' shows the actual state. PINNED "
+    "and FROZEN are set by 'perdure cluster reconfigure'."};
+constexpr Look logs_look = {
+    "logs",
+    "List the loglets of every log and the nodes that store them.",
+    "/cluster/logs",
+    "logs",
+    &logs_text,
+    "Each partition's log is a chain of loglets, of which only the last is open for writes. A "
+    "loglet holds the log sequence numbers (LSNs) from BASE up to, but not including, TAIL. Its "
+    "SEQUENCER writes copies of each record to nodes of its NODESET."};
 
 int show(const ToldOfCluster& told, const Look& look, const std::string& json) {
   const Result<Json> seen = wire::json_from_text<Json>(json);
   const bool known = seen && seen->is_object() && seen->contains(look.member);
-  if (!known) return complain(told.node + " is not the node port of a server like this", refused);
+  if (!known)
+    return complain(told.node +
+                        " did not return a cluster status; check that --node is the node address "
+                        "of a Perdure server (port 5122 by default)",
+                    refused);
   std::fputs((told.json ? json : look.show(*seen)).c_str(), stdout);
   std::fflush(stdout);
   return 0;
@@ -143,10 +177,14 @@ int show_plan(const ToldOfCluster& told, const std::string& json) {
 void add_cluster_looks(CLI::App* cluster, const ToldHere& told, const Chosen& chosen) {
   for (const Look& each : {status_look, nodes_look, plan_look, logs_look}) {
     CLI::App* const made = cluster_verb(cluster, each.name, each.doc, told);
-    made->add_flag("--watch", told->watch, "Looks again and again.");
-    made->add_option("--every", told->every, "Between two looks. [2]")
+    const std::string example = "perdure cluster " + std::string(each.name);
+    set_help(made, each.details, {example, example + " --node 10.0.0.1:5122 --watch"});
+    made->add_flag("--watch", told->watch, "Refresh the output until interrupted.");
+    made->add_option("--interval", told->every, "Time between refreshes with --watch. Default: 2.")
         ->type_name("SECONDS")
         ->check(CLI::Range(0.1, 3600.0));
+    // The former name of --interval.
+    made->add_option("--every", told->every)->check(CLI::Range(0.1, 3600.0))->group("");
     made->callback([=] { chosen([=] { return look_at(*told, each); }); });
   }
 }

@@ -14,6 +14,7 @@
 #include "net/disk/disk.h"
 #include "net/disk/scratch.h"
 #include "net/loop/loop.h"
+#include "net/verbs/help.h"
 #include "net/verbs/no_trace.h"
 #include "net/verbs/table.h"
 #include "net/verbs/talk.h"
@@ -111,18 +112,18 @@ std::string tail_text(const Json& loglet) {
 }
 
 std::string chain_text(const Json& chain) {
-  Table table({"LOGLET", "BASE", "TAIL", "NODES", "REPLICATION", "SEQUENCER"});
+  Table table({"LOGLET", "BASE", "TAIL", "NODESET", "REPLICATION", "SEQUENCER"});
   for (const Json& loglet : chain.at("loglets")) {
     table.add({text_of(loglet, "id"), text_of(loglet, "base"), tail_text(loglet),
                nodeset_text(loglet.at("nodeset")), text_of(loglet, "replication"),
                text_of(loglet, "sequencer")});
   }
-  return "partition " + text_of(chain, "id") + ", version " + text_of(chain, "version") +
-         ", trimmed up to " + text_of(chain, "trim_point") + "\n" + table.text();
+  return "partition " + text_of(chain, "id") + ", chain version " + text_of(chain, "version") +
+         ", trim point " + text_of(chain, "trim_point") + "\n" + table.text();
 }
 
 std::string here_text(const Json& here) {
-  Table table({"LOGLET", "TRIMMED", "LAST", "MISSING", "SEALED"});
+  Table table({"LOGLET", "TRIM-POINT", "LAST-OFFSET", "MISSING", "SEALED"});
   for (const Json& copy : here) {
     table.add({text_of(copy, "loglet"), text_of(copy, "trim_point"), text_of(copy, "last"),
                text_of(copy, "missing"), copy.at("sealed") == true ? "yes" : "no"});
@@ -161,8 +162,9 @@ std::string directory_text(const std::string& text) {
     for (const Json& partition : all.at("partitions")) {
       shown += "\n" + (partition.contains("chain")
                            ? chain_text(partition.at("chain"))
-                           : "partition " + text_of(partition, "id") + ", its chain is not here\n");
-      shown += "here:\n" + here_text(partition.at("here"));
+                           : "partition " + text_of(partition, "id") +
+                                 " (this directory does not have its chain metadata)\n");
+      shown += "local copies:\n" + here_text(partition.at("here"));
     }
     return shown;
   });
@@ -175,7 +177,7 @@ std::string command_text(const Json& command) {
 }
 
 std::string records_text(const std::string& lines) {
-  Table table({"LSN", "AT", "PRODUCER", "BYTES", "COMMANDS"});
+  Table table({"LSN", "TIME", "PRODUCER", "BYTES", "COMMANDS"});
   for (std::size_t at = 0; at < lines.size();) {
     const std::size_t end = lines.find('\n', at);
     const Result<Json> record = wire::json_from_text<Json>(
@@ -197,15 +199,15 @@ std::string records_text(const std::string& lines) {
 
 std::string end_text(const std::string& text) {
   return told_as_json(text, [](const Json& end) {
-    return "partition " + text_of(end, "id") + ": tail " + text_of(end, "tail") + ", " +
-           text_of(end, "state") + ", says the " + text_of(end, "by") + "\n";
+    return "partition " + text_of(end, "id") + ": tail LSN " + text_of(end, "tail") + ", " +
+           text_of(end, "state") + " (source: " + text_of(end, "by") + ")\n";
   });
 }
 
 std::string trimmed_text(const std::string& text) {
   return told_as_json(text, [](const Json& end) {
-    return "partition " + text_of(end, "id") + " is trimmed up to " + text_of(end, "trim_point") +
-           "\n";
+    return "partition " + text_of(end, "id") + " is trimmed up to LSN " +
+           text_of(end, "trim_point") + "\n";
   });
 }
 
@@ -251,29 +253,34 @@ struct LogGrammar {
 
   CLI::App* verb(const char* name, const char* doc, int (*run)(const ToldOfLog&)) const {
     CLI::App* const made = noun->add_subcommand(name, doc);
-    made->add_flag("--json", told->json, "Prints JSON.");
+    made->add_flag("--json", told->json, "Print JSON instead of text.");
     made->callback([told = told, chosen = chosen, run] { chosen([=] { return run(*told); }); });
     return made;
   }
   CLI::Option* node(CLI::App* verb) const {
     take_tls(verb, told->tls);
-    return verb->add_option("--node", told->node, "Node port of a server. [127.0.0.1:5122]")
+    return verb
+        ->add_option("--node", told->node,
+                     "Node address of a running server. Default: 127.0.0.1:5122.")
         ->type_name("HOST:PORT");
   }
   void directory(CLI::App* verb) const {
     verb->add_option("--data-dir", told->data_dir,
-                     "Of a server that is not running, instead of asking one.")
+                     "Read the data directory of a stopped server instead of connecting to --node. "
+                     "Nothing is written.")
         ->type_name("DIR")
         ->excludes(node(verb));
   }
   CLI::Option* partition(CLI::App* verb) const {
-    return verb->add_option("--partition", told->partition, "Whose log.")->type_name("NUMBER");
+    return verb->add_option("--partition", told->partition, "The partition whose log to use.")
+        ->type_name("N");
   }
   CLI::App* change(const char* name, const char* doc, int (*run)(const ToldOfLog&)) const {
     CLI::App* const made = verb(name, doc, run);
     node(made);
     partition(made)->required();
-    made->add_option("--secret-file", told->secret_file, "The cluster's secret, if it has one.")
+    made->add_option("--secret-file", told->secret_file,
+                     "File with the cluster's shared secret, if the nodes use one.")
         ->type_name("FILE");
     return made;
   }
@@ -282,38 +289,83 @@ struct LogGrammar {
 }  // namespace
 
 void add_log(CLI::App& app, const Chosen& chosen) {
-  CLI::App* const noun =
-      app.add_subcommand("log", "Looks at the logs of partitions, changes them.");
+  CLI::App* const noun = app.add_subcommand("log", "Inspect and manage the logs of partitions.");
+  set_help(noun,
+           "Each partition has a log, whose records are numbered by log sequence number (LSN). A "
+           "log is a chain of loglets: pieces with one writer each, the sequencer. Only the last "
+           "loglet is open for writes.",
+           {"perdure log describe", "perdure log dump --partition 3 --limit 20"});
   noun->require_subcommand(1);
   const LogGrammar grammar{.noun = noun, .told = std::make_shared<ToldOfLog>(), .chosen = chosen};
 
-  CLI::App* const describes = grammar.verb("describe", "Shows chains and their loglets.", describe);
+  CLI::App* const describes =
+      grammar.verb("describe", "Show the loglets and the trim point of each log.", describe);
+  set_help(describes,
+           "A loglet holds the LSNs from BASE up to, but not including, TAIL. With --data-dir, the "
+           "output also shows the write-ahead log streams and the loglet copies in that directory.",
+           {"perdure log describe", "perdure log describe --data-dir ./data --partition 3"});
   grammar.directory(describes);
-  grammar.partition(describes);
+  grammar.partition(describes)->description("Only this partition. Default: all partitions.");
 
-  CLI::App* const dumps = grammar.verb("dump", "Shows records, each command by name.", dump);
+  CLI::App* const dumps = grammar.verb("dump", "Print the records of a log.", dump);
+  set_help(dumps,
+           "The table lists each record's commands and the invocations they refer to; --json "
+           "prints the full records, one per line. --node must name the log's sequencer, which "
+           "'perdure log describe' shows.",
+           {"perdure log dump --partition 3 --from 4000 --limit 20",
+            "perdure log dump --partition 3 --data-dir ./data --json"});
   grammar.directory(dumps);
   grammar.partition(dumps)->required();
-  dumps->add_option("--from", grammar.told->from, "The first record's number. [1]");
-  dumps->add_option("--most", grammar.told->most, "So many records. [100]");
+  dumps
+      ->add_option("--from", grammar.told->from,
+                   "First record to print. Default: the oldest that is not trimmed.")
+      ->type_name("LSN");
+  dumps
+      ->add_option("--limit", grammar.told->most,
+                   "Maximum number of records to print. Default: 100.")
+      ->type_name("N");
+  dumps->add_option("--most", grammar.told->most)->group("");  // The former name of --limit.
 
   CLI::App* const finds =
-      grammar.verb("find-tail", "Asks where a log ends.", [](const ToldOfLog& told) {
-        return show_answer(told, {"GET", target_of(told, "/tail")}, end_text);
-      });
+      grammar.verb("find-tail", "Print the tail of a log: the LSN after its last record.",
+                   [](const ToldOfLog& told) {
+                     return show_answer(told, {"GET", target_of(told, "/tail")}, end_text);
+                   });
+  set_help(finds,
+           "The output names its source: 'writer' (the sequencer), 'chain' (the metadata of a "
+           "sealed log) or 'copies' (the nodes that store the loglet). While the loglet is open, "
+           "'copies' gives only a lower bound.",
+           {"perdure log find-tail --partition 3"});
   grammar.node(finds);
   grammar.partition(finds)->required();
 
-  grammar.change("seal", "Ends the open loglet of a log.", [](const ToldOfLog& told) {
-    return show_answer(told, {"POST", target_of(told, "/seal")}, end_text);
-  });
-  grammar.change(
-      "reconfigure", "Ends it, and waits until another is open.", [](const ToldOfLog& told) {
+  CLI::App* const seals =
+      grammar.change("seal", "Seal the open loglet of a log, so that it accepts no more writes.",
+                     [](const ToldOfLog& told) {
+                       return show_answer(told, {"POST", target_of(told, "/seal")}, end_text);
+                     });
+  set_help(seals,
+           "The command prints the sealed loglet's tail. The partition's leader then opens a new "
+           "loglet and continues.",
+           {"perdure log seal --partition 3"});
+  CLI::App* const reconfigures = grammar.change(
+      "reconfigure", "Seal the open loglet and wait until a new one is open.",
+      [](const ToldOfLog& told) {
         return show_answer(told, {"POST", target_of(told, "/reconfigure")}, one_chain_text);
       });
-  CLI::App* const trims =
-      grammar.change("trim", "Lets old records go that a snapshot contains.", trim);
-  trims->add_option("--to", grammar.told->to, "The last that may go.")->required();
+  set_help(reconfigures,
+           "The partition's leader chooses the new loglet's nodeset from the nodes that are "
+           "available. The command prints the resulting chain.",
+           {"perdure log reconfigure --partition 3"});
+  CLI::App* const trims = grammar.change("trim", "Delete the oldest records of a log.", trim);
+  set_help(trims,
+           "Only records that the partition's newest snapshot covers can be trimmed. Servers trim "
+           "automatically, so this is rarely needed. --node must name the log's sequencer, which "
+           "'perdure log describe' shows.",
+           {"perdure log trim --partition 3 --to 4000"});
+  trims->add_option("--to", grammar.told->to, "Last record to delete.")
+      ->type_name("LSN")
+      ->required();
   add_log_bench(*noun, chosen);
 }
 

@@ -14,6 +14,7 @@
 #include "engine/io/http.h"
 #include "engine/io/peers.h"
 #include "engine/node/log_bench.h"
+#include "net/verbs/help.h"
 #include "net/verbs/no_tables.h"
 #include "net/verbs/table.h"
 #include "net/verbs/talk.h"
@@ -54,7 +55,7 @@ class Folder {
         in.empty() ? std::filesystem::temp_directory_path(error) : std::filesystem::path(in);
     std::string name = (path / "perdure-bench-XXXXXX").string();
     if (error || ::mkdtemp(name.data()) == nullptr) {
-      return fail(Code::failed, "cannot make a folder in '" + path.string() + "'");
+      return fail(Code::failed, "cannot create a directory in '" + path.string() + "'");
     }
     return std::unique_ptr<Folder>(new Folder(std::move(name)));
   }
@@ -114,7 +115,8 @@ class Node {
   Result<void> listen(io::World& world) {
     world.peers.identify({.node = id_, .incarnation = 1, .cluster = "bench", .fingerprint = 1});
     TRY(port, world.peers.listen("127.0.0.1:0", io::HttpLimits(), [](io::Exchange& exchange) {
-      exchange.respond({.status = 404, .headers = {}}, "a bench\n");
+      exchange.respond({.status = 404, .headers = {}},
+                       "this port belongs to 'perdure log bench'\n");
     }));
     port_ = std::move(port);
     return {};
@@ -256,8 +258,8 @@ Result<Json> measure_all(const ToldOfBench& told) {
 }
 
 std::string rows_text(const Json& rows) {
-  Table table({"NODES", "LOGS", "IN-FLIGHT", "BYTES", "APPENDS/S", "P50-US", "P99-US", "SLOWEST-US",
-               "SYNCS/S", "SYNC-US", "AT-ONCE-US", "TRIP-US"});
+  Table table({"NODES", "LOGS", "IN-FLIGHT", "BYTES", "APPENDS/S", "P50-US", "P99-US", "MAX-US",
+               "SYNCS/S", "SYNC-US", "CONCURRENT-SYNC-US", "RTT-US"});
   for (const Json& row : rows) {
     table.add({text_of(row, "nodes"), text_of(row, "logs"), text_of(row, "in_flight"),
                text_of(row, "record_bytes"), text_of(row, "appends_per_second"),
@@ -278,23 +280,46 @@ int bench(const ToldOfBench& told) {
 }  // namespace
 
 void add_log_bench(CLI::App& log, const Chosen& chosen) {
-  CLI::App* const made = log.add_subcommand(
-      "bench", "Measures logs alone: log servers in this process, over disk and loopback.");
+  CLI::App* const made =
+      log.add_subcommand("bench", "Measure the append throughput and latency of the log layer.");
+  set_help(
+      made,
+      "The benchmark needs no running server. It starts log servers inside this process, with real "
+      "files and loopback sockets, and prints one row for each combination of --nodes, --logs and "
+      "--in-flight. Combinations with more logs than appends in flight are skipped.\n"
+      "Times are in microseconds. The last three columns are baselines: one disk sync, one "
+      "concurrent sync per copy (all nodes share one disk), and one network round trip.",
+      {"perdure log bench --nodes 1 3 --logs 1 --in-flight 1 256 --seconds 2"});
   const auto told = std::make_shared<ToldOfBench>();
-  made->add_option("--nodes", told->nodes, "Log servers; several numbers, several runs. [1 3 5]")
+  made->add_option("--nodes", told->nodes, "Numbers of log servers. Default: 1 3 5.")
+      ->type_name("N")
       ->check(CLI::Range(1, 9));
-  made->add_option("--logs", told->logs, "Logs, all written by the first node. [1 64]")
+  made->add_option("--logs", told->logs,
+                   "Numbers of logs; the first node writes all of them. Default: 1 64.")
+      ->type_name("N")
       ->check(CLI::Range(1, 10'000));
-  made->add_option("--in-flight", told->in_flight, "Records in flight, of all logs. [1 256]")
+  made->add_option("--in-flight", told->in_flight,
+                   "Numbers of appends in flight, over all logs. Default: 1 256.")
+      ->type_name("N")
       ->check(CLI::Range(1, 1'000'000));
-  made->add_option("--record-bytes", told->record_bytes, "[256]")->check(CLI::Range(1, 1 << 20));
-  made->add_option("--replication", told->copies, "Copies, at most as many as nodes. [2]")
+  made->add_option("--record-bytes", told->record_bytes,
+                   "Size of each record in bytes. Default: 256.")
+      ->type_name("N")
+      ->check(CLI::Range(1, 1 << 20));
+  made->add_option("--replication", told->copies,
+                   "Copies of each record, capped at the number of nodes. Default: 2.")
+      ->type_name("N")
       ->check(CLI::Range(1, 9));
-  made->add_option("--seconds", told->seconds, "Of each measurement. [5]")
+  made->add_option("--seconds", told->seconds,
+                   "Length of each measurement, after a warm-up half as long. Default: 5.")
+      ->type_name("SECONDS")
       ->check(CLI::Range(0.1, 3600.0));
-  made->add_option("--folder", told->folder, "Where the disks of the nodes are made.")
+  made->add_option("--dir", told->folder,
+                   "Directory in which to create the temporary data. Default: the system's "
+                   "temporary directory.")
       ->type_name("DIR");
-  made->add_flag("--json", told->json, "Prints JSON.");
+  made->add_option("--folder", told->folder)->group("");  // The former name of --dir.
+  made->add_flag("--json", told->json, "Print JSON instead of text.");
   made->callback([=] { chosen([=] { return bench(*told); }); });
 }
 

@@ -27,10 +27,13 @@ std::string reason(const Answer& answer) {
 }
 
 void take_tls(CLI::App* verb, TlsFiles& into) {
-  verb->add_option("--tls-cert", into.cert, "Certificate to show, where nodes speak TLS.")
+  verb->add_option("--tls-cert", into.cert,
+                   "PEM file with a client certificate, if the nodes use TLS.")
       ->type_name("FILE");
-  verb->add_option("--tls-key", into.key, "Its private key.")->type_name("FILE");
-  verb->add_option("--tls-ca", into.ca, "The CA of the cluster.")->type_name("FILE");
+  verb->add_option("--tls-key", into.key, "PEM file with the private key for --tls-cert.")
+      ->type_name("FILE");
+  verb->add_option("--tls-ca", into.ca, "PEM file with the cluster's CA certificate.")
+      ->type_name("FILE");
 }
 
 std::expected<Answer, int> ask(Question question) {
@@ -51,7 +54,8 @@ std::expected<Answer, int> ask(Question question) {
                                question.within, *credentials);
   if (!answer) {
     return std::unexpected(
-        complain("no answer from the node port " + question.node + ": " + answer.error().detail,
+        complain("no response from " + question.node + ": " + answer.error().detail +
+                     "; check that the server is running and that --node is its node address",
                  unreachable));
   }
   if (answer->status != 200) {

@@ -118,7 +118,7 @@ int serve(std::vector<Service> services, ServeOptions options) {
     auto server = host.http.serve(options.address, {},
                                   [&](io::Exchange& exchange) { endpoint.serve(exchange); });
     if (!server) {
-      std::fprintf(stderr, "cannot serve on %s: %s\n", options.address.c_str(),
+      std::fprintf(stderr, "cannot start the endpoint on %s: %s\n", options.address.c_str(),
                    server.error().detail.c_str());
       code = address_unusable;
       return host.loop.stop();

@@ -123,7 +123,7 @@ def cluster_claims(binary, folder):
         code, _, err = operator("provision")
         yield "nobody provisions without the secret", code == 1 and "proof" in err
         code, out, _ = operator.change("provision")
-        yield "provision makes the cluster", code == 0 and "makes its cluster" in out
+        yield "provision makes the cluster", code == 0 and "provisioning started" in out
         b.launch()
         a.wait_ready()
         b.wait_ready()
@@ -214,7 +214,7 @@ def node_claims(binary, folder):
         yield "a node that is none is said so", code == 1 and "no node 'n4'" in err
         third = operator.node_named("n3")["id"]
         code, out, _ = operator.change("drain", "n3")
-        yield "a node is drained", code == 0 and out == f"N{third} is draining now\n"
+        yield "a node is drained", code == 0 and out == f"node N{third} is now draining\n"
         code, _, err = operator.change("remove", "n3")
         yield "and not removed before it is done", code == 1 and "still" in err
         yield "all partitions leave it", in_time(

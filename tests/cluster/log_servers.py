@@ -102,7 +102,7 @@ class Logs:
         while True:
             first = str(found[-1]["lsn"] + 1 if found else 1)
             page = lines(self.say("dump", "--partition", str(partition), "--from", first,
-                                  "--most", str(PAGE)))
+                                  "--limit", str(PAGE)))
             found += page
             if not page:
                 return found
@@ -116,7 +116,7 @@ class Logs:
     def disk_of(self, server, partition):
         """{(loglet, offset): record} of a server that does not run."""
         code, out, err = perdure(self.binary, "log", "dump", "--data-dir", server.folder, "--json",
-                                 "--partition", str(partition), "--most", "100000000")
+                                 "--partition", str(partition), "--limit", "100000000")
         if code != 0 and "nothing of partition" in err:
             return {}
         if code != 0:

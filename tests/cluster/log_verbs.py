@@ -65,7 +65,7 @@ def live_claims(binary, node, secret):
 
     dumped = {}
     for partition in range(4):
-        code, out, _ = log("dump", "--partition", str(partition), "--most", "10000", "--json")
+        code, out, _ = log("dump", "--partition", str(partition), "--limit", "10000", "--json")
         dumped[partition] = records(out) if code == 0 else []
     together = sum(dumped.values(), [])
     yield "a log begins with its leader's announcement", \
@@ -79,9 +79,11 @@ def live_claims(binary, node, secret):
         all(c["ids"][0].startswith("inv_1") for r in together for c in r["commands"]
             if c["command"] in ("Invoke", "End"))
     busy = max(dumped, key=lambda p: len(dumped[p]))
-    some = ["dump", "--partition", str(busy), "--from", "3", "--most", "2"]
+    some = ["dump", "--partition", str(busy), "--from", "3", "--limit", "2"]
     code, out, _ = log(*some, "--json")
     yield "a part of it on demand", code == 0 and [r["lsn"] for r in records(out)] == [3, 4]
+    yield "--most, the former name of --limit, selects the same records", \
+        log(*some[:-2], "--most", "2", "--json") == (0, out, "")
     code, out, _ = log(*some)
     yield "and as a table", code == 0 and "COMMANDS" in out and len(out.splitlines()) == 3
 
@@ -156,11 +158,15 @@ def cluster_claims(binary, folder):
 def bench_claims(binary, folder):
     """No server."""
     code, out, _ = perdure(binary, "log", "bench", "--nodes", "1", "3", "--logs", "4",
-                           "--in-flight", "8", "--seconds", "1", "--folder", folder, "--json")
+                           "--in-flight", "8", "--seconds", "1", "--dir", folder, "--json")
     rows = json.loads(out) if code == 0 else []
     yield "logs are measured alone, on one node and on three", \
         [row["nodes"] for row in rows] == [1, 3] and \
         all(row["appends_per_second"] > 0 for row in rows)
+    absent = os.path.join(folder, "absent")
+    for flag in ("--dir", "--folder"):
+        code, _, err = perdure(binary, "log", "bench", flag, absent)
+        yield f"{flag} names the benchmark's directory", code == 74 and absent in err
 
 
 def server_claims(binary, folder):
@@ -188,11 +194,11 @@ def server_claims(binary, folder):
             [p["chain"]["id"] for p in described["partitions"]] == [0, 1, 2, 3] and \
             all(here["missing"] == 0 for p in described["partitions"] for here in p["here"])
         code, out, _ = perdure(binary, "log", "describe", *at, "--partition", "1")
-        yield "as a table", code == 0 and "here:" in out and "partition 1" in out
+        yield "as a table", code == 0 and "local copies:" in out and "partition 1" in out
         found = []
         for partition in range(4):
             code, out, _ = perdure(binary, "log", "dump", *at, "--partition", str(partition),
-                                   "--most", "10000", "--json")
+                                   "--limit", "10000", "--json")
             yield f"partition {partition} is dumped", code == 0
             found += records(out)
         yield "its records are those that were acknowledged", \
@@ -212,7 +218,7 @@ def server_claims(binary, folder):
         yield "and the calls go on", add(node, "k1")[0] == 200
         node.stop()
         code, _, err = perdure(binary, "log", "describe", *where)
-        yield "a server that is away is said so", code == 69 and "no answer" in err
+        yield "a server that is away is said so", code == 69 and "no response from" in err
 
         rotten = os.path.join(node.folder, "wal", "0", "00000001.segment")
         with open(rotten, "r+b") as file:

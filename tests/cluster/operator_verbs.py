@@ -7,6 +7,7 @@ import json
 import os
 import subprocess
 import sys
+import time
 
 from claims import run
 from processes import Node
@@ -24,6 +25,18 @@ def file_with_secret(folder):
     with open(path, "w") as file:
         file.write(SECRET + "\n")
     return path
+
+
+def seconds_for_refreshes(binary, count, *words):
+    """Returns how long `cluster nodes --watch` takes to refresh `count` times."""
+    command = [binary, "cluster", "nodes", "--watch", *words]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as watch:
+        try:
+            headers = (time.monotonic() for line in watch.stdout if line.startswith("NODE"))
+            times = [next(headers) for _ in range(count + 1)]
+        finally:
+            watch.kill()
+    return times[-1] - times[0]
 
 
 def claims(binary, folder):
@@ -46,6 +59,9 @@ def claims(binary, folder):
             code == 0 and "cluster orders" in out and "PARTITION" in out and "N1:1" in out
         code, out, _ = perdure(binary, "cluster", "nodes", *at)
         yield "nodes is the smaller table", code == 0 and "N1:1" in out and "MODE" not in out
+        for flag in ("--interval", "--every"):  # Four refreshes take 8 s by default.
+            yield f"{flag} sets the time between refreshes", \
+                seconds_for_refreshes(binary, 4, flag, "0.1", *at) < 6
 
         value = os.path.join(folder, "value")
         code, out, _ = perdure(binary, "cluster", "metadata", "get", "cluster", "--out", value, *at)
@@ -61,7 +77,7 @@ def claims(binary, folder):
         with open(other, "w") as file:
             file.write("another secret, as long\n")
         code, _, err = perdure(binary, *put, "--expected-version", "0", "--secret-file", other)
-        yield "nor with another", code == 1 and "does not hold" in err
+        yield "nor with another", code == 1 and "does not match" in err
         code, out, _ = perdure(binary, *put, "--expected-version", "0", "--secret-file", secret_file)
         yield "who knows it writes", code == 0 and "version 1" in out
         code, _, err = perdure(binary, *put, "--expected-version", "0", "--secret-file", secret_file)
@@ -78,7 +94,7 @@ def claims(binary, folder):
 
         node.stop()
         code, _, err = perdure(binary, "cluster", "status", *at)
-        yield "a server that is away is said so", code == 69 and "no answer" in err
+        yield "a server that is away is said so", code == 69 and "no response from" in err
         code, _, err = perdure(binary, "cluster", "statsu", *at)
         yield "a word that is none is refused", code == 64 and err != ""
         code, out, _ = perdure(binary, "cluster", "--help")

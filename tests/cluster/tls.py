@@ -89,18 +89,18 @@ def claims(binary, folder):
         yield "a verb without TLS hears that it is needed", code == 1 and "TLS only" in err
         code, _, err = perdure(binary, "cluster", "status", *at, *theirs.options("n5"))
         yield "a verb that trusts another CA refuses the node", \
-            code == 69 and "its certificate" in err
+            code == 69 and "certificate was rejected" in err
         code, _, err = perdure(binary, "cluster", "status", *at, *theirs.options("n5")[:4],
                                "--tls-ca", ours.options("n1")[-1])
         yield "a verb with another CA's certificate is refused", \
             code == 69 and "unknown ca" in err
         code, _, err = perdure(binary, "cluster", "status", *at, *ours.options("n1")[:2])
-        yield "a certificate without its key is no command line", code == 64 and "all, or none" in err
+        yield "a certificate without its key is no command line", code == 64 and "must be given together" in err
         yield "a node without TLS does not join, and the log says why", \
             in_time(lambda: log_says(plain, "node.join.not_yet")
-                    and log_says(a, "peers.refused", "does not speak TLS"))
+                    and log_says(a, "peers.refused", "connected without TLS"))
         yield "nor does one of another CA", \
-            in_time(lambda: log_says(stranger, "node.join.not_yet", "its certificate")
+            in_time(lambda: log_says(stranger, "node.join.not_yet", "certificate was rejected")
                     and log_says(a, "peers.refused", "unknown ca"))
         plain.kill()
         stranger.kill()

@@ -70,7 +70,7 @@ test("tables that are gone altogether come back at the next start", async () => 
 test("mistakes are named", async () => {
   const unknown = snapshot("restore", "--data-dir", join(world.folder, "nowhere"));
   assert.equal(unknown.code, 65);
-  assert.match(unknown.text, /no data directory/);
+  assert.match(unknown.text, /is not a Perdure data directory/);
   assert.ok(!existsSync(join(world.folder, "nowhere")));
   assert.equal(await world.stopServer(), 0);
   const partition = snapshot("list", "--data-dir", folder, "--partition", "77");

@@ -449,7 +449,7 @@ TEST(SchedulerDeathTest, AnExceptionThatLeavesAFiberEndsTheProcess) {
         ManualLoop loop;
         loop.run([] { throw std::runtime_error("boom"); });
       },
-      "fiber 'test' was left by an exception: boom");
+      "fiber 'test' ended with an uncaught exception: boom");
 }
 
 TEST(ManualLoop, SaysThatAFiberWillNeverEnd) {

@@ -218,7 +218,7 @@ TEST_P(PeersTwins, AnotherClusterIsRefusedWithTheReason) {
     ASSERT_TRUE(eventually([&] { return !one.links.empty(); }));
     EXPECT_EQ(one.links[0].now, Link::Now::down);
     EXPECT_FALSE(one.links[0].was_up);
-    EXPECT_NE(one.links[0].why.find("another cluster"), std::string::npos) << one.links[0].why;
+    EXPECT_NE(one.links[0].why.find("different clusters"), std::string::npos) << one.links[0].why;
     pause(50ms);
     EXPECT_TRUE(two.story.empty());
   });
@@ -271,7 +271,7 @@ TEST_P(PeersTwins, AnEarlierIncarnationIsRefused) {
     EXPECT_TRUE(peers(2).send(node_1, "boo"));
     ASSERT_TRUE(eventually([&] { return !ghost.links.empty(); }));
     EXPECT_FALSE(ghost.links[0].was_up);
-    EXPECT_NE(ghost.links[0].why.find("is over"), std::string::npos) << ghost.links[0].why;
+    EXPECT_NE(ghost.links[0].why.find("is outdated"), std::string::npos) << ghost.links[0].why;
     EXPECT_EQ(one.frames.size(), 1U);
   });
 }

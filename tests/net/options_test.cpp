@@ -131,18 +131,18 @@ TEST(Options, WhatKubernetesTellsOfAServiceIsNoSetting) {
 TEST(Options, UnknownOnesAreRefusedAndTheNearestIsNamed) {
   const TemporaryFolder folder;
   EXPECT_EQ(refusal({"serve", "--ingres", "x:1"}),
-            "flag --ingres is unknown, the nearest is --ingress");
+            "unknown flag --ingres (closest match: --ingress); see 'perdure serve --help'");
   EXPECT_EQ(refusal({"serve", "--partition=4"}),
-            "flag --partition is unknown, the nearest is --partitions");
+            "unknown flag --partition (closest match: --partitions); see 'perdure serve --help'");
   EXPECT_EQ(refusal({"serve"}, {"PERDURE_PARTITION=4"}),
-            "environment variable PERDURE_PARTITION is unknown, the nearest is PERDURE_PARTITIONS");
+            "unknown environment variable PERDURE_PARTITION (closest match: PERDURE_PARTITIONS)");
   EXPECT_TRUE(refusal({"serve"}, {"PERDURE_PORT=8080"})
-                  .starts_with("environment variable PERDURE_PORT is unknown, "));
+                  .starts_with("unknown environment variable PERDURE_PORT (closest match: "));
   const std::string path = file_with(folder, "cluster-nam = 'x'\n");
-  EXPECT_EQ(
-      refusal({"serve", "--config", path}),
-      "configuration file '" + path + "': 'cluster-nam' is unknown, the nearest is 'cluster-name'");
-  EXPECT_EQ(refusal({"serve", "stray"}), "'stray' was not expected");
+  EXPECT_EQ(refusal({"serve", "--config", path}),
+            "configuration file '" + path +
+                "': unknown setting 'cluster-nam' (closest match: cluster-name)");
+  EXPECT_EQ(refusal({"serve", "stray"}), "unexpected argument 'stray'; see 'perdure serve --help'");
 }
 
 TEST(Options, WrongValuesAreRefusedWithTheirOrigin) {
@@ -150,20 +150,21 @@ TEST(Options, WrongValuesAreRefusedWithTheirOrigin) {
   EXPECT_EQ(refusal({"serve", "--partitions", "0"}),
             "--partitions: '0' is not in the range 1 to 1024");
   EXPECT_EQ(refusal({"serve"}, {"PERDURE_PARTITIONS=many"}),
-            "PERDURE_PARTITIONS: 'many' is not a whole number");
+            "PERDURE_PARTITIONS: 'many' is not a non-negative integer");
   EXPECT_EQ(refusal({"serve", "--admin", "9070"}),
             "--admin: '9070' is not an address like host:port");
   EXPECT_EQ(refusal({"serve", "--log-level", "loud"}),
             "--log-level: 'loud' is not one of: debug, info, warn, error");
   EXPECT_EQ(refusal({"serve", "--node-name", "a b"}),
-            "--node-name: 'a b' is no name: 1 to 64 letters, digits, dots, underscores or dashes");
+            "--node-name: 'a b' is not a valid name: use 1 to 64 letters, digits, dots, "
+            "underscores or dashes");
   EXPECT_EQ(refusal({"serve", "--roles", "logs"}),
-            "--roles: 'logs' is unknown, the nearest is 'log'");
+            "--roles: unknown role 'logs' (closest match: log)");
   EXPECT_EQ(refusal({"serve", "--drain", "5"}),
             "--drain: '5' is not a duration like 500ms, 10s, 5m, 24h or 7d");
   const std::string path = file_with(folder, "partitions = -4\n");
   EXPECT_EQ(refusal({"serve", "--config", path}),
-            path + ": partitions: '-4' is not a whole number");
+            path + ": partitions: '-4' is not a non-negative integer");
 }
 
 TEST(Options, AFileThatIsNoTomlOrIsNotThereIsRefused) {

@@ -125,18 +125,19 @@ TEST(Handshake, WhoIsRefusedHearsWhy) {
   EXPECT_EQ(why(other), "this is cluster 'c', not 'd'");
   other = from_1;
   other.identity.fingerprint = 8;
-  EXPECT_EQ(why(other), "this is another cluster of the name 'c'");
+  EXPECT_EQ(why(other), "the nodes belong to different clusters that are both named 'c'");
   other = from_1;
   other.wanted.node = NodeId(3);
   EXPECT_EQ(why(other), "this is node 2, not 3");
   other = from_1;
   other.wanted.shard = 1;
-  EXPECT_EQ(why(other), "this node has 1 shards, none is 1");
+  EXPECT_EQ(why(other), "this node has 1 shards, so there is no shard 1");
   EXPECT_NE(host::objection(n2, 1, from_1, 5), std::nullopt) << "an earlier incarnation";
   EXPECT_EQ(host::objection(n2, 1, from_1, 4), std::nullopt);
   Hello future = hello_of(from_1, {});
   future.oldest = future.newest = 9;
-  EXPECT_NE(challenge(n2, 1, future, {}, "").error().detail.find("not known"), std::string::npos);
+  EXPECT_NE(challenge(n2, 1, future, {}, "").error().detail.find("is not supported"),
+            std::string::npos);
 }
 
 // --- the port ------------------------------------------------------------------------------
@@ -307,7 +308,7 @@ TEST(NodePort, ABrokenFrameEndsItsConnection) {
     ASSERT_TRUE(write_all(*peer, frame, house.soon()));
     while (house.links.size() < 2) house.pause(1ms);
     EXPECT_EQ(house.links[1].now, io::Link::Now::down);
-    EXPECT_EQ(house.links[1].why, "the check of a frame does not hold");
+    EXPECT_EQ(house.links[1].why, "frame checksum mismatch");
     EXPECT_TRUE(house.frames.empty());
   });
 }
@@ -321,7 +322,7 @@ TEST(NodePort, WhoDoesNotAnswerIsGivenUp) {
     ASSERT_TRUE(expect(*peer, *decoder, FrameKind::welcome, house.soon()));
     EXPECT_TRUE(expect(*peer, *decoder, FrameKind::ping, house.soon()));  // it asks first
     while (house.links.size() < 2) house.pause(10ms);
-    EXPECT_EQ(house.links[1].why, "nothing was heard for too long");
+    EXPECT_EQ(house.links[1].why, "the peer did not respond to a ping in time");
   });
 }
 
@@ -418,14 +419,17 @@ TEST(NodePortWithTls, WhoSpeaksWithoutItHearsWhy) {
     const auto peer = house.knock();
     const auto introduced = house.introduce(*peer, from_1);
     ASSERT_FALSE(introduced);
-    EXPECT_EQ(introduced.error().detail, "this node speaks TLS only");
+    EXPECT_EQ(introduced.error().detail,
+              "this node accepts TLS only; set --tls-cert, --tls-key and --tls-ca on all nodes");
     const auto http = house.knock();
     ASSERT_TRUE(write_all(*http, "GET / HTTP/1.1\r\n\r\n", house.soon()));
     const std::string answer = house.rest_of(*http);
     EXPECT_TRUE(answer.starts_with("HTTP/1.1 400 ")) << answer;
-    EXPECT_TRUE(answer.ends_with("speaks TLS only\"}")) << answer;
-    EXPECT_EQ(house.trace.said,
-              std::vector<std::string>(2, "it does not speak TLS, and this node nothing else"));
+    EXPECT_TRUE(answer.ends_with("accepts TLS only; pass --tls-cert, --tls-key and --tls-ca\"}"))
+        << answer;
+    EXPECT_EQ(
+        house.trace.said,
+        std::vector<std::string>(2, "the peer connected without TLS, but this node requires it"));
     EXPECT_TRUE(house.links.empty());
   });
 }
@@ -443,7 +447,7 @@ TEST(NodePortWithTls, WhoIsOfAnotherAuthorityIsRefused) {
     EXPECT_TRUE(introduced.error().detail.ends_with("alert unknown ca"))
         << introduced.error().detail;
     while (house.trace.said.empty()) house.pause(1ms);
-    EXPECT_TRUE(house.trace.said[0].contains("its certificate: ")) << house.trace.said[0];
+    EXPECT_TRUE(house.trace.said[0].contains("certificate was rejected: ")) << house.trace.said[0];
   });
 }
 
@@ -452,8 +456,9 @@ TEST(NodePort, TlsIsRefusedWhereThereIsNone) {
   House house;
   house.run([&] {
     EXPECT_FALSE(house.knock(loaded(authority.issue("n1"))));
-    EXPECT_EQ(house.trace.said,
-              std::vector<std::string>{"it speaks TLS, and this node has no certificate"});
+    EXPECT_EQ(
+        house.trace.said,
+        std::vector<std::string>{"the peer connected with TLS, but this node has no --tls-cert"});
   });
 }
 

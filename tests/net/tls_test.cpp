@@ -147,7 +147,7 @@ TEST(Tls, ADialerRefusesAnotherAuthority) {
   TlsHouse house;
   house.run([&] {
     const auto ends = house.meet(ours.issue("n1"), theirs.issue("n2"));
-    EXPECT_TRUE(says(why(ends.dialer), "its certificate: unable to get local issuer"))
+    EXPECT_TRUE(says(why(ends.dialer), "certificate was rejected: unable to get local issuer"))
         << why(ends.dialer);
     EXPECT_TRUE(says(why(ends.acceptor), "alert unknown ca")) << why(ends.acceptor);
   });
@@ -160,7 +160,7 @@ TEST(Tls, AnAcceptorRefusesAnotherAuthority) {
     TlsFiles stranger = theirs.issue("n1");
     stranger.ca = ours.ca_file();  // he trusts us; we do not trust him
     const auto ends = house.meet(stranger, ours.issue("n2"));
-    EXPECT_TRUE(says(why(ends.acceptor), "its certificate: unable to get local issuer"))
+    EXPECT_TRUE(says(why(ends.acceptor), "certificate was rejected: unable to get local issuer"))
         << why(ends.acceptor);
     ASSERT_TRUE(ends.dialer) << "it hears of it when it reads";
     std::array<std::byte, 1> one;
@@ -175,7 +175,7 @@ TEST(Tls, ACertificateThatHasEndedIsRefused) {
   TlsHouse house;
   house.run([&] {
     const auto ends = house.meet(authority.issue("n1"), authority.issue("n2", -3600));
-    EXPECT_TRUE(says(why(ends.dialer), "its certificate: certificate has expired"))
+    EXPECT_TRUE(says(why(ends.dialer), "certificate was rejected: certificate has expired"))
         << why(ends.dialer);
   });
 }
@@ -256,7 +256,8 @@ TEST(Tls, FilesThatDoNotFitAreNamed) {
     const auto loaded = Credentials::load(files);
     return loaded ? std::string() : loaded.error().detail;
   };
-  EXPECT_TRUE(says(complaint({.cert = good.cert, .key = good.key, .ca = {}}), "all, or none"));
+  EXPECT_TRUE(
+      says(complaint({.cert = good.cert, .key = good.key, .ca = {}}), "must be given together"));
   EXPECT_TRUE(says(complaint({.cert = "nowhere", .key = good.key, .ca = good.ca}),
                    "--tls-cert: cannot read 'nowhere'"));
   EXPECT_TRUE(

@@ -292,7 +292,7 @@ TEST(request, stops_waiting_when_the_client_goes_away) {
 TEST(request, a_result_that_we_cannot_read_is_an_error) {
   const ingress::Reply reply = ingress::answered({}, {}, {});
   EXPECT_EQ(reply.response.status, 500);
-  EXPECT_TRUE(reply.body.contains("cannot read the result")) << reply.body;
+  EXPECT_TRUE(reply.body.contains("cannot decode the result")) << reply.body;
 }
 
 TEST(request, a_result_that_was_not_kept_is_said_to_be_gone) {

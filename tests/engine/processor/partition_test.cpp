@@ -406,7 +406,8 @@ TEST(Partition, ALogThatEndedMayBeClosedWhileItsLeadershipEnds) {
   ASSERT_TRUE(node.run([&] {
     const auto submitted = node.submit(0, PartitionNode::invoke(id_at(0, 1), "Echo", "x"));
     ASSERT_FALSE(submitted);
-    EXPECT_TRUE(submitted.error().detail.starts_with("the log ended")) << submitted.error().detail;
+    EXPECT_TRUE(submitted.error().detail.starts_with("the log was closed"))
+        << submitted.error().detail;
   }));
   node.node.loop->run_for(std::chrono::seconds(1));
   EXPECT_TRUE(closed);

@@ -42,9 +42,10 @@ TEST(Dialect, MovesTimes) {
   EXPECT_EQ(sqlite("SELECT date_trunc('month', a)"),
             "SELECT strftime ( '%Y-%m-01T00:00:00.000Z' , a )");
   EXPECT_EQ(sqlite("SELECT now() - a > interval '1 hour'"),
-            "error: an interval can only be added to a time or taken from it");
+            "error: an interval can only be added to or subtracted from a time");
   EXPECT_EQ(sqlite("SELECT now() - interval '1 fortnight'"),
-            "error: interval '1 fortnight' is not like '1 day 2 hours', of seconds to years");
+            "error: interval '1 fortnight' is not valid: write it like '1 day 2 hours', with units "
+            "from seconds to years");
   EXPECT_EQ(sqlite("SELECT interval FROM t"), "SELECT interval FROM t");
 }
 
@@ -56,11 +57,11 @@ TEST(Dialect, NamesSubqueries) {
 }
 
 TEST(Dialect, RefusesWhatIsNoSelect) {
-  EXPECT_EQ(sqlite("DELETE FROM state"), "error: 'DELETE': only SELECT is possible");
-  EXPECT_EQ(sqlite("SELECT 1; SELECT 2"), "error: one statement at a time");
-  EXPECT_EQ(sqlite(" ; "), "error: there is no statement");
-  EXPECT_EQ(sqlite("SELECT 'a"), "error: a quote is not closed");
-  EXPECT_EQ(sqlite("SELECT 1)"), "error: a parenthesis is closed that was not opened");
+  EXPECT_EQ(sqlite("DELETE FROM state"), "error: 'DELETE': only SELECT statements are supported");
+  EXPECT_EQ(sqlite("SELECT 1; SELECT 2"), "error: the query must contain only one statement");
+  EXPECT_EQ(sqlite(" ; "), "error: the query is empty");
+  EXPECT_EQ(sqlite("SELECT 'a"), "error: unterminated quoted string or identifier");
+  EXPECT_EQ(sqlite("SELECT 1)"), "error: unmatched closing parenthesis");
 }
 
 // Each is one more call on SQLite's stack.
@@ -69,7 +70,7 @@ TEST(Dialect, CountsWhatBecomesAQuery) {
     while (times-- > 0) begin += part;
     return sqlite(begin);
   };
-  const std::string refused = "error: the statement is made of more than 100 queries";
+  const std::string refused = "error: the statement contains more than 100 queries";
   EXPECT_EQ(repeated("SELECT 1", " UNION SELECT 1", 100), refused);
   EXPECT_EQ(repeated("VALUES (1)", ", (sum(1) OVER ())", 50), refused);
   EXPECT_EQ(repeated("SELECT 1 FROM t", " JOIN to_timestamp \f(t, \xEF\xBB\xBF(t, t))", 50),

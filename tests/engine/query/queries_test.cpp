@@ -245,7 +245,7 @@ TEST_F(Sql, RefusesAtOnceWhatWouldStopTheShard) {
     return sql + " SELECT x FROM a" + std::to_string(links - 1);
   };
   EXPECT_EQ(ask(chain(90, "")), R"({"x":1})");
-  EXPECT_EQ(ask(chain(550, "")), "invalid: the statement is made of more than 100 queries");
+  EXPECT_EQ(ask(chain(550, "")), "invalid: the statement contains more than 100 queries");
   EXPECT_EQ(ask(chain(40, "b")), "full: the statement needs too much memory");
   EXPECT_EQ(ask("SELECT " + std::string(20'000, '(') + "1" + std::string(20'000, ')')),
             "invalid: parentheses are nested deeper than 100");
@@ -253,10 +253,10 @@ TEST_F(Sql, RefusesAtOnceWhatWouldStopTheShard) {
   for (int i = 0; i < 20'000; ++i) pattern += "%a", path += ".a";
   for (const std::string like : {" LIKE ", " ILIKE "}) {
     EXPECT_EQ(ask("SELECT '" + std::string(20'000, 'a') + "'" + like + "'" + pattern + "'"),
-              "invalid: SQL error: two texts are too long to be compared");
+              "invalid: SQL error: the two strings are too long to be compared");
   }
   EXPECT_EQ(ask("SELECT ltrim(hex(zeroblob(15000000)), replace(hex(zeroblob(9000000)), 0, 'b'))"),
-            "invalid: SQL error: two texts are too long to be compared");
+            "invalid: SQL error: the two strings are too long to be compared");
   EXPECT_EQ(ask("SELECT json_set('{}', '$" + path + "', 1)"),
             "invalid: SQL error: not authorized to use function: json_set");
 }

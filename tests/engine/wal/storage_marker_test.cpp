@@ -57,17 +57,18 @@ TEST_F(StorageMarkerTest, RefusesWhatIsNotOurs) {
   other.cluster = "bills";
   EXPECT_EQ(
       refusal(other),
-      "conflict: the data directory belongs to cluster 'orders', this node is of cluster 'bills'");
+      "conflict: the data directory belongs to cluster 'orders', but --cluster-name is 'bills'");
   other = ours;
   other.node = NodeId(2);
-  EXPECT_EQ(refusal(other), "conflict: the data directory belongs to node 1, this is node 2");
+  EXPECT_EQ(refusal(other), "conflict: the data directory belongs to node 1, but this is node 2");
 }
 
 TEST_F(StorageMarkerTest, RefusesAnotherVersionAndDamage) {
   std::string text = encode_marker(ours);
   disk.put("storage-marker", "perdure storage\nversion 2\nsomething new\n");
-  EXPECT_EQ(refusal(ours),
-            "invalid: the data directory is of version 2, this program knows version 1");
+  EXPECT_EQ(
+      refusal(ours),
+      "invalid: the data directory has format version 2, but this release supports version 1");
   text[text.find("streams 2") + 8] = '3';
   disk.put("storage-marker", text);
   EXPECT_EQ(refusal(ours).substr(0, 8), "corrupt:");

@@ -199,7 +199,8 @@ TEST(Wal, RotInTheMiddleIsNeverTakenForTheTail) {
     node.disk.flip(path, at + 3);
     EXPECT_FALSE(node.try_start());
     EXPECT_EQ(node.error.substr(0, 8), "corrupt:") << n;
-    EXPECT_NE(node.error.find("does not verify"), std::string::npos) << node.error;
+    EXPECT_NE(node.error.find("corrupt frame; it is not a torn write"), std::string::npos)
+        << node.error;
   }
 }
 
@@ -230,7 +231,7 @@ TEST(Wal, ALostSegmentIsNamed) {
   node.lose_power();
   ASSERT_TRUE(node.run([&] { ASSERT_TRUE(node.disk.remove("wal/0/00000002.segment")); }));
   EXPECT_FALSE(node.try_start());
-  EXPECT_EQ(node.error, "corrupt: segment 2 is missing: segment 1 names it as the next");
+  EXPECT_EQ(node.error, "corrupt: segment 2 is missing: segment 1 names it as its successor");
 }
 
 TEST(Wal, AnotherStreamsSegmentsAreRefused) {

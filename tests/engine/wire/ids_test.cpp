@@ -50,7 +50,7 @@ TEST(Ids, AnAwakeableIdMayHaveItsPadding) {
 }
 
 TEST(Ids, WrongTextSaysWhatIsWrong) {
-  EXPECT_EQ(InvocationId::from_text("xyz").error().detail, "expected 'inv_1' in front");
+  EXPECT_EQ(InvocationId::from_text("xyz").error().detail, "expected 'inv_1' as the prefix");
   EXPECT_EQ(InvocationId::from_text("inv_1abc").error().detail,
             "expected 33 characters after 'inv_1', got 3");
   EXPECT_EQ(InvocationId::from_text("inv_1" + std::string(33, 'Z')).error().detail,
