@@ -1,1 +1,26 @@
-# Compatibility tests: data directories and programs of earlier releases.
+# What earlier releases left behind must keep working. Each folder of releases/ holds
+#
+#     single.tar.xz, cluster.tar.xz   data directories that the release wrote
+#     own_simulation/                 an unchanged copy of its examples/own_simulation
+#
+# To add a release, add such a folder (write_data.py writes the archives). Never change an old one.
+if(PERDURE_SANITIZE)
+  return()
+endif()
+
+file(GLOB releases CONFIGURE_DEPENDS LIST_DIRECTORIES true ${CMAKE_CURRENT_SOURCE_DIR}/releases/*)
+foreach(folder ${releases})
+  cmake_path(GET folder FILENAME release)
+  set(open ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/open_data.py $<TARGET_FILE:perdure>)
+  add_test(NAME compat/${release}/single COMMAND ${open} ${folder}/single.tar.xz)
+  add_test(NAME compat/${release}/snapshots COMMAND ${open} ${folder}/single.tar.xz --without-tables)
+  add_test(NAME compat/${release}/cluster COMMAND ${open} ${folder}/cluster.tar.xz)
+  set_tests_properties(compat/${release}/single compat/${release}/snapshots compat/${release}/cluster
+                       PROPERTIES ${real_processes} TIMEOUT 300
+                       ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster)
+
+  add_test(NAME compat/${release}/own_simulation
+           COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/build_example.py
+                   ${CMAKE_COMMAND} ${CMAKE_BINARY_DIR} ${folder}/own_simulation ${installed_with})
+  set_tests_properties(compat/${release}/own_simulation PROPERTIES LABELS slow TIMEOUT 600)
+endforeach()

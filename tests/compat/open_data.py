@@ -1,0 +1,86 @@
+"""Opens data directories that an earlier release wrote, and finishes the work in them.
+
+    PYTHONPATH=tests/cluster python3 tests/compat/open_data.py BINARY ARCHIVE [--without-tables]
+
+--without-tables deletes the tables first, so that the servers must restore the old snapshots.
+
+The servers and the deployment listen on new ports. The clock must not be set before the day on
+which the archive was written, or more than a century after it, when the kept results expire.
+"""
+import argparse
+import contextlib
+import json
+import pathlib
+import shutil
+import sys
+import tarfile
+import tempfile
+
+import workload
+from handlers import Endpoint
+from processes import log_says, start_all, stop_all
+from servers import Client, configure, killed_afterwards, nodes_in, reserve
+
+
+def checks(nodes, contents, endpoint):
+    """Yields (what, actual, expected)."""
+    client = Client(nodes)
+    configure(nodes)
+    start_all(nodes)
+    client.succeed("admin", "PATCH", f"/deployments/{contents['deployment']}",
+                   {"uri": endpoint.url, "use_http_11": True})
+    for batch, ids in contents["batches"].items():
+        for what, actual, expected in workload.finish(client, batch, ids):
+            yield f"{batch}: {what}", actual, expected
+    items = [*contents["batches"], "new"]
+    yield "state that was checkpointed, then changed in the log", client.call("/List/shared/append", "new"), items
+    yield "unfinished invocations", set(client.statuses().values()) - {"completed"}, set()
+
+    # Old and new files together must open too.
+    yield "exit codes", stop_all(nodes), [0] * len(nodes)
+    start_all(nodes)
+    yield "state after a restart", client.call("/List/shared/read", "items"), items
+    for batch, ids in contents["batches"].items():
+        yield f"{batch}: kept result after a restart", client.attach(ids["kept"]), [batch, "old"]
+    # A server that cannot read tables or a snapshot recovers from an older copy, with the same results.
+    for event in ("node.tables.dropped", "tables.snapshot.skipped"):
+        yield f"nodes that logged {event}", [node.number for node in nodes if log_says(node, event)], []
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("binary")
+    parser.add_argument("archive")
+    parser.add_argument("--without-tables", action="store_true")
+    arguments = parser.parse_args()
+    passed = failed = 0
+    with contextlib.ExitStack() as stack:
+        folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="perdure-compat-")))
+        with tarfile.open(arguments.archive) as tar:
+            tar.extractall(folder)
+        contents = json.loads((folder / "contents.json").read_text())
+        # The servers try the stored addresses until they learn the new ones. While the test holds
+        # those ports, the attempts are refused. The test needs nothing else from them.
+        for port in contents["ports"]:
+            holder = reserve(port)
+            if holder is None:
+                sys.exit(f"port {port} is in use, and the servers would connect to it: stop the program that has it")
+            stack.enter_context(holder)
+        endpoint = stack.enter_context(Endpoint("new"))
+        nodes = nodes_in(folder, arguments.binary, contents["nodes"])
+        if arguments.without_tables:
+            for node in nodes:
+                shutil.rmtree(pathlib.Path(node.folder) / "tables")
+        stack.enter_context(killed_afterwards(nodes))
+        for what, actual, expected in checks(nodes, contents, endpoint):
+            if actual == expected:
+                passed += 1
+            else:
+                failed += 1
+                print(f"FAILED {what}: got {actual!r}, expected {expected!r}", flush=True)
+    print(f"{passed} passed, {failed} failed")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
