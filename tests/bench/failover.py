@@ -1,15 +1,16 @@
-"""How long a cluster of three is without an answer when a node goes: killed, silent, stopped in order.
+"""Measures how long clients wait when one of three nodes is killed, frozen or stopped gracefully.
 
     failover.py BINARY [--reference RESTATE_SERVER] [--rounds N] [--seconds S] [--ways W,W] [--json FILE]
 
-Twelve clients, each with an object of its own, add through the nodes that stay, one request
-after the other.  The node that goes is the one that leads most (of the reference, and when silent, each in
-turn).  A silent one (SIGSTOP) breaks no connection, like a machine without power.  Of each round:
+Twelve clients each add to an object of their own through the surviving nodes, one request at a
+time. The node that fails is the one that leads the most partitions; for the reference server, and
+for `silent`, it is each node in turn. A `silent` node is frozen with SIGSTOP, so it closes no
+connection, like a machine that loses power. Each round reports:
 
-    longest wait   of any client, from one answer to the next
-    normal         from then on no half second has a p99 of more than three times that of before,
-                   and 50 ms more
-    failed         requests that got anything but an answer, and had to be asked again
+    longest wait   the longest time between two responses to one client
+    normal         the time after which p99 latency, in every half second, stays within three times
+                   its earlier value plus 50 ms
+    failed         the number of requests that failed and were retried
 """
 import argparse
 import http.client
@@ -207,19 +208,19 @@ def measure_server(told, which, service):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("binary")
-    parser.add_argument("--reference")
-    parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--seconds", type=float, default=15)
-    parser.add_argument("--ways", default="kill -9,silent,stop")
-    parser.add_argument("--json")
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("binary", help="the perdure binary")
+    parser.add_argument("--reference", help="a Restate server binary to measure too")
+    parser.add_argument("--rounds", type=int, default=3, help="rounds for each kind of failure (default: 3)")
+    parser.add_argument("--seconds", type=float, default=15, help="seconds to measure after the failure (default: 15)")
+    parser.add_argument("--ways", default="kill -9,silent,stop", help="kinds of failure (default: %(default)s)")
+    parser.add_argument("--json", help="file for the results as JSON")
     told = parser.parse_args()
     service, rounds = Service(), []
     for which in ["perdure"] + (["reference"] if told.reference else []):
         rounds += measure_server(told, which, service)
     print(f"\n{'server':<10} {'how':<8} {'longest wait, s':>24} {'normal, s':>12} {'failed':>8}"
-          f"\n{'':19} {'least, median, most':>24} {'median':>12} {'all':>8}")
+          f"\n{'':19} {'min, median, max':>24} {'median':>12} {'total':>8}")
     for which in dict.fromkeys(each["server"] for each in rounds):
         for how in told.ways.split(","):
             of = [each for each in rounds if each["server"] == which and each["how"] == how]

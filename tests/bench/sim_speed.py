@@ -1,9 +1,9 @@
-"""How fast the simulator is: events a second, simulated seconds a second, per kind of cluster.
+"""Measures the simulator's speed in events and simulated seconds per second, for each kind of cluster.
 
     sim_speed.py BINARY [--seeds N]
 
-Beside the target stands a floor, 40 % of it: below that a night finds too little, and the
-exit code is 1.  Wants a machine that does nothing else; one process, no twins.
+The exit code is 1 if a speed is below its minimum, which is 40% of the target. Run it on an idle
+machine. It uses one process and no determinism re-runs.
 """
 import argparse
 import json
@@ -35,10 +35,10 @@ def measure(binary, scenario, seeds):
 
 def main():
     arguments = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    arguments.add_argument("binary")
-    arguments.add_argument("--seeds", type=int, default=30)
+    arguments.add_argument("binary", help="the perdure-sim binary")
+    arguments.add_argument("--seeds", type=int, default=30, help="seeds for each scenario (default: 30)")
     options = arguments.parse_args()
-    print(f"{'what is simulated':28} {'seeds':>5} {'events/s':>10} {'sim-s/s':>8} {'target':>7} {'floor':>6}")
+    print(f"{'what is simulated':28} {'seeds':>5} {'events/s':>10} {'sim-s/s':>8} {'target':>7} {'min':>6}")
     below = 0
     for name, scenario, target, floor in KINDS:
         got = measure(options.binary, scenario, options.seeds)
@@ -48,7 +48,7 @@ def main():
         slow = floor is not None and rate < floor
         below += slow
         print(f"{name:28} {got['seeds']:5} {got['events'] / got['wall']:10,.0f} {rate:8.0f} "
-              f"{target or '':>7} {floor or '':>6}{'  BELOW THE FLOOR' if slow else ''}")
+              f"{target or '':>7} {floor or '':>6}{'  BELOW THE MINIMUM' if slow else ''}")
     return 1 if below else 0
 
 

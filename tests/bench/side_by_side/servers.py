@@ -36,11 +36,11 @@ def until(answers, seconds, what):
             if answers():
                 return
         time.sleep(0.002)
-    raise RuntimeError(f"{what}: not within {seconds} s")
+    raise RuntimeError(f"timed out after {seconds} s waiting for {what}")
 
 
 class Server:
-    """One process. Kind: `reference` (BENCH_REFERENCE) or `perdure` (BENCH_PERDURE)."""
+    """One process. Its kind is `reference`, `baseline` or `perdure`; BENCH_<KIND> names the binary."""
 
     def __init__(self, kind, number=0, peers=(), env=None):
         self.kind, self.number, self.peers, self.env = kind, number, peers, env or {}
@@ -57,14 +57,15 @@ class Server:
         if fresh:
             shutil.rmtree(self.folder, ignore_errors=True)
         os.makedirs(self.folder, exist_ok=True)
-        command, env = self._perdure() if self.kind == "perdure" else self._reference()
+        command, env = self._reference() if self.kind == "reference" else self._perdure()
         with open(self.folder + ".log", "ab") as log:
             self.began, self.began_wall = time.monotonic(), time.time()
             self.process = subprocess.Popen(command, env=os.environ | env | self.env, stdout=log,
                                             stderr=log, start_new_session=True)
 
     def _perdure(self):
-        command = [os.environ["BENCH_PERDURE"], "serve", "--data-dir", self.folder, "--log-level", "warn",
+        command = [os.environ[f"BENCH_{self.kind.upper()}"], "serve",
+                   "--data-dir", self.folder, "--log-level", "warn",
                    "--node-name", f"n{self.number}"]
         for kind in ("ingress", "admin", "node"):
             command += [f"--{kind}", self.address(kind)]
@@ -109,21 +110,21 @@ class Server:
     def wait_healthy(self):
         """Returns how long that took since its start, in ms, as the next does."""
         for kind, path in (("admin", "/health"), ("ingress", "/restate/health")):
-            until(lambda: self._is_alive() and self.ask(kind, "GET", path)[0] == 200, 120, f"{self.folder} healthy")
+            until(lambda: self._is_alive() and self.ask(kind, "GET", path)[0] == 200, 120, f"{self.folder} to be healthy")
         return self.since_start_ms()
 
     def wait_first_answer(self):
-        until(lambda: self.ask("ingress", "POST", "/Bench/echo", '"up"') == (200, b'"up"'), 60, "first answer")
+        until(lambda: self.ask("ingress", "POST", "/Bench/echo", '"up"') == (200, b'"up"'), 60, "the first response")
         return self.since_start_ms()
 
     def _is_alive(self):
         if self.process.poll() is not None:
-            raise RuntimeError(f"the server ended with {self.process.returncode}; see {self.folder}.log")
+            raise RuntimeError(f"the server exited with code {self.process.returncode}; see {self.folder}.log")
         return True
 
     def register(self):
         body = json.dumps({"uri": f"http://127.0.0.1:{SERVICE_PORT}"})
-        until(lambda: self.ask("admin", "POST", "/deployments", body)[0] in (200, 201), 30, "registration")
+        until(lambda: self.ask("admin", "POST", "/deployments", body)[0] in (200, 201), 30, "the deployment to be registered")
 
     def kill(self):
         os.killpg(self.process.pid, signal.SIGKILL)
@@ -172,7 +173,7 @@ def service():
         return True
 
     try:
-        until(listens, 5, "the service listens")
+        until(listens, 5, "the service to listen")
         yield process
     finally:
         process.kill()
@@ -197,7 +198,7 @@ def begin_load(target, scenario, in_flight, **options):
 def end_load(process):
     said = process.communicate()[0]
     if process.returncode != 0:
-        raise RuntimeError(f"bench-driver ended with {process.returncode}")
+        raise RuntimeError(f"bench-driver exited with code {process.returncode}")
     return json.loads(said)
 
 

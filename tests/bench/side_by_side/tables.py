@@ -1,5 +1,7 @@
 """What was measured, as Markdown: medians over the rounds, and the range that they lie in."""
+import math
 import statistics
+from collections.abc import Iterator
 
 DISTURBED = 0.3  # cores that others used meanwhile
 
@@ -16,7 +18,7 @@ def problems(cell):
 
 def of_servers(rounds):
     """Those that were started and measured at rest."""
-    columns = {"healthy after ms": "healthy_ms", "first answer after ms": "first_answer_ms",
+    columns = {"healthy after ms": "healthy_ms", "first response after ms": "first_answer_ms",
                "idle CPU %": "idle_cpu_percent", "idle MB": "idle_mb", "threads": "threads", "MB at the end": "end_mb"}
     yield "| server | " + " | ".join(columns) + " |"
     yield "|---" * (len(columns) + 1) + "|"
@@ -28,7 +30,7 @@ def of_servers(rounds):
 
 def of_cells(rounds):
     """By kind of work; the first server is what the others are compared with."""
-    yield "| work | in flight | server | per second | p50 ms | p99 ms | CPU s per 1,000 | peak MB | flushes each | problems |"
+    yield "| workload | in flight | server | per second | p50 ms | p99 ms | CPU s per 1,000 | peak MB | flushes per request | errors |"
     yield "|---" * 10 + "|"
     cells = [cell | {"server": each["server"]} for each in rounds for cell in each["cells"]]
     for work in dict.fromkeys((cell["work"], cell["concurrency"]) for cell in cells):
@@ -42,3 +44,22 @@ def of_cells(rounds):
             rps, *others = (spread([cell[name] for cell in quiet], digits) for name, digits in columns)
             yield (f"| {work[0]} | {work[1]} | {server} | {rps} ×{rate / base:.1f} | {' | '.join(others)} | "
                    f"{sum(map(problems, own))} |")
+
+
+def of_changes(rounds: list[dict]) -> Iterator[str]:
+    """Compares `perdure` with `baseline` round by round, so that slow drift of the machine cancels out."""
+    old, new = ([each for each in rounds if each["server"] == server] for server in ("baseline", "perdure"))
+    pairs: dict[tuple[str, int], list[tuple[dict, dict]]] = {}
+    for old_round, new_round in zip(old, new, strict=False):  # an interrupted run may lack half a round
+        for before, after in zip(old_round["cells"], new_round["cells"], strict=True):
+            pairs.setdefault((before["work"], before["concurrency"]), []).append((before, after))
+    if not pairs:
+        return
+    yield "perdure divided by baseline, median (range) over the rounds:\n"
+    yield "| workload | in flight | throughput | CPU per request | rounds | rounds disturbed by other load |"
+    yield "|---" * 6 + "|"
+    for (work, in_flight), cells in pairs.items():
+        rate, cpu = (spread([after[name] / before[name] if before[name] else math.nan for before, after in cells], 3)
+                     for name in ("rps", "cpu_s_per_1k"))
+        disturbed = sum(any(cell["other_cores"] > DISTURBED for cell in pair) for pair in cells)
+        yield f"| {work} | {in_flight} | {rate} | {cpu} | {len(cells)} | {disturbed} |"

@@ -24,32 +24,35 @@ Target target_of(const std::string& text) {
 Options parse(int argc, char** argv) {
   Options told;
   std::vector<std::string> targets;
-  CLI::App app("Asks a server for as much as it can do, and checks every answer.");
-  app.add_option("--targets", targets, "host:port, several with commas")
+  CLI::App app("Sends load to a server and checks every response.");
+  app.add_option("--targets", targets, "Comma-separated host:port pairs")
       ->required()
       ->delimiter(',');
-  app.add_option("--scenario", told.scenario_name, "What is asked for")
+  app.add_option("--scenario", told.scenario_name, "The workload")
       ->required()
       ->check(CLI::IsMember(scenarios));
   app.add_option("--concurrency", told.concurrency, "Requests in flight");
   app.add_option("--conns", told.connections, "Connections");
-  app.add_option("--seconds", told.seconds, "Measured, after the warm-up");
-  app.add_option("--warmup", told.warmup, "Seconds before");
-  app.add_option("--drain", told.drain, "Seconds in which what is in flight may end");
-  app.add_option("--requests", told.requests, "So many, instead of a time");
-  app.add_option("--keys", told.keys, "add: objects");
-  app.add_option("--payload", told.payload, "echo: bytes");
-  app.add_option("--steps", told.steps, "steps: how many");
-  app.add_option("--sleep-ms", told.sleep_ms, "sleep: how long");
-  app.add_option("--timeline", told.timeline_ms, "Right answers in each so many milliseconds");
-  app.add_option("--run-id", told.run_id, "Begins the names of keys, so that runs share none");
-  app.add_option("--dump-expected", told.dump_expected, "add: what the keys must have afterwards");
-  app.add_option("--expected", told.expected, "readback: such a file");
+  app.add_option("--seconds", told.seconds, "Seconds to measure, after the warm-up");
+  app.add_option("--warmup", told.warmup, "Seconds of warm-up");
+  app.add_option("--drain", told.drain, "Seconds to wait for requests in flight at the end");
+  app.add_option("--requests", told.requests,
+                 "Stop after this many requests, instead of --seconds");
+  app.add_option("--keys", told.keys, "add: number of objects");
+  app.add_option("--payload", told.payload, "echo: size of the body in bytes");
+  app.add_option("--steps", told.steps, "steps: number of steps");
+  app.add_option("--sleep-ms", told.sleep_ms, "sleep: duration in milliseconds");
+  app.add_option("--timeline", told.timeline_ms,
+                 "Count correct responses per interval of this many ms");
+  app.add_option("--run-id", told.run_id, "Prefix of the keys, so that runs share none");
+  app.add_option("--dump-expected", told.dump_expected,
+                 "add: write the expected values to this file");
+  app.add_option("--expected", told.expected, "readback: a file from --dump-expected");
   app.add_flag("--idempotency", told.idempotency, "Each request has an idempotency key");
-  app.add_flag("--retry", told.retry, "What fails is sent again under the same key");
-  app.add_flag("--verify", told.verify, "add: reads all keys in the end");
+  app.add_flag("--retry", told.retry, "Retry failed requests with the same idempotency key");
+  app.add_flag("--verify", told.verify, "add: read all keys back at the end");
   app.add_flag("--quickack", told.quickack,
-               "Acknowledges at once: tells whether a tail of 40 ms is Nagle's; not for measuring");
+               "Set TCP_QUICKACK, to check whether Nagle's algorithm causes a 40 ms tail");
   try {
     app.parse(argc, argv);
     for (const std::string& text : targets) told.targets.push_back(target_of(text));
