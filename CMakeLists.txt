@@ -1,6 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(perdure VERSION 0.1.0 LANGUAGES C CXX)
 include(cmake/build.cmake)  # flags, sanitizers, libraries, room(), tests()
+include(cmake/beast.cmake)
 
 # The house.  A room is a folder, a library and a namespace of the same name; ON is
 # all that its files may include of ours (tests/layers.py holds us to it), USES the
@@ -19,7 +20,7 @@ room(engine/wire       ON engine/base USES crypto json)
 room(faults            ON engine/base engine/io)
 # floor 2: mechanisms, each ignorant of the others
 room(engine/raft       ON engine/base engine/wire)
-room(engine/http       ON engine/base engine/io USES nghttp2 http_parser)
+room(engine/http       ON engine/base engine/io USES nghttp2 beast)
 room(engine/wal        ON engine/base engine/io)
 room(engine/rocks      ON engine/base engine/io USES rocksdb)
 room(engine/log        ON engine/base engine/io engine/wire engine/wal)

@@ -101,7 +101,7 @@ void H1Client::let_go() {
   if (!broken_ && phase_ == Phase::over && out_over_ && input_.empty())
     close();
   else
-    break_all({Code::cancelled, "the call was given up"});
+    break_all({Code::cancelled, "the caller abandoned the HTTP request"});
   check_over();
 }
 
@@ -211,7 +211,7 @@ std::size_t H1Client::parse(std::string_view input) {
       if (phase_ == Phase::body) break;
     } else {
       if (!rest.empty() && !held_) {
-        break_all({Code::failed, "bytes that nobody asked for"});
+        break_all({Code::failed, "the server sent bytes while no request was pending"});
       }
       break;
     }
@@ -223,7 +223,9 @@ std::size_t H1Client::parse_head(std::string_view input) {
   const auto found = scanner_.scan(input);
   const std::size_t size = found == HeadScanner::Found::head ? scanner_.size() : input.size();
   if (size > client_.limits.head_bytes || found == HeadScanner::Found::folded_line) {
-    break_all({Code::failed, "malformed or too large head of an answer"});
+    break_all(
+        {Code::failed, "invalid HTTP response: a header line is folded, or the headers exceed " +
+                           std::to_string(client_.limits.head_bytes) + " bytes"});
     return 0;
   }
   if (found == HeadScanner::Found::nothing) return 0;
@@ -234,7 +236,7 @@ std::size_t H1Client::parse_head(std::string_view input) {
     return 0;
   }
   if (parsed->response.status == 101) {
-    break_all({Code::failed, "the server switched protocols unasked"});
+    break_all({Code::failed, "invalid HTTP response: status 101, but no upgrade was requested"});
     return 0;
   }
   if (parsed->response.status < 200) return size;  // interim: the one that counts comes
@@ -250,7 +252,9 @@ std::size_t H1Client::parse_body(std::string_view input) {
   const std::size_t before = in_.size();
   const std::size_t used = body_.read(input, in_.bytes(), client_.limits.body_buffer_bytes);
   if (in_.size() > before) in_.wake();
-  if (body_.malformed()) break_all({Code::failed, "malformed chunk in an answer"});
+  if (body_.malformed()) {
+    break_all({Code::failed, "invalid HTTP response: malformed chunk in the body"});
+  }
   if (body_.over()) {
     phase_ = Phase::over;
     in_.end();

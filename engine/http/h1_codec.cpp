@@ -1,13 +1,21 @@
 #include "engine/http/h1_codec.h"
 
-#include <http_parser.h>
+// cmake/beast.cmake compiles the parser.
+#define BOOST_BEAST_SEPARATE_COMPILATION
+// Leaves out Boost's unused adapter to std::error_code, which has a mutex and static variables.
+#define BOOST_NO_CXX11_HDR_SYSTEM_ERROR
 
 #include <algorithm>
 #include <array>
+#include <boost/beast/http/basic_parser.hpp>
+#include <boost/beast/http/error.hpp>
 #include <charconv>
+#include <functional>
+#include <limits>
 #include <optional>
 #include <vector>
 
+#include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/http/headers.h"
 
@@ -16,53 +24,145 @@ namespace {
 
 constexpr std::size_t overhead_max = 16 * 1024;  // chunk extensions and trailers of a body
 
-// What http-parser found, as views into the head.
+namespace beast = boost::beast;
+
+// What Beast found in a head, as views into its bytes.
 struct Fields {
   struct Line {
     std::string_view name, value;
   };
-  std::string_view target;
+  beast::error_code error;  // if set, the other members hold what came before the error
+  beast::http::verb verb = beast::http::verb::unknown;
+  std::string_view method, target;
+  int status = 0;
+  bool version_1_0 = false;
   std::vector<Line> lines;
-  bool complete = false;
 };
 
-Fields& fields_of(http_parser* parser) { return *static_cast<Fields*>(parser->data); }
+// Beast's parser, for the head only. It guarantees that the version is 1.0 or 1.1, that names
+// are tokens, and that values are trimmed and hold no control character but tab. It takes a
+// little over 4 KiB of the fiber's stack.
+template <bool is_request>
+class HeadParser final : private beast::http::basic_parser<is_request> {
+ public:
+  static Fields parse(std::string_view head) {
+    HeadParser parser(head);
+    Fields& fields = parser.fields_;
+    const std::size_t used =
+        parser.put(boost::asio::const_buffer(head.data(), head.size()), fields.error);
+    if (!fields.error && used != head.size()) fields.error = beast::http::error::unexpected_body;
+    return std::move(fields);
+  }
 
-// A piece of text, glued to the piece before it.
-void grow(std::string_view& text, const char* at, std::size_t size) {
-  text =
-      text.empty() ? std::string_view(at, size) : std::string_view(text.data(), text.size() + size);
-}
+ private:
+  using Text = beast::string_view;
+  using Failure = beast::error_code;
 
-int on_target(http_parser* parser, const char* at, std::size_t size) {
-  grow(fields_of(parser).target, at, size);
-  return 0;
-}
-int on_name(http_parser* parser, const char* at, std::size_t size) {
-  fields_of(parser).lines.push_back({std::string_view(at, size), {}});
-  return 0;
-}
-int on_value(http_parser* parser, const char* at, std::size_t size) {
-  grow(fields_of(parser).lines.back().value, at, size);
-  return 0;
-}
-int on_complete(http_parser* parser) {
-  fields_of(parser).complete = true;
-  return 1;  // what follows is read by BodyReader
-}
+  explicit HeadParser(std::string_view head) : head_(head) {
+    this->header_limit(std::numeric_limits<std::uint32_t>::max());  // callers have their own
+    this->skip(true);  // BodyReader reads the body, so Beast's limit on it must not apply
+    fields_.lines.reserve(16);
+  }
 
-constexpr http_parser_settings settings = {
-    .on_message_begin = nullptr,
-    .on_url = on_target,
-    .on_status = nullptr,
-    .on_header_field = on_name,
-    .on_header_value = on_value,
-    .on_headers_complete = on_complete,
-    .on_body = nullptr,
-    .on_message_complete = nullptr,
-    .on_chunk_header = nullptr,
-    .on_chunk_complete = nullptr,
+  static std::string_view view(Text text) { return {text.data(), text.size()}; }
+
+  void on_request_impl(beast::http::verb verb, Text method, Text target, int version,
+                       Failure&) override {
+    fields_.verb = verb;
+    fields_.method = view(method);
+    fields_.target = view(target);
+    fields_.version_1_0 = version == 10;
+  }
+  void on_response_impl(int status, Text, int version, Failure&) override {
+    fields_.status = status;
+    fields_.version_1_0 = version == 10;
+  }
+  void on_field_impl(beast::http::field, Text name, Text value, Failure& error) override {
+    // Beast joins folded lines in a buffer on its stack, which a view must not outlive.
+    const std::less<> before;
+    if (before(value.data(), head_.data()) || !before(value.data(), head_.data() + head_.size())) {
+      error = beast::http::error::bad_obs_fold;
+      return;
+    }
+    fields_.lines.push_back({view(name), view(value)});
+  }
+  void on_header_impl(Failure&) override {}
+  void on_finish_impl(Failure&) override {}
+  void on_body_init_impl(const boost::optional<std::uint64_t>&, Failure&) override {
+    UNREACHABLE();
+  }
+  std::size_t on_body_impl(Text, Failure&) override { UNREACHABLE(); }
+  void on_chunk_header_impl(std::uint64_t, Text, Failure&) override { UNREACHABLE(); }
+  std::size_t on_chunk_body_impl(std::uint64_t, Text, Failure&) override { UNREACHABLE(); }
+
+  std::string_view head_;
+  Fields fields_;
 };
+
+// Rewrites the two forms that RFC 9112 section 2.2 lets a recipient accept and Beast does not:
+// empty lines before the first line, and lines that end in a bare LF.
+std::string with_strict_lines(std::string_view head) {
+  std::string strict;
+  for (std::size_t end = head.find('\n'); end != std::string_view::npos; end = head.find('\n')) {
+    std::string_view line = head.substr(0, end);
+    head.remove_prefix(end + 1);
+    if (line.ends_with('\r')) line.remove_suffix(1);
+    if (!line.empty() || !strict.empty()) strict.append(line).append("\r\n");
+  }
+  return strict.append(head);
+}
+
+// Beast wants exactly one space on each side of the status code. Some servers send several
+// before it, or none after it when they give no reason phrase.
+void respace_status_line(std::string& head) {
+  constexpr std::size_t code_at = std::string_view("HTTP/1.1 ").size();
+  constexpr std::size_t code_end = code_at + 3;
+  if (head.size() <= code_end) return;
+  head.erase(code_at, head.find_first_not_of(' ', code_at) - code_at);
+  if (head.size() > code_end && head[code_end] == '\r') head.insert(code_end, " ");
+}
+
+constexpr BadHead unknown_method{400, "the request method is unknown"};
+constexpr BadHead bad_target{400, "the request target is not a path, an absolute URL or *"};
+constexpr BadHead bad_version{505, "the HTTP version is not 1.0 or 1.1"};
+constexpr BadHead bad_length{400, "Content-Length is not a single decimal number"};
+constexpr BadHead bad_encoding{501, "Transfer-Encoding is not a single 'chunked'"};
+constexpr BadHead length_and_encoding{400, "both Content-Length and Transfer-Encoding are set"};
+
+// Explains an error of Beast that comes after the first line.
+BadHead header_error(const Fields& fields) {
+  using beast::http::error;
+  const auto has = [&fields](std::string_view name) {
+    return std::ranges::any_of(fields.lines, [name](const Fields::Line& line) {
+      return equals_ignoring_case(line.name, name);
+    });
+  };
+  if (fields.error == error::bad_transfer_encoding) {
+    return has("content-length") ? length_and_encoding : bad_encoding;
+  }
+  if (fields.error == error::bad_content_length) {
+    return has("transfer-encoding") ? length_and_encoding : bad_length;
+  }
+  if (fields.error == error::bad_field) return {400, "a header name is not a token and a colon"};
+  if (fields.error == error::bad_value) return {400, "a header value has an invalid character"};
+  return {400, "the header lines are malformed"};
+}
+
+// Explains why Beast refused the request line at the start of `head`.
+BadHead request_line_error(std::string_view head) {
+  const std::string_view line = head.substr(0, head.find("\r\n"));
+  const std::string_view method = line.substr(0, line.find(' '));
+  if (beast::http::string_to_verb({method.data(), method.size()}) == beast::http::verb::unknown) {
+    return unknown_method;
+  }
+  const auto spaces = std::ranges::count(line, ' ');
+  const bool version_0_9 = spaces == 1;
+  const std::string_view last_word = line.substr(line.rfind(' ') + 1);
+  const bool other_version = spaces == 2 && last_word.starts_with("HTTP/") &&
+                             last_word != "HTTP/1.0" && last_word != "HTTP/1.1";
+  if (version_0_9 || other_version) return bad_version;
+  return {400, "the request line is not a method, a target and a version"};
+}
 
 std::optional<std::uint64_t> parse_length(std::string_view text) {
   const std::optional<std::uint64_t> number = number_in(text);
@@ -85,10 +185,7 @@ struct Sorted {
 std::expected<Sorted, BadHead> sort(const std::vector<Fields::Line>& lines) {
   Sorted sorted;
   sorted.headers.reserve(lines.size());
-  for (const auto& [raw_name, raw_value] : lines) {
-    const std::string_view value = without_blanks(raw_value);
-    if (!is_token(raw_name)) return std::unexpected(BadHead{400, "bad header name"});
-    if (!is_header_value(value)) return std::unexpected(BadHead{400, "bad header value"});
+  for (const auto& [raw_name, value] : lines) {
     std::string name(raw_name);
     make_lower(name);
     if (name == "host") {
@@ -105,12 +202,12 @@ std::expected<Sorted, BadHead> sort(const std::vector<Fields::Line>& lines) {
       });
     } else if (name == "transfer-encoding") {
       if (sorted.encoded || !equals_ignoring_case(value, "chunked")) {
-        return std::unexpected(BadHead{501, "transfer-encoding is not chunked"});
+        return std::unexpected(bad_encoding);
       }
       sorted.encoded = sorted.chunked = true;
     } else if (name == "content-length") {
       const auto length = parse_length(value);
-      if (!length || sorted.length) return std::unexpected(BadHead{400, "bad content-length"});
+      if (!length || sorted.length) return std::unexpected(bad_length);
       sorted.length = length;
       sorted.headers.push_back({.name = std::move(name), .value = std::string(value)});
     } else if (name == "expect") {
@@ -125,9 +222,7 @@ std::expected<Sorted, BadHead> sort(const std::vector<Fields::Line>& lines) {
     return header.name != "content-length" &&
            std::ranges::binary_search(sorted.of_connection, header.name);
   });
-  if (sorted.encoded && sorted.length) {
-    return std::unexpected(BadHead{400, "both content-length and transfer-encoding"});
-  }
+  if (sorted.encoded && sorted.length) return std::unexpected(length_and_encoding);
   return sorted;
 }
 
@@ -135,18 +230,31 @@ bool persists(const Sorted& sorted, bool version_1_0) {
   return !sorted.close && (!version_1_0 || sorted.keep_alive);
 }
 
-// "http://host/path" names its authority itself.
-void take_apart(std::string_view whole, io::Request& request) {
-  const std::size_t scheme = whole.find("://");
-  if (whole.starts_with('/') || scheme == std::string_view::npos) {
+bool is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
+
+// The characters of RFC 3986 section 3.2, with at most one '@'.
+bool is_authority(std::string_view text) {
+  constexpr std::string_view others = "0123456789-._~%!$&'()*+,;=:@[]";
+  return std::ranges::count(text, '@') <= 1 &&
+         std::ranges::all_of(text, [others](char c) { return is_letter(c) || others.contains(c); });
+}
+
+// Sets the target, and for "http://host/path" also the authority. Beast accepts any word as a
+// target; this returns false unless it is a path, an absolute URL or "*".
+bool take_apart(std::string_view whole, io::Request& request) {
+  if (whole.starts_with('/') || whole == "*") {
     request.target = whole;
-    return;
+    return true;
   }
+  const std::size_t scheme = whole.find("://");
+  if (scheme == 0 || scheme == std::string_view::npos) return false;
+  if (!std::ranges::all_of(whole.substr(0, scheme), is_letter)) return false;
   const std::string_view rest = whole.substr(scheme + 3);
   const std::size_t path = std::min(rest.find_first_of("/?"), rest.size());
   request.authority = rest.substr(0, path);
   request.target = rest.substr(path);
   if (!request.target.starts_with('/')) request.target.insert(0, "/");
+  return !rest.empty() && is_authority(request.authority);
 }
 
 bool is_hex(char c) {
@@ -175,39 +283,38 @@ HeadScanner::Found HeadScanner::scan(std::string_view input) {
 }
 
 std::expected<H1Request, BadHead> parse_request(std::string_view head) {
-  Fields fields;
-  fields.lines.reserve(16);
-  http_parser parser;
-  http_parser_init(&parser, HTTP_REQUEST);
-  parser.data = &fields;
-  http_parser_execute(&parser, &settings, head.data(), head.size());
-  const auto error = HTTP_PARSER_ERRNO(&parser);
-  if (error == HPE_HEADER_OVERFLOW) return std::unexpected(BadHead{431, "head too large"});
-  if (error == HPE_INVALID_VERSION) return std::unexpected(BadHead{505, "bad version"});
-  if (error != HPE_OK || !fields.complete) return std::unexpected(BadHead{400, "malformed head"});
-  if (parser.http_major != 1 || parser.http_minor > 1) {
-    return std::unexpected(BadHead{505, "not http/1.0 or 1.1"});
+  std::string strict;  // `fields` may point into it
+  Fields fields = HeadParser<true>::parse(head);
+  if (fields.error) {
+    strict = with_strict_lines(head);
+    fields = HeadParser<true>::parse(strict);
+    if (fields.method.empty()) return std::unexpected(request_line_error(strict));
   }
-  const auto method = static_cast<http_method>(parser.method);
-  if (method == HTTP_CONNECT) return std::unexpected(BadHead{501, "connect is not supported"});
-  if (!is_target(fields.target)) return std::unexpected(BadHead{400, "bad request target"});
+  if (fields.verb == beast::http::verb::unknown) return std::unexpected(unknown_method);
+  if (fields.error) return std::unexpected(header_error(fields));
+  if (fields.verb == beast::http::verb::connect) {
+    return std::unexpected(BadHead{501, "the CONNECT method is not supported"});
+  }
 
   auto sorted = sort(fields.lines);
   if (!sorted) return std::unexpected(sorted.error());
-  const bool version_1_0 = parser.http_minor == 0;
+  const bool version_1_0 = fields.version_1_0;
   const bool host_missing = sorted->hosts == 0 && !version_1_0;
-  if (host_missing || sorted->hosts > 1)
-    return std::unexpected(BadHead{400, "not one host header"});
-  if (!sorted->host.empty() && !is_target(sorted->host)) {
-    return std::unexpected(BadHead{400, "bad host header"});
+  if (host_missing || sorted->hosts > 1) {
+    return std::unexpected(BadHead{400, "the Host header is missing or repeated"});
   }
-  if (sorted->chunked && version_1_0) return std::unexpected(BadHead{400, "chunked in http/1.0"});
-  if (sorted->expects_other) return std::unexpected(BadHead{417, "unknown expectation"});
+  if (!sorted->host.empty() && !is_target(sorted->host)) {
+    return std::unexpected(BadHead{400, "the Host header contains whitespace"});
+  }
+  if (sorted->chunked && version_1_0) {
+    return std::unexpected(BadHead{400, "a chunked body needs HTTP/1.1"});
+  }
+  if (sorted->expects_other) return std::unexpected(BadHead{417, "Expect is not '100-continue'"});
 
   H1Request request;
-  request.request.method = http_method_str(method);
+  request.request.method = fields.method;
   request.request.authority = std::move(sorted->host);
-  take_apart(fields.target, request.request);
+  if (!take_apart(fields.target, request.request)) return std::unexpected(bad_target);
   request.request.headers = std::move(sorted->headers);
   request.body = sorted->chunked ? BodyLength{BodyLength::Kind::chunked, 0}
                                  : BodyLength{BodyLength::Kind::known, sorted->length.value_or(0)};
@@ -218,23 +325,26 @@ std::expected<H1Request, BadHead> parse_request(std::string_view head) {
 }
 
 Result<H1Response> parse_response(std::string_view head, bool to_head) {
-  Fields fields;
-  fields.lines.reserve(16);
-  http_parser parser;
-  http_parser_init(&parser, HTTP_RESPONSE);
-  parser.data = &fields;
-  http_parser_execute(&parser, &settings, head.data(), head.size());
-  if (HTTP_PARSER_ERRNO(&parser) != HPE_OK || !fields.complete) {
-    return fail(Code::failed, "malformed head of an answer");
+  const auto invalid = [](std::string_view why) {
+    return fail(Code::failed, "invalid HTTP response: " + std::string(why));
+  };
+  std::string strict;  // `fields` may point into it
+  Fields fields = HeadParser<false>::parse(head);
+  if (fields.error) {
+    strict = with_strict_lines(head);
+    respace_status_line(strict);
+    fields = HeadParser<false>::parse(strict);
   }
-  if (parser.http_major != 1) return fail(Code::failed, "answer is not http/1");
+  if (fields.status < 100) {
+    return invalid("the first line is not HTTP/1.0 or HTTP/1.1 and a status from 100 to 999");
+  }
+  if (fields.error) return invalid(header_error(fields).why);
   auto sorted = sort(fields.lines);
-  if (!sorted) return fail(Code::failed, "answer: " + std::string(sorted.error().why));
+  if (!sorted) return invalid(sorted.error().why);
   H1Response response;
-  response.response.status = static_cast<int>(parser.status_code);
-  if (response.response.status < 100) return fail(Code::failed, "answer with a bad status");
+  response.response.status = fields.status;
   response.response.headers = std::move(sorted->headers);
-  response.keep_alive = persists(*sorted, parser.http_minor == 0);
+  response.keep_alive = persists(*sorted, fields.version_1_0);
   if (to_head || has_no_body(response.response.status)) {
     response.body = {};
   } else if (sorted->chunked) {

@@ -1,7 +1,7 @@
 // engine/http/h1_codec.h
 //
 // HTTP/1.1 messages as values: where a head ends, what it says, where its body ends.
-// Heads are parsed by http-parser once they are complete.  Around it stand the checks
+// Heads are parsed by Boost.Beast once they are complete.  Around it stand the checks
 // that keep two parsers of one byte stream from disagreeing (request smuggling):
 //
 //     content-length and transfer-encoding together     refused
@@ -65,6 +65,7 @@ struct BadHead {
   std::string_view why;
 };
 
+// `head` is one that HeadScanner found, which is where folded lines are refused.
 std::expected<H1Request, BadHead> parse_request(std::string_view head);
 // `to_head`: it answers a HEAD request, so no body follows whatever it says.
 Result<H1Response> parse_response(std::string_view head, bool to_head);

@@ -91,8 +91,8 @@ std::size_t H1Server::parse_head(std::string_view input) {
   if (head_begun_ == io::never) head_begun_ = context_.fibers.now();
   const auto found = scanner_.scan(input);
   const std::size_t size = found == HeadScanner::Found::head ? scanner_.size() : input.size();
-  if (found == HeadScanner::Found::folded_line) return refuse(400, "folded header line"), 0;
-  if (size > server_.limits.head_bytes) return refuse(431, "head too large"), 0;
+  if (found == HeadScanner::Found::folded_line) return refuse(400, "a header line is folded"), 0;
+  if (size > server_.limits.head_bytes) return refuse(431, "the request headers are too large"), 0;
   if (found == HeadScanner::Found::nothing) return 0;
   auto request = parse_request(input.substr(0, size));
   if (!request) return refuse(request.error().status, request.error().why), 0;
@@ -111,12 +111,12 @@ std::size_t H1Server::parse_body(std::string_view input) {
     in_.end();
     phase_ = Phase::answer;
   } else if (body_.malformed()) {
-    in_.break_off({Code::failed, "malformed chunk"});
+    in_.break_off({Code::failed, "malformed chunk in the request body"});
     context_.fibers.cancel(fiber_);
     if (started_)
-      break_all({Code::failed, "malformed chunk"});
+      break_all({Code::failed, "malformed chunk in the request body"});
     else
-      refuse(400, "malformed chunk");
+      refuse(400, "malformed chunk in the request body");
   }
   return used;
 }
@@ -167,7 +167,7 @@ void H1Server::serve() {
   }
   serving_ = false;
   input_shrank_.wake();  // the reader waits only while somebody serves
-  if (!answered_) break_all({Code::failed, "nobody answered"});
+  if (!answered_) break_all({Code::failed, "the HTTP handler returned without a response"});
   end_exchange();
   check_over();
 }
@@ -257,7 +257,9 @@ Result<void> H1Server::write(std::string_view bytes, Instant deadline) {
   const std::size_t limit = server_.limits.body_buffer_bytes;
   while (!bytes.empty()) {
     if (broken_) return std::unexpected(*broken_);
-    if (answered_) return fail(Code::failed, "the answer was given by the server itself");
+    if (answered_) {
+      return fail(Code::failed, "cannot write the response body: the response is already complete");
+    }
     if (bodiless()) return {};
     if (pending_.size() >= limit) {
       TRY_VOID(pending_shrank_.wait(deadline));
@@ -284,7 +286,7 @@ void H1Server::finish() {
 
 void H1Server::reset() {
   started_ = answered_ = true;
-  break_all({Code::failed, "stream was reset by the server"});
+  break_all({Code::failed, "the server reset the connection"});
 }
 
 // --- the link ---
@@ -325,7 +327,7 @@ void H1Server::deadline_passed() {
   if (phase_ != Phase::head || context_.fibers.now() < next_deadline()) return;
   if (head_begun_ == io::never) return close();
   context_.trace.count("http.heads.too_slow");
-  refuse(408, "head took too long");
+  refuse(408, "timed out reading the request headers");
 }
 
 void H1Server::client_left() {

@@ -122,7 +122,7 @@ void H2Client::send_head(CallStream& stream) {
     fields_.push_back({"content-length", stream.length_text});
   }
   if (submit_request(stream, fields_, body)) return;
-  const Error why{Code::retry_later, "the connection takes no more streams"};
+  const Error why{Code::retry_later, "the HTTP/2 connection accepts no new streams"};
   stream.closed = true;
   stream.in.break_off(why);
   stream.out.break_off(why);
@@ -163,7 +163,8 @@ void H2Client::header(H2Stream& stream, std::string_view name, std::string_view 
 void H2Client::head_ends(H2Stream& stream) {
   io::Response& response = static_cast<CallStream&>(stream).response;
   if (stream.head_too_large) {
-    stream.in.break_off({Code::failed, "head of the answer is too large"});
+    stream.in.break_off({Code::failed, "invalid HTTP response: the headers exceed " +
+                                           std::to_string(client_.limits.head_bytes) + " bytes"});
     return submit_reset(stream, H2Error::enhance_your_calm);
   }
   if (response.status < 200) {  // an interim answer: the one that counts is still to come
@@ -198,7 +199,7 @@ void H2Client::deadline_passed() {
   if (ping_sent_ != io::never) {
     if (now >= ping_sent_ + client_.limits.ping_answer) {
       context_.trace.count("http.pings.unanswered");
-      break_all({Code::failed, "the server does not answer a ping"});
+      break_all({Code::failed, "timed out waiting for the server to answer an HTTP/2 PING"});
     }
   } else if (streams() == 0) {
     if (now >= idle_since_ + client_.limits.idle) terminate(H2Error::no_error);

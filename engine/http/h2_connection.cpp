@@ -40,8 +40,8 @@ nghttp2_nv native(std::string_view name, std::string_view value) {
 Error reset_error(std::uint32_t code) {
   const auto error = static_cast<H2Error>(code);
   if (error == H2Error::refused_stream)
-    return {Code::retry_later, "the other side refused the stream"};
-  return {Code::failed, "stream was reset: " + std::string(name_of(error))};
+    return {Code::retry_later, "the peer refused the HTTP/2 stream"};
+  return {Code::failed, "the HTTP/2 stream was reset: " + std::string(name_of(error))};
 }
 
 // A stream has no id until its head goes out.  However the connection ends before that, the
@@ -272,7 +272,7 @@ void H2Connection::run(std::string_view first_bytes) {
 
 // It can hear us still, but nobody there waits for an answer any more.
 void H2Connection::other_side_left() {
-  const Error gone{Code::failed, "the other side closed the connection"};
+  const Error gone{Code::failed, "the peer closed the connection"};
   if (!settings_.server) return break_all(gone);
   input_over_ = true;
   for (const auto& stream : streams_) {

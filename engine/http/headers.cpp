@@ -95,21 +95,33 @@ std::size_t clean_response_headers(io::Headers& headers) {
 }
 
 Result<void> clean_request(io::Request& request) {
-  if (!is_token(request.method)) return fail(Code::invalid, "not a method: " + request.method);
-  if (request.method == "CONNECT") return fail(Code::invalid, "connect is not supported");
+  if (!is_token(request.method)) {
+    return fail(Code::invalid, "invalid HTTP method '" + request.method + "'");
+  }
+  if (request.method == "CONNECT") {
+    return fail(Code::invalid, "the CONNECT method is not supported");
+  }
   const bool all_of_it = request.target == "*";
   if (!all_of_it && !request.target.starts_with('/')) {
-    return fail(Code::invalid, "a target begins with '/'");
+    return fail(Code::invalid, "request target '" + request.target + "' must start with '/'");
   }
-  if (!is_target(request.target)) return fail(Code::invalid, "bad character in target");
+  if (!is_target(request.target)) {
+    return fail(Code::invalid,
+                "request target '" + request.target + "' contains a space or a control character");
+  }
   if (!request.authority.empty() && !is_target(request.authority)) {
-    return fail(Code::invalid, "bad character in authority");
+    return fail(Code::invalid,
+                "host '" + request.authority + "' contains a space or a control character");
   }
   for (io::Header& header : request.headers) {
     make_lower(header.name);
-    if (!is_token(header.name)) return fail(Code::invalid, "not a header name: " + header.name);
+    if (!is_token(header.name)) {
+      return fail(Code::invalid, "invalid HTTP header name '" + header.name + "'");
+    }
     if (!is_header_value(header.value)) {
-      return fail(Code::invalid, "bad character in header " + header.name);
+      return fail(Code::invalid,
+                  "the value of header '" + header.name +
+                      "' contains a control character, or starts or ends with whitespace");
     }
   }
   std::erase_if(request.headers, [](const io::Header& header) {

@@ -31,9 +31,12 @@ Result<std::unique_ptr<io::HttpServer>> HttpOverStreams::serve(std::string_view 
 Result<std::unique_ptr<io::HttpCall>> HttpOverStreams::call(const io::HttpTarget& target,
                                                             io::Request request, Instant deadline) {
   if (target.scheme != "http" && target.scheme != "https") {
-    return fail(Code::invalid, "no such scheme here: " + target.scheme);
+    return fail(Code::invalid, "unsupported URL scheme '" + target.scheme + "': use http or https");
   }
-  if (!is_target(target.authority)) return fail(Code::invalid, "bad authority");
+  if (!is_target(target.authority)) {
+    return fail(Code::invalid, "host '" + target.authority +
+                                   "' is empty, or contains a space or a control character");
+  }
   TRY_VOID(clean_request(request));
   auto [place, is_new] = pools_.try_emplace(target);
   if (is_new) place->second = std::make_unique<Pool>(context_, *client_, target);

@@ -52,7 +52,7 @@ Link::Link(Context& context, io::Group& group, std::unique_ptr<io::Stream> strea
       lingerer_(context.fibers) {}
 
 Result<std::string_view> Link::read(Instant deadline) {
-  if (broken_) return fail(Code::failed, "connection is broken");
+  if (broken_) return fail(Code::failed, "cannot read: the connection has failed");
   if (buffer_ == nullptr) {
     buffer_bytes_ = read_bytes_first;
     buffer_ = std::make_unique_for_overwrite<std::byte[]>(buffer_bytes_);
@@ -127,7 +127,7 @@ void Link::flush(std::string& scratch) {
 
 void Link::continue_in_own_fiber(std::string_view rest) {
   if (group_.cancelled()) {
-    break_off({Code::cancelled, "connection is being closed"});
+    break_off({Code::cancelled, "cannot write: the connection is closing"});
     writing_ = false;
     return leave_off();
   }
@@ -143,7 +143,7 @@ void Link::write_on() {
       break_off(written.error());
     } else if (*written == 0) {
       // Not timed_out: streams keep this error, and nobody's own deadline has passed.
-      break_off({Code::failed, "the other side takes no bytes"});
+      break_off({Code::failed, "timed out writing: the peer has stopped reading"});
     } else if (*written < rest_.size()) {
       rest_.erase(0, *written);
     } else {

@@ -31,7 +31,7 @@ Pool::~Pool() = default;
 
 Result<std::unique_ptr<io::HttpCall>> Pool::call(io::Request request, Instant deadline) {
   while (true) {
-    if (client_.group.cancelled()) return fail(Code::cancelled, "http is being stopped");
+    if (client_.group.cancelled()) return fail(Code::cancelled, "the HTTP client is shutting down");
     if (ClientConnection* const connection = with_room()) {
       return connection->open(std::move(request));
     }
@@ -91,7 +91,7 @@ void Pool::connect(Member& member) {
     // Nothing was sent, so even a connect that timed out leaves nothing in doubt.
     ++failures_;
     last_failure_ = {Code::failed,
-                     "connect to " + target_.authority + ": " + stream.error().detail};
+                     "cannot connect to " + target_.authority + ": " + stream.error().detail};
     context_.trace.count("http.connects.failed");
     changed_.notify_all();
     return forget(member);

@@ -585,7 +585,7 @@ TEST(H2Client, AnAnswerThatIsOnlyATooLargeHeadIsFailed) {
     const auto response = call->response(house.in(5s));
     ASSERT_FALSE(response);
     EXPECT_EQ(response.error().code, Code::failed);
-    EXPECT_EQ(response.error().detail, "head of the answer is too large");
+    EXPECT_EQ(response.error().detail, "invalid HTTP response: the headers exceed 1000 bytes");
   }));
 }
 
