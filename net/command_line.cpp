@@ -277,6 +277,7 @@ HandleSnapshots snapshot_command(const Grammar& grammar) {
 Result<Command> parse_command(std::span<const std::string> arguments,
                               std::span<const std::string> environment, std::string_view version) {
   Grammar grammar(version);
+  if (arguments.size() == 1 && arguments.front() == "help") return Print{help_text(grammar.app)};
   std::vector<std::string> backwards(arguments.rbegin(), arguments.rend());  // as CLI11 takes them
   try {
     grammar.app.parse(backwards);

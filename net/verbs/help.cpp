@@ -159,6 +159,10 @@ std::string usage_error(const CLI::App& command, std::string_view parse_error) {
     message = unknown_argument(command, unknown.front());
   } else if (command.get_require_subcommand_min() > 0) {
     message = "missing subcommand";
+  } else if (message.ends_with(" missing")) {  // CLI11 writes "--flag: 1 required N missing".
+    message = message.substr(0, message.find(':')) + " needs a value";
+  } else if (message.starts_with("Could not convert: ")) {
+    message.replace(0, message.find(':'), "invalid value");
   }
   return message + "; see '" + path_of(command) + " --help'";
 }

@@ -23,7 +23,8 @@ std::string reason(const Answer& answer) {
   if (body && body->is_object() && body->contains("message") && (*body)["message"].is_string()) {
     return (*body)["message"].get<std::string>();
   }
-  return "HTTP status " + std::to_string(answer.status);
+  return "unexpected HTTP status " + std::to_string(answer.status) +
+         "; check that --node is the server's node address (port 5122 by default)";
 }
 
 void take_tls(CLI::App* verb, TlsFiles& into) {
@@ -53,8 +54,13 @@ std::expected<Answer, int> ask(Question question) {
   Result<Answer> answer = call(question.node, std::move(question.request), question.body,
                                question.within, *credentials);
   if (!answer) {
+    // Each layer adds the address to a connection error; keep only the system's reason.
+    std::string& detail = answer.error().detail;
+    const std::string prefix = "connecting to " + question.node + ": ";
+    if (const auto at = detail.find(prefix); at != std::string::npos)
+      detail.erase(0, at + prefix.size());
     return std::unexpected(
-        complain("no response from " + question.node + ": " + answer.error().detail +
+        complain("no response from " + question.node + ": " + detail +
                      "; check that the server is running and that --node is its node address",
                  unreachable));
   }

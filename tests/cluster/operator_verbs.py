@@ -95,6 +95,8 @@ def claims(binary, folder):
         node.stop()
         code, _, err = perdure(binary, "cluster", "status", *at)
         yield "a server that is away is said so", code == 69 and "no response from" in err
+        yield "with its address once, and the reason", \
+            err.count(at[1]) == 1 and "Connection refused" in err
         code, _, err = perdure(binary, "cluster", "statsu", *at)
         yield "a word that is none is refused", code == 64 and err != ""
         code, out, _ = perdure(binary, "cluster", "--help")

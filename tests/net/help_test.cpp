@@ -70,6 +70,7 @@ std::string nonstandard_term(const std::string& text) {
 }
 
 TEST(Help, LeadsToEverySubcommand) {
+  EXPECT_EQ(output_of("perdure help"), output_of("perdure --help"));
   const Words commands = all_commands();
   for (const char* expected : {"perdure serve", "perdure cluster metadata put", "perdure log bench",
                                "perdure snapshot restore", "perdure sql"}) {
@@ -134,6 +135,10 @@ TEST(UsageError, NamesTheArgumentAndTheHelpPage) {
   EXPECT_EQ(error_of("perdure log dump --partiton=3"),
             "unknown flag --partiton (closest match: --partition); see 'perdure log dump --help'");
   EXPECT_EQ(error_of("perdure log dump"), "--partition is required; see 'perdure log dump --help'");
+  EXPECT_EQ(error_of("perdure serve --shards"),
+            "--shards needs a value; see 'perdure serve --help'");
+  EXPECT_EQ(error_of("perdure log dump --partition x"),
+            "invalid value: --partition = x; see 'perdure log dump --help'");
   EXPECT_EQ(error_of("perdure cluster drain n2 n3"),
             "unexpected argument 'n3'; see 'perdure cluster drain --help'");
 }
