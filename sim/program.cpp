@@ -36,6 +36,10 @@ Exit codes:
 // Lists each option as "--name VALUE   description (default: x)".
 class PlainHelp final : public CLI::Formatter {
  public:
+  std::string make_option_name(const CLI::Option* option, bool is_positional) const override {
+    const std::string name = Formatter::make_option_name(option, is_positional);
+    return name.substr(0, name.find('{'));  // CLI11 appends "{false}" to a negating flag
+  }
   std::string make_option_opts(const CLI::Option* option) const override {
     if (option->get_positional() || option->get_items_expected_max() == 0) return "";
     const std::string type = option->get_type_name();  // "N:validator"

@@ -167,17 +167,17 @@ Plan Experiment::resolved(bool with_mishaps) const {
 
 Verdict Experiment::verdict() const {
   const Loop& loop = universe_->loop;
-  Verdict verdict = {
-      .finding = loop.finding(),
-      .digest = loop.digest().hex(),
-      .digest_blocks = loop.digest().blocks(),
-      .events = loop.event(),
-      .time = loop.now(),
-      .drawn = fmt::format("profile {}; fiber order: {}; {} scheduled faults{}{}", show(swarm_),
-                           name_of(universe_->pick()), nemesis_ ? nemesis_->inflicted() : 0,
-                           universe_->http_over_streams() ? "; HTTP over byte streams" : "",
-                           universe_->rocks() ? "; RocksDB" : ""),
-      .marks = universe_->recorder.marks()};
+  Verdict verdict = {.finding = loop.finding(),
+                     .digest = loop.digest().hex(),
+                     .digest_blocks = loop.digest().blocks(),
+                     .events = loop.event(),
+                     .time = loop.now(),
+                     .drawn = fmt::format(
+                         "fault profile {}; fiber order: {}; {} scheduled faults{}{}", show(swarm_),
+                         name_of(universe_->pick()), nemesis_ ? nemesis_->inflicted() : 0,
+                         universe_->http_over_streams() ? "; HTTP over byte streams" : "",
+                         universe_->rocks() ? "; RocksDB" : ""),
+                     .marks = universe_->recorder.marks()};
   // What was counted is a mark as well: "fault.pause", "client.add.answered", "wal.syncs".
   for (const auto& [name, hits] : universe_->recorder.counters()) verdict.marks[name] += hits;
   if (config_.keep_plan) verdict.plan = resolved(/*with_mishaps=*/true);

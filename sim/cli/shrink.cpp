@@ -72,9 +72,8 @@ class Shrinking {
     }
     Shrinker shrinker(
         plan, [this](const Plan& candidate) { return fails(candidate); },
-        [this](const std::string& step, const Plan& smaller) {
-          std::cout << fmt::format("  run {:>4}, {}: {}\n", tries_, step, sizes(smaller))
-                    << std::flush;
+        [this](const std::string& step, const Plan&) {
+          std::cout << fmt::format("  run {:>4} still fails: {}\n", tries_, step) << std::flush;
         });
     const Plan small = shrinker.shrink();
     return write(*first.plan, small);

@@ -75,9 +75,21 @@ std::string first_line(std::string_view text) {
   return std::string(text.substr(0, text.find('\n')));
 }
 
+// The network records what it carries under short names.
+std::string_view message_in_words(std::string_view name) {
+  if (name == "bytes") return "data";
+  if (name == "connect") return "a connection request";
+  if (name == "accepted") return "a connection accept";
+  if (name == "refusal") return "a connection refusal";
+  if (name == "reset") return "a connection reset";
+  if (name == "end") return "end of stream";
+  return name;
+}
+
 std::string what_happened(const Story& story, const Moment& moment) {
   const Moment& about = subject_of(story, moment);
-  const std::string_view name = story.text(about.name);
+  std::string_view name = story.text(about.name);
+  if (about.what == What::send) name = message_in_words(name);
   std::string text = name.empty() ? std::string(name_of(moment.what)) : std::string(name);
   if (about.detail != 0) {
     const std::string detail = first_line(story.text(about.detail));
@@ -97,6 +109,10 @@ std::string what_happened(const Story& story, const Moment& moment) {
       break;
     case What::disk:
       if (is_answer_of_disk(moment)) text += "  done";
+      break;
+    case What::up: text = "started"; break;
+    case What::down:
+      if (moment.detail != 0) text = story.text(moment.detail);
       break;
     case What::timer: text = "timer fired"; break;
     case What::turn: text = "event loop turn"; break;
@@ -246,14 +262,14 @@ std::string words_of(const Story& story, std::uint64_t number) {
     case What::arrive: return fmt::format("{} received {}", who, what);
     case What::drop: return fmt::format("the network dropped {}", what);
     case What::disk:
-      return is_answer_of_disk(moment) ? fmt::format("the disk of {} completed: {}", who, what)
+      return is_answer_of_disk(moment) ? fmt::format("disk of {}: {}", who, what)
                                        : fmt::format("{} issued a disk request: {}", who, what);
     case What::tables: return fmt::format("a table operation completed on {}", who);
     case What::objects: return fmt::format("the object store responded to {}", who);
     case What::fault: return fmt::format("fault injected: {}", what);
     case What::fault_end: return fmt::format("fault ended: {}", what);
     case What::up: return fmt::format("{} started", who);
-    case What::down: return fmt::format("{}: {}", who, story.text(moment.detail));
+    case What::down: return fmt::format("{} {}", who, what);
     case What::invoke: return fmt::format("{} sent request: {}", who, what);
     case What::retry: return fmt::format("{} retried: {}", who, what);
     case What::answer: return fmt::format("{} got response: {}", who, what);

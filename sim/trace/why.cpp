@@ -58,7 +58,7 @@ std::string why(const Story& story, std::uint64_t number, std::size_t links_max,
       continue;
     }
     if (shown++ == links_max) {
-      text += fmt::format("({} earlier steps not shown; raise --links to see them)\n",
+      text += fmt::format("({} earlier steps not shown; `why --links N` shows more)\n",
                           chain.size() - i);
       break;
     }

@@ -3,7 +3,7 @@
 // Why did that happen?  From a moment back along the causes, to where the run began:
 //
 //     12.004840  84131  client2 received the response to add k1 c2-7: 3
-//     12.004840  84131  because client2 received bytes from n1, 96 bytes
+//     12.004840  84131  because client2 received data from n1, 96 bytes
 //     12.001102  84077  because n1 logged log.committed
 //
 // Scheduler steps (turns, timers, fiber switches) are omitted unless `all` is set.
