@@ -1,2 +1,9 @@
 # Tests of the manual: its shell examples and its links.
 add_test(NAME docs/checks COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/checks_test.py)
+
+if(TARGET perdure AND TARGET perdure-sim AND NOT PERDURE_SANITIZE)
+  add_test(NAME docs/examples
+           COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run_examples.py $<TARGET_FILE_DIR:perdure>)
+  # Like the end-to-end tests, it may have to wait for their npm packages.
+  set_tests_properties(docs/examples PROPERTIES ${real_processes} COST 900 TIMEOUT 600)
+endif()
