@@ -44,7 +44,9 @@ def seeds(run: Run) -> str:
     seconds = max(1, round(run.seconds_left()))
     first = run.seed * 1000
     end = first + seconds * run.jobs * SEEDS_PER_SECOND_MAX
-    output = run.require("seeds", run.build / "perdure-sim", "run", "--seed-range", f"{first}:{end}",
+    # The simulator discards what its worker processes print, so sanitizers must report to files.
+    reports = [f"{name}_OPTIONS=log_path={run.directory}/sanitizer-report" for name in ("ASAN", "UBSAN")]
+    output = run.require("seeds", "env", *reports, run.build / "perdure-sim", "run", "--seed-range", f"{first}:{end}",
                          "--jobs", run.jobs, "--time-budget", f"{seconds}s", "--shrink", cwd=run.directory)
     passed = re.findall(r"^(\d+) passed, 0 failed", output, re.MULTILINE)
     return f"{require_progress(int(passed[-1]) if passed else 0, 'seeds')}, starting at {first}"
