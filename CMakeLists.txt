@@ -25,27 +25,41 @@ room(engine/wal        ON engine/base engine/io)
 room(engine/rocks      ON engine/base engine/io USES rocksdb)
 room(engine/log        ON engine/base engine/io engine/wire engine/wal)
 room(engine/tables     ON engine/base engine/io engine/wire)
+room(engine/rpc        ON engine/base engine/io)
 # floor 3: roles, each ignorant of the others
 room(engine/processor  ON engine/base engine/io engine/wire engine/log engine/tables)
 room(engine/invoker    ON engine/base engine/io engine/wire)
 room(engine/ingress    ON engine/base engine/io engine/wire USES json)
-room(engine/control    ON engine/base engine/io engine/wire engine/raft engine/wal USES json)
 room(engine/query      ON engine/base engine/io engine/wire engine/tables USES json sqlite flatbuffers)
 room(engine/admin      ON engine/base engine/io engine/wire USES json)
-# floor 4
-room(engine/node       ON engine/base engine/io engine/wire engine/wal engine/log engine/tables engine/processor
-                          engine/invoker engine/ingress engine/control engine/query engine/admin USES json)
+# layer 4: the cluster; each module builds on those listed before it
+room(engine/membership ON engine/base engine/io engine/wire engine/rpc)
+room(engine/metadata   ON engine/base engine/io engine/wire engine/rpc engine/raft engine/wal engine/log engine/membership)
+room(engine/registry   ON engine/base engine/io engine/wire engine/metadata USES json)
+room(engine/cluster    ON engine/base engine/io engine/wire engine/rpc engine/wal engine/log engine/membership
+                          engine/metadata)
+room(engine/routing    ON engine/base engine/io engine/wire engine/rpc engine/tables engine/processor engine/invoker
+                          engine/ingress engine/query engine/admin engine/cluster)
+room(engine/replica    ON engine/base engine/io engine/wire engine/rpc engine/log engine/tables engine/processor
+                          engine/membership engine/metadata engine/cluster engine/routing)
+room(engine/ops        ON engine/base engine/io engine/wire engine/rpc engine/raft engine/log engine/membership
+                          engine/metadata engine/cluster engine/replica USES json)
+room(engine/node       ON engine/base engine/io engine/wire engine/rpc engine/wal engine/log engine/tables engine/processor
+                          engine/invoker engine/ingress engine/admin engine/membership engine/metadata engine/registry
+                          engine/cluster engine/routing engine/replica engine/ops)
 # floor 5: hosts, each ignorant of the other; what both need is in host.  Handlers in C++ know
 # the service protocol, not the engine; sdk/serve makes a program of them
 room(host              ON engine/base engine/io USES context)
 room(sdk               ON engine/base engine/io engine/wire USES json)
-room(net               ON host engine/node engine/query engine/http engine/rocks engine/wire engine/io engine/base
+room(net/tools         ON engine/base engine/io engine/wire engine/rpc engine/wal engine/log engine/tables engine/metadata
+                          engine/cluster engine/replica engine/ops USES json)
+room(net               ON host net/tools engine/node engine/query engine/http engine/rocks engine/wire engine/io engine/base
                        USES fmt spdlog cli11 tomlplusplus json ssl)
 room(sdk/serve         ON sdk net host engine/http engine/io engine/base)
 proto(sim_text sim/scenario.proto)
 proto(sim_mutant_text sim/exam/mutant.proto)
-room(sim               ON host engine/node engine/processor engine/tables engine/control engine/http engine/rocks engine/log
-                          engine/wal engine/raft engine/wire engine/io engine/base faults sdk
+room(sim               ON host engine/node engine/processor engine/tables engine/metadata engine/http engine/rocks engine/log
+                          engine/wal engine/raft engine/rpc engine/wire engine/io engine/base faults sdk
                        USES fmt cli11 rocksdb sim_text sim_mutant_text)  # rooms below node: each without the rest of a node
 texts(${CMAKE_BINARY_DIR}/scenario_texts.cpp scenarios)
 target_sources(sim PRIVATE ${CMAKE_BINARY_DIR}/scenario_texts.cpp)

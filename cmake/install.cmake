@@ -14,6 +14,8 @@
 # The package file is written from the targets themselves, as they are: a library that a
 # room gains is there without a line here.
 
+include(${CMAKE_CURRENT_LIST_DIR}/forwarding.cmake)
+
 # Text of the package that defines `target` and what it links, once each.
 function(package_target target)
   get_property(known GLOBAL PROPERTY PERDURE_PACKAGED)
@@ -70,10 +72,14 @@ function(package)
                                    COMPATIBILITY SameMinorVersion)
   install(FILES ${CMAKE_BINARY_DIR}/PerdureConfig.cmake ${CMAKE_BINARY_DIR}/PerdureConfigVersion.cmake
           DESTINATION lib/cmake/Perdure COMPONENT development)
+  generate_forwarding_headers(${CMAKE_BINARY_DIR}/forwarding extended)
+  list(JOIN extended "|" extended)
   foreach(folder engine faults host net sdk sim)
     install(DIRECTORY ${CMAKE_SOURCE_DIR}/${folder} DESTINATION include/perdure
-            COMPONENT development FILES_MATCHING PATTERN "*.h")
+            COMPONENT development FILES_MATCHING PATTERN "*.h" REGEX "/(${extended})$" EXCLUDE)
   endforeach()
+  install(DIRECTORY ${CMAKE_BINARY_DIR}/forwarding/ ${CMAKE_SOURCE_DIR}/compat/include/
+          DESTINATION include/perdure COMPONENT development)
   if(EXISTS ${CMAKE_BINARY_DIR}/proto OR TARGET sim_text)  # generated headers
     install(DIRECTORY ${CMAKE_BINARY_DIR}/proto/ DESTINATION include/perdure
             COMPONENT development FILES_MATCHING PATTERN "*.h")

@@ -131,7 +131,7 @@ struct Grammar {
   CLI::App* config = nullptr;
   CLI::App* sql = nullptr;
   CLI::App* snapshot = nullptr;
-  std::vector<std::pair<CLI::App*, node::SnapshotVerb>> snapshot_verbs;
+  std::vector<std::pair<CLI::App*, tools::SnapshotVerb>> snapshot_verbs;
   std::string snapshot_folder;
   std::optional<std::uint32_t> snapshot_partition;
   std::map<std::string, std::string> texts;
@@ -194,7 +194,7 @@ void Grammar::add_snapshot() {
            "share files with the tables, so they are not a backup.",
            {"perdure snapshot list --data-dir ./data"});
   snapshot->require_subcommand(1);
-  const auto verb = [this](const char* name, const char* doc, node::SnapshotVerb means) {
+  const auto verb = [this](const char* name, const char* doc, tools::SnapshotVerb means) {
     CLI::App* made = snapshot->add_subcommand(name, doc);
     made->add_option("--data-dir", snapshot_folder, "Data directory of the stopped server.")
         ->type_name("DIR")
@@ -205,15 +205,16 @@ void Grammar::add_snapshot() {
     snapshot_verbs.emplace_back(made, means);
     return made;
   };
-  set_help(verb("list", "List the snapshots and verify their checksums.", node::SnapshotVerb::list),
-           "", {"perdure snapshot list --data-dir ./data"});
+  set_help(
+      verb("list", "List the snapshots and verify their checksums.", tools::SnapshotVerb::list), "",
+      {"perdure snapshot list --data-dir ./data"});
   set_help(verb("export", "Create a snapshot of the tables as of their last checkpoint.",
-                node::SnapshotVerb::export_now),
+                tools::SnapshotVerb::export_now),
            "The snapshot is written to the snapshots/ directory inside the data directory.",
            {"perdure snapshot export --data-dir ./data --partition 3"});
   set_help(
       verb("restore", "Replace the tables with the newest intact snapshot.",
-           node::SnapshotVerb::restore),
+           tools::SnapshotVerb::restore),
       "At its next start the server replays the log from the snapshot's LSN. If a partition has no "
       "intact snapshot, its tables are left unchanged and the command stops with an error.",
       {"perdure snapshot restore --data-dir ./data --partition 3"});

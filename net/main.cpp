@@ -118,8 +118,8 @@ class Server {
   // Who has joined a cluster and cannot serve then is missed there, with the copies it holds.
   Result<void> can_listen(io::Streams& streams) const {
     for (const auto& [role, address] :
-         {std::pair(control::NodeRole::ingress, options_.ingress_address),
-          std::pair(control::NodeRole::admin, options_.admin_address)}) {
+         {std::pair(membership::NodeRole::ingress, options_.ingress_address),
+          std::pair(membership::NodeRole::admin, options_.admin_address)}) {
       if (!options_.has(role)) continue;
       const auto listener = streams.listen(address);  // and lets go of it
       if (!listener) return std::unexpected(listener.error());
@@ -211,7 +211,7 @@ int serve(Settings settings) {
 
 // Everything but the tables and the disk stays unused: no address is bound, no log opened.
 int handle_snapshots(const HandleSnapshots& command) {
-  const std::string mark = command.data_dir + "/" + node::data_directory_mark();
+  const std::string mark = command.data_dir + "/" + tools::data_directory_mark();
   if (::access(mark.c_str(), F_OK) != 0) {
     return refuse({Code::not_found, "'" + command.data_dir + "' is not a Perdure data directory: " +
                                         mark + " is missing; check --data-dir"},
@@ -223,7 +223,7 @@ int handle_snapshots(const HandleSnapshots& command) {
   if (!process) return refuse(process.error(), exit_code(process.error().code));
   Result<std::string> text;
   (*process)->on_shard(
-      0, [&](io::World& world) { text = node::run_verb(command.verb, world, command.partition); });
+      0, [&](io::World& world) { text = tools::run_verb(command.verb, world, command.partition); });
   (*process)->stop();
   if (!text) return refuse(text.error(), exit_code(text.error().code));
   std::fputs(text->c_str(), stdout);

@@ -216,7 +216,7 @@ Option replication(Words words) {
 }
 
 Option roles(Words words) {
-  using control::NodeRole;
+  using membership::NodeRole;
   static const std::vector<std::pair<std::string, NodeRole>> known = {
       {"metadata", NodeRole::metadata},
       {"log", NodeRole::log},

@@ -21,8 +21,8 @@
 
 #include "engine/base/result.h"
 #include "engine/node/options.h"
-#include "engine/node/snapshot_verbs.h"
 #include "net/tls/credentials.h"
+#include "net/tools/snapshot_verbs.h"
 #include "net/world.h"
 
 namespace perdure::net {
@@ -58,7 +58,7 @@ struct Serve {
   Settings settings;
 };
 struct HandleSnapshots {
-  node::SnapshotVerb verb = node::SnapshotVerb::list;
+  tools::SnapshotVerb verb = tools::SnapshotVerb::list;
   std::string data_dir;
   std::optional<PartitionId> partition;  // absent: all
 };

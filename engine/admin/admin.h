@@ -28,15 +28,11 @@
 #include "engine/wire/ids.h"
 #include "engine/wire/invocation.h"
 #include "engine/wire/schema.h"
+#include "engine/wire/schema_change.h"
 
 namespace perdure::admin {
 
-// Why not, as an operator is told.  `code` is documented ("META0006"), or empty.
-struct Refused {
-  int status = 500;
-  std::string code;
-  std::string message;  // without the code
-};
+using Refused = wire::Refused;
 template <class T>
 using OrRefused = std::expected<T, Refused>;
 
@@ -57,11 +53,7 @@ struct DeploymentUpdate {
   std::optional<std::vector<wire::KeyValue>> additional_headers;
   bool overwrite = false, dry_run = false;
 };
-struct ServicePatch {
-  std::optional<bool> is_public;
-  std::optional<std::chrono::milliseconds> idempotency_retention, workflow_completion_retention,
-      journal_retention, inactivity_timeout, abort_timeout;
-};
+using ServicePatch = wire::ServicePatch;
 
 // What this room needs of the schema's keeper.  All park; what they return is durable,
 // and the schema they return is the one after the change.

@@ -10,23 +10,12 @@
 
 #include "engine/base/result.h"
 #include "engine/wire/command.h"
+#include "engine/wire/replay.h"
 #include "engine/wire/schema.h"
 
 namespace perdure::invoker {
 
-// All that an attempt begins with.
-struct Replay {
-  wire::Target target;
-  std::string frames;                 // the journal as it is stored: frame after frame, Input first
-  std::uint32_t entries = 0;          // how many frames that is
-  std::vector<wire::KeyValue> state;  // of the target's key; empty for services
-  bool state_is_partial = true;       // false: `state` is all there is
-  std::optional<wire::DeploymentId> deployment;  // pinned; absent: nothing stored yet
-  std::uint32_t protocol_version = 0;            // pinned with it
-  std::uint64_t random_seed = 0;
-  std::optional<std::string> idempotency_key;
-  std::string traceparent;  // empty: not traced
-};
+using Replay = wire::Replay;
 
 class Journal {
  public:

@@ -1,6 +1,6 @@
 // engine/log/chains.h
 //
-// What engine/log needs of the metadata store: the chains, versioned.  engine/control
+// What engine/log needs of the metadata store: the chains, versioned.  engine/metadata
 // fills it in.
 //
 // Promised   swap() changes all of its chains or none.  A version is given once.

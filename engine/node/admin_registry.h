@@ -6,17 +6,17 @@
 #pragma once
 
 #include "engine/admin/admin.h"
-#include "engine/control/registry.h"
-#include "engine/node/cluster_state.h"
-#include "engine/node/rpc.h"
+#include "engine/cluster/cluster_state.h"
 #include "engine/node/schema_view.h"
+#include "engine/registry/registry.h"
+#include "engine/rpc/rpc.h"
 
 namespace perdure::node {
 
 class AdminRegistry final : public admin::Registry {
  public:
-  AdminRegistry(io::World& world, control::Registry& registry, SchemaView& view, Rpc& rpc,
-                ClusterState& state)
+  AdminRegistry(io::World& world, registry::Registry& registry, SchemaView& view, rpc::Rpc& rpc,
+                cluster::ClusterState& state)
       : world_(world), registry_(registry), view_(view), rpc_(rpc), state_(state) {}
 
   admin::OrRefused<wire::Schema> current() override;
@@ -30,17 +30,17 @@ class AdminRegistry final : public admin::Registry {
   // Parks until all shards have seen that version, or a moment has passed: one that is
   // late sees it on its own.
   void spread(std::uint64_t version);
-  admin::OrRefused<wire::Schema> spread(control::OrSchemaError<wire::Schema> changed);
+  admin::OrRefused<wire::Schema> spread(registry::OrSchemaError<wire::Schema> changed);
   void show(io::ShardAddress to, const std::string& version, Instant deadline);
 
   io::World& world_;
-  control::Registry& registry_;
+  registry::Registry& registry_;
   SchemaView& view_;
-  Rpc& rpc_;
-  ClusterState& state_;
+  rpc::Rpc& rpc_;
+  cluster::ClusterState& state_;
 };
 
 // Makes this shard answer AdminRegistry::spread().
-void serve_schema_seen(io::World&, Rpc&, SchemaView&);
+void serve_schema_seen(io::World&, rpc::Rpc&, SchemaView&);
 
 }  // namespace perdure::node

@@ -5,16 +5,16 @@
 #pragma once
 
 #include "engine/invoker/invoker.h"
-#include "engine/node/checkpointer.h"
-#include "engine/node/partitions.h"
 #include "engine/processor/needs.h"
+#include "engine/replica/checkpointer.h"
+#include "engine/routing/partitions.h"
 
 namespace perdure::node {
 
 // The processor's Handlers.
 class InvokerHandlers final : public processor::Handlers {
  public:
-  InvokerHandlers(invoker::Invoker& invoker, Checkpointer& checkpointer)
+  InvokerHandlers(invoker::Invoker& invoker, replica::Checkpointer& checkpointer)
       : invoker_(invoker), checkpointer_(checkpointer) {}
 
   void start(PartitionId partition, const wire::InvocationId& id) override {
@@ -36,19 +36,19 @@ class InvokerHandlers final : public processor::Handlers {
 
  private:
   invoker::Invoker& invoker_;
-  Checkpointer& checkpointer_;
+  replica::Checkpointer& checkpointer_;
 };
 
 // The invoker's Journal.
 class PartitionJournal final : public invoker::Journal {
  public:
-  explicit PartitionJournal(Partitions& partitions) : partitions_(partitions) {}
+  explicit PartitionJournal(routing::Partitions& partitions) : partitions_(partitions) {}
 
   Result<invoker::Replay> read(const wire::InvocationId&, std::uint64_t state_bytes_max) override;
   Result<void> propose(const wire::InvocationId&, std::vector<wire::Command>&&) override;
 
  private:
-  Partitions& partitions_;
+  routing::Partitions& partitions_;
 };
 
 }  // namespace perdure::node

@@ -1,6 +1,8 @@
 #include "engine/node/options.h"
 
+#include "engine/cluster/joining.h"
 #include "engine/io/peers.h"
+#include "engine/replica/replicas.h"
 #include "engine/wal/wal.h"
 
 namespace perdure::node {
@@ -15,6 +17,20 @@ constexpr std::uint64_t record_room = 4u << 20;
 constexpr std::uint64_t frame_room = 64u << 10;
 
 }  // namespace
+
+Options::operator cluster::JoinOptions() const {
+  return {.cluster_name = cluster_name,
+          .join = join,
+          .auto_provision = auto_provision,
+          .proves = proves};
+}
+
+Options::operator replica::ReplicaOptions() const {
+  return {.features = features,
+          .checkpoint_every = checkpoint_every,
+          .bounds = bounds,
+          .witness = witness};
+}
 
 Result<void> check_limits(const Options& options) {
   const std::uint64_t wanted = options.request_bytes_max + record_room;

@@ -15,13 +15,19 @@
 #include "engine/base/ids.h"
 #include "engine/base/result.h"
 #include "engine/base/time.h"
-#include "engine/control/nodes.h"
 #include "engine/io/http.h"
 #include "engine/log/quorum.h"
+#include "engine/membership/nodes.h"
 #include "engine/processor/bounds.h"
 #include "engine/wire/features.h"
 #include "engine/wire/schema.h"
 
+namespace perdure::cluster {
+struct JoinOptions;
+}
+namespace perdure::replica {
+struct ReplicaOptions;
+}
 namespace perdure::processor {
 class Witness;
 }
@@ -40,8 +46,10 @@ struct Options {
   // to join; false, never; absent, when it has nobody else to ask, or is the first to be asked.
   std::optional<bool> auto_provision;
   log::Replication replication;  // of a new cluster: of its log, and of partitions
-  std::uint32_t roles = control::every_role;
-  bool has(control::NodeRole role) const { return (roles & static_cast<std::uint32_t>(role)) != 0; }
+  std::uint32_t roles = membership::every_role;
+  bool has(membership::NodeRole role) const {
+    return (roles & static_cast<std::uint32_t>(role)) != 0;
+  }
   std::string zone, region;       // where it stands
   std::uint32_t partitions = 24;  // of a new cluster; an existing one keeps its number
 
@@ -78,6 +86,10 @@ struct Options {
   std::function<io::Header(const io::Request&, std::string_view body, WallTime)> proves;
   Duration drain = std::chrono::seconds(5);  // what a graceful stop waits for requests
   processor::Witness* witness = nullptr;     // of checks; outlives the node
+
+  // Modules below engine/node each take only the settings that they use.
+  operator cluster::JoinOptions() const;
+  operator replica::ReplicaOptions() const;
 };
 
 // What one limit lets in, the next must hold, or it would be refused late.  Error: invalid.

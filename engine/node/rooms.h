@@ -10,30 +10,30 @@
 #include <vector>
 
 #include "engine/admin/admin.h"
-#include "engine/control/discovery.h"
-#include "engine/control/metadata_client.h"
-#include "engine/control/raft_metadata.h"
-#include "engine/control/registry.h"
+#include "engine/cluster/cluster_state.h"
+#include "engine/cluster/controller.h"
+#include "engine/cluster/log_servers.h"
 #include "engine/ingress/ingress.h"
 #include "engine/invoker/invoker.h"
 #include "engine/log/log.h"
 #include "engine/log/sweeper.h"
+#include "engine/membership/pulse.h"
+#include "engine/metadata/group_members.h"
+#include "engine/metadata/metadata_chains.h"
+#include "engine/metadata/metadata_client.h"
+#include "engine/metadata/raft_metadata.h"
+#include "engine/metadata/remote_metadata.h"
 #include "engine/node/admin_registry.h"
-#include "engine/node/checkpointer.h"
-#include "engine/node/cluster_state.h"
-#include "engine/node/controller.h"
-#include "engine/node/group_members.h"
 #include "engine/node/handlers.h"
-#include "engine/node/log_servers.h"
-#include "engine/node/metadata_chains.h"
-#include "engine/node/operations.h"
-#include "engine/node/partitions.h"
-#include "engine/node/pulse.h"
-#include "engine/node/query_source.h"
-#include "engine/node/remote_metadata.h"
-#include "engine/node/replicas.h"
 #include "engine/node/schema_view.h"
 #include "engine/node/shard.h"
+#include "engine/ops/operations.h"
+#include "engine/registry/discovery.h"
+#include "engine/registry/registry.h"
+#include "engine/replica/checkpointer.h"
+#include "engine/replica/replicas.h"
+#include "engine/routing/partitions.h"
+#include "engine/routing/query_source.h"
 #include "engine/wal/storage_marker.h"
 #include "engine/wal/wal.h"
 
@@ -74,48 +74,48 @@ struct Shard::Rooms {
 
   Options options;
   io::World world;
-  Rpc rpc;
-  Layout layout;
+  rpc::Rpc rpc;
+  cluster::Layout layout;
   FailureWatch failure_watch;
   std::map<std::uint32_t, std::unique_ptr<wal::Wal>> wals;             // by stream
   std::map<std::uint32_t, std::unique_ptr<log::LogletStore>> loglets;  // over each of them
-  GroupMembers group_members;
-  std::unique_ptr<control::RaftMetadata> store_of_metadata;  // shard 0's, of a member
-  std::unique_ptr<control::MetadataClient> metadata_client;  // shard 0's, of who is none
-  std::unique_ptr<RemoteMetadata> remote_metadata;           // of the other shards
-  control::Metadata* metadata = nullptr;                     // one of the three
-  control::Nodes known;                                      // at the start: a guess
-  std::unique_ptr<ClusterState> state;
-  std::unique_ptr<MetadataChains> chains;
-  std::unique_ptr<LogServers> log_servers;
+  metadata::GroupMembers group_members;
+  std::unique_ptr<metadata::RaftMetadata> store_of_metadata;  // shard 0's, of a member
+  std::unique_ptr<metadata::MetadataClient> metadata_client;  // shard 0's, of who is none
+  std::unique_ptr<metadata::RemoteMetadata> remote_metadata;  // of the other shards
+  metadata::Metadata* metadata = nullptr;                     // one of the three
+  membership::Nodes known;                                    // at the start: a guess
+  std::unique_ptr<cluster::ClusterState> state;
+  std::unique_ptr<metadata::MetadataChains> chains;
+  std::unique_ptr<cluster::LogServers> log_servers;
   std::unique_ptr<log::Server> log_server;
   std::unique_ptr<log::Cluster> log_cluster;
   std::unique_ptr<log::Sweeper> log_sweeper;
   std::unique_ptr<SchemaView> schema;
-  Partitions partitions;
+  routing::Partitions partitions;
   std::unique_ptr<PartitionJournal> journal;
   std::unique_ptr<invoker::Invoker> invoker;
   std::unique_ptr<InvokerHandlers> handlers;
-  std::unique_ptr<Checkpointer> checkpointer;
-  std::unique_ptr<Replicas> replicas;
-  std::unique_ptr<QuerySource> query_source;
+  std::unique_ptr<replica::Checkpointer> checkpointer;
+  std::unique_ptr<replica::Replicas> replicas;
+  std::unique_ptr<routing::QuerySource> query_source;
   std::unique_ptr<ingress::Ingress> ingress;
   // Shard 0 only.
   io::Event provisioned;  // somebody said: make a cluster
   bool told_to_provision = false;
-  std::unique_ptr<Pulse> pulse;
-  std::unique_ptr<Controller> controller;
-  std::unique_ptr<control::Discovery> discovery;
-  std::unique_ptr<control::Registry> registry;
+  std::unique_ptr<membership::Pulse> pulse;
+  std::unique_ptr<cluster::Controller> controller;
+  std::unique_ptr<registry::Discovery> discovery;
+  std::unique_ptr<registry::Registry> registry;
   std::unique_ptr<AdminRegistry> admin_registry;
   std::unique_ptr<admin::Admin> admin;
-  std::unique_ptr<Operations> operations;
+  std::unique_ptr<ops::Operations> operations;
 
   std::unique_ptr<io::HttpServer> ingress_server, admin_server, node_server;
   io::Group errands;
   bool stopped = false;
 
-  bool is(control::NodeRole role) const { return options.has(role); }
+  bool is(membership::NodeRole role) const { return options.has(role); }
   bool first() const { return world.peers.self().shard == 0; }
 };
 

@@ -4,17 +4,17 @@
 // ask that every shard has caught up before he says so to a client (reached()).
 #pragma once
 
-#include "engine/control/metadata.h"
 #include "engine/ingress/ingress.h"
 #include "engine/invoker/needs.h"
 #include "engine/io/world.h"
-#include "engine/node/watched.h"
+#include "engine/metadata/metadata.h"
+#include "engine/metadata/watched.h"
 
 namespace perdure::node {
 
 class SchemaView final : public ingress::Schemas, public invoker::Schemas {
  public:
-  SchemaView(io::World& world, control::Metadata& metadata);
+  SchemaView(io::World& world, metadata::Metadata& metadata);
 
   // Parks: reads what there is, then follows.
   Result<void> open(Instant deadline) { return watched_.open(deadline); }
@@ -29,7 +29,7 @@ class SchemaView final : public ingress::Schemas, public invoker::Schemas {
 
  private:
   wire::Schema schema_;  // as watched, and with the version that the store gives it
-  Watched<wire::Schema> watched_;
+  metadata::Watched<wire::Schema> watched_;
 };
 
 }  // namespace perdure::node

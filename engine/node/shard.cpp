@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "engine/cluster/bootstrap.h"
 #include "engine/io/clock.h"
 #include "engine/io/disk.h"
 #include "engine/io/http.h"
@@ -10,11 +11,10 @@
 #include "engine/io/random.h"
 #include "engine/io/tables.h"
 #include "engine/io/trace.h"
-#include "engine/node/cluster_view.h"
-#include "engine/node/log_verbs.h"
+#include "engine/node/node_port.h"
 #include "engine/node/opening.h"
 #include "engine/node/rooms.h"
-#include "engine/node/snapshot_fetch.h"
+#include "engine/replica/snapshot_fetch.h"
 
 namespace perdure::node {
 namespace {
@@ -46,10 +46,10 @@ tables::CheckpointOptions checkpoint_options(const Options& options) {
 // Of a cluster of one: it serves when it leads, or says why it cannot.  With several nodes
 // others may have to come first.  Large tables may take long to restore.
 Result<void> wait_for_our_partitions(Shard::Rooms& r) {
-  const bool can_be_led = r.state->replication().copies == 1 && r.is(control::NodeRole::worker) &&
-                          r.is(control::NodeRole::log);
+  const bool can_be_led = r.state->replication().copies == 1 &&
+                          r.is(membership::NodeRole::worker) && r.is(membership::NodeRole::log);
   if (!can_be_led) return {};
-  TRY_VOID(r.state->wait_for_plan(1, r.world.clock.steady() + open_patience));
+  TRY_VOID(r.state->wait_for_plan(1, r.world.clock.steady() + cluster::open_patience));
   return r.replicas->wait_settled();
 }
 
@@ -61,38 +61,40 @@ void open_partitions(Shard::Rooms& r) {
   r.journal = std::make_unique<PartitionJournal>(r.partitions);
   r.invoker = std::make_unique<invoker::Invoker>(r.world, invoker_options(r.options), *r.journal,
                                                  *r.schema);
-  r.query_source = std::make_unique<QuerySource>(QuerySource::Parts{.world = r.world,
-                                                                    .rpc = r.rpc,
-                                                                    .state = *r.state,
-                                                                    .partitions = r.partitions,
-                                                                    .invoker = *r.invoker,
-                                                                    .schema = *r.schema,
-                                                                    .count = r.layout.partitions});
+  r.query_source = std::make_unique<routing::QuerySource>(
+      routing::QuerySource::Parts{.world = r.world,
+                                  .rpc = r.rpc,
+                                  .state = *r.state,
+                                  .partitions = r.partitions,
+                                  .invoker = *r.invoker,
+                                  .schema = *r.schema,
+                                  .count = r.layout.partitions});
   r.query_source->serve();
 }
 
 // The partitions that are here: from now on they follow and lead.
 void open_replicas(Shard::Rooms& r) {
-  r.checkpointer = std::make_unique<Checkpointer>(
+  r.checkpointer = std::make_unique<replica::Checkpointer>(
       r.world, checkpoint_options(r.options),
       [&r](const Error& why) { r.failure_watch.failed(why); },
       [&r] {
         return std::ranges::any_of(r.wals, [](const auto& w) { return w.second->is_full(); });
       });
   r.handlers = std::make_unique<InvokerHandlers>(*r.invoker, *r.checkpointer);
-  r.replicas = std::make_unique<Replicas>(ReplicaNeeds{.world = r.world,
-                                                       .rpc = r.rpc,
-                                                       .options = r.options,
-                                                       .layout = r.layout,
-                                                       .state = *r.state,
-                                                       .metadata = *r.metadata,
-                                                       .chains = *r.chains,
-                                                       .loglets = r.loglets,
-                                                       .cluster = *r.log_cluster,
-                                                       .partitions = r.partitions,
-                                                       .handlers = *r.handlers,
-                                                       .checkpointer = *r.checkpointer});
-  serve_replicas(r.rpc, r.world, *r.replicas, r.options.snapshot_piece_bytes);
+  r.replicas =
+      std::make_unique<replica::Replicas>(replica::ReplicaNeeds{.world = r.world,
+                                                                .rpc = r.rpc,
+                                                                .options = r.options,
+                                                                .layout = r.layout,
+                                                                .state = *r.state,
+                                                                .metadata = *r.metadata,
+                                                                .chains = *r.chains,
+                                                                .loglets = r.loglets,
+                                                                .cluster = *r.log_cluster,
+                                                                .partitions = r.partitions,
+                                                                .handlers = *r.handlers,
+                                                                .checkpointer = *r.checkpointer});
+  replica::serve_replicas(r.rpc, r.world, *r.replicas, r.options.snapshot_piece_bytes);
   r.state->on_change([&r] { r.replicas->look(); });
   r.replicas->start();
   r.checkpointer->start();
@@ -104,13 +106,13 @@ Result<void> open_rooms(Shard::Rooms& r) {
   TRY_VOID(open_cluster(r));
 
   r.schema = std::make_unique<SchemaView>(r.world, *r.metadata);
-  TRY_VOID(r.schema->open(r.world.clock.steady() + open_patience));
+  TRY_VOID(r.schema->open(r.world.clock.steady() + cluster::open_patience));
   serve_schema_seen(r.world, r.rpc, *r.schema);
   serve_view(r);
-  serve_log_verbs(r);
 
   open_partitions(r);
   open_replicas(r);
+  serve_log_verbs(r);
   if (r.state->is_alone()) TRY_VOID(wait_for_our_partitions(r));
 
   r.ingress = std::make_unique<ingress::Ingress>(ingress::Needs{.clock = r.world.clock,
@@ -166,13 +168,13 @@ Result<Addresses> Shard::listen(const std::string& ingress_address) {
   Rooms& r = *rooms_;
   Addresses bound;
   if (r.node_server) bound.node = r.node_server->address();
-  if (r.is(control::NodeRole::ingress)) {
+  if (r.is(membership::NodeRole::ingress)) {
     TRY(ingress, r.world.http.serve(ingress_address, io::HttpLimits(),
                                     [&r](io::Exchange& e) { r.ingress->serve(e); }));
     r.ingress_server = std::move(ingress);
     bound.ingress = r.ingress_server->address();
   }
-  if (r.first() && r.is(control::NodeRole::admin)) {
+  if (r.first() && r.is(membership::NodeRole::admin)) {
     TRY(admin, r.world.http.serve(r.options.admin_address, io::HttpLimits(),
                                   [&r](io::Exchange& e) { r.admin->serve(e); }));
     r.admin_server = std::move(admin);

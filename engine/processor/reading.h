@@ -11,6 +11,7 @@
 
 #include "engine/tables/rows.h"
 #include "engine/tables/store.h"
+#include "engine/wire/replay.h"
 
 namespace perdure::processor {
 
@@ -27,19 +28,7 @@ struct InvocationStatus {
   std::optional<WallTime> kept_until;            // when completed, and if it is kept
 };
 
-// All that an attempt begins with.
-struct Replay {
-  wire::Target target;
-  std::string frames;         // the journal, frame after frame, the input first
-  std::uint32_t entries = 0;  // how many that is
-  std::vector<wire::KeyValue> state;
-  bool state_is_partial = true;  // false: that is all of it
-  std::optional<wire::DeploymentId> deployment;
-  std::uint32_t protocol_version = 0;
-  std::uint64_t random_seed = 0;
-  std::optional<std::string> idempotency_key;
-  std::string traceparent;
-};
+using Replay = wire::Replay;
 
 // What is kept of a completed invocation.
 struct Past {

@@ -2,7 +2,7 @@
 //
 // One member of one Raft group, as a value: messages and time go in, effects come out,
 // and nothing here blocks, draws, or knows what a socket is.  The metadata of the whole
-// cluster is one such group (engine/control).
+// cluster is one such group (engine/metadata).
 //
 //                     time is up              enough would            enough do
 //      follower ──────────────► pre-candidate ─────────► candidate ─────────► leader
@@ -28,7 +28,7 @@
 // What surprises: durable() is counted by writes, not by index: an entry may be cut off
 // and come back, and a write that became durable says nothing of a later one to the same
 // place.  And what is cut off here stays on disk until something is written over it; whoever
-// reads it back must tell (engine/control/raft_storage.h).
+// reads it back must tell (engine/metadata/raft_storage.h).
 //
 // Life: made from what was saved, one for each member and incarnation.  A member whose disk
 // was wiped is another member: it needs another name.

@@ -26,7 +26,7 @@
 // A write or sync that fails ends it (fail-safe): the bytes are in doubt for ever, so
 // nothing after them is acknowledged by this process; reads go on.  Restarting recovers.
 //
-// In     append(), seal(), trim() by engine/log and engine/control; io::Disk
+// In     append(), seal(), trim() by engine/log and engine/metadata; io::Disk
 // Out    positions that became durable, in order; records by (loglet, offset)
 // Not    what a loglet's offsets mean to whom, quorums, LSNs: engine/log
 //

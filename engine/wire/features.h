@@ -10,7 +10,7 @@
 //         kept_results: a result counts while it is there, though its hour was dropped before
 //
 //     a node starts ──► its entry says what its build knows
-//     all of them know 2 ──► the nodes configuration says: 2 is in use      (control/nodes.h)
+//     all of them know 2 ──► the nodes configuration says: 2 is in use   (membership/nodes.h)
 //     a leader announces itself with 2 ──► from that record on 2 may be written there
 //
 // It never goes back.  A build that does not know what is in use is not let in; one that meets

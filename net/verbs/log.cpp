@@ -9,11 +9,11 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
-#include "engine/node/log_directory.h"
 #include "engine/wire/json.h"
 #include "net/disk/disk.h"
 #include "net/disk/scratch.h"
 #include "net/loop/loop.h"
+#include "net/tools/log_directory.h"
 #include "net/verbs/help.h"
 #include "net/verbs/no_trace.h"
 #include "net/verbs/table.h"
@@ -42,7 +42,7 @@ using ToldHere = std::shared_ptr<ToldOfLog>;
 // `look` is given the log as a start of the server would recover it; nothing is written.
 Result<std::string> in_directory(
     const std::string& folder,
-    const std::function<Result<std::string>(node::LogDirectory&)>& look) {
+    const std::function<Result<std::string>(tools::LogDirectory&)>& look) {
   const Result<FolderLock> lock = FolderLock::look(folder);
   if (!lock) return std::unexpected(lock.error());
   Loop loop;
@@ -50,7 +50,7 @@ Result<std::string> in_directory(
   NoTrace trace;
   Result<std::string> text;
   loop.scheduler.spawn_root("look", [&] {
-    auto directory = node::LogDirectory::open(disk, loop.scheduler, trace);
+    auto directory = tools::LogDirectory::open(disk, loop.scheduler, trace);
     if (directory) {
       text = look(**directory);
       (*directory)->close();
@@ -64,7 +64,7 @@ Result<std::string> in_directory(
 }
 
 int show_directory(const ToldOfLog& told,
-                   const std::function<Result<std::string>(node::LogDirectory&)>& look,
+                   const std::function<Result<std::string>(tools::LogDirectory&)>& look,
                    std::string (*show)(const std::string&)) {
   const Result<std::string> text = in_directory(told.data_dir, look);
   if (!text) {
@@ -221,7 +221,7 @@ int describe(const ToldOfLog& told) {
   std::optional<PartitionId> only;
   if (told.partition) only = PartitionId(*told.partition);
   return show_directory(
-      told, [&](node::LogDirectory& directory) { return directory.describe(only); },
+      told, [&](tools::LogDirectory& directory) { return directory.describe(only); },
       directory_text);
 }
 
@@ -234,7 +234,7 @@ int dump(const ToldOfLog& told) {
   }
   return show_directory(
       told,
-      [&](node::LogDirectory& directory) {
+      [&](tools::LogDirectory& directory) {
         return directory.dump(
             {.partition = PartitionId(*told.partition), .from = Lsn(told.from), .most = told.most});
       },

@@ -13,7 +13,7 @@
 #include "engine/io/clock.h"
 #include "engine/io/http.h"
 #include "engine/io/peers.h"
-#include "engine/node/log_bench.h"
+#include "net/tools/log_bench.h"
 #include "net/verbs/help.h"
 #include "net/verbs/no_tables.h"
 #include "net/verbs/table.h"
@@ -86,8 +86,8 @@ class Node {
     process_ = std::move(made);
     Result<void> opened;
     on_loop([&](io::World& world) {
-      bench_ = std::make_unique<node::LogBench>(
-          world, node::LogBenchOptions{.self = id_, .nodes = all_, .replication = replication_});
+      bench_ = std::make_unique<tools::LogBench>(
+          world, tools::LogBenchOptions{.self = id_, .nodes = all_, .replication = replication_});
       opened = bench_->open();
       if (opened) opened = listen(world);
     });
@@ -108,7 +108,7 @@ class Node {
   }
 
   void on_loop(const std::function<void(io::World&)>& body) { process_->on_shard(0, body); }
-  node::LogBench& bench() { return *bench_; }
+  tools::LogBench& bench() { return *bench_; }
   std::uint64_t syncs() const { return process_->metrics().count_of("wal.syncs"); }
 
  private:
@@ -126,7 +126,7 @@ class Node {
   const std::vector<NodeId> all_;
   const log::Replication replication_;
   std::unique_ptr<Process> process_;
-  std::unique_ptr<node::LogBench> bench_;
+  std::unique_ptr<tools::LogBench> bench_;
   std::unique_ptr<io::HttpServer> port_;
 };
 
@@ -159,7 +159,7 @@ class Cluster {
 
   Result<Json> measure(std::uint64_t logs, std::uint64_t in_flight) {
     const std::uint64_t syncs_before = first().syncs();
-    Result<node::LogSpeed> speed;
+    Result<tools::LogSpeed> speed;
     const auto lasts = duration_cast<Duration>(std::chrono::duration<double>(told_.seconds));
     first().on_loop([&](io::World&) {
       speed = first().bench().run({.logs = static_cast<std::uint32_t>(logs),

@@ -4,12 +4,12 @@
 
 #include <algorithm>
 
-#include "engine/control/raft_storage.h"
+#include "engine/metadata/raft_storage.h"
 
 namespace perdure::sim {
 namespace {
 
-// As much of the forms in engine/control/raft_storage.cpp as is needed here.
+// As much of the forms in engine/metadata/raft_storage.cpp as is needed here.
 struct KeptEntry {
   raft::Entry entry;
   static constexpr auto fields = wire::list(wire::field(1, "entry", &KeptEntry::entry));
@@ -69,7 +69,7 @@ void RaftDisk::read_on() {
 
 // Old frames may be met again: the WAL moves those that keep a file from being freed.
 void RaftDisk::see(LogletId loglet, std::string_view frame) {
-  constexpr control::RaftLoglets loglets;
+  constexpr metadata::RaftLoglets loglets;
   if (loglet == loglets.entries) {
     const raft::Entry entry = wire::decode<KeptEntry>(frame).value().entry;
     entries_.emplace(entry.index, entry.term);

@@ -9,7 +9,7 @@ namespace perdure::sim {
 
 namespace {
 
-std::string held_by(const node::Replica& replica, bool is_alone) {
+std::string held_by(const replica::Replica& replica, bool is_alone) {
   const std::string which = fmt::format("partition {} ", replica.id().raw());
   if (replica.partition() == nullptr) return which + "is not open; ";
   if (const std::size_t pending = replica.partition()->pending(); pending > 0) {

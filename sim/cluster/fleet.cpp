@@ -16,10 +16,10 @@ namespace {
 std::string port_of_nodes(const std::string& host) { return host + ":5122"; }
 
 // What an operator has pinned or frozen is his business.
-std::string unbalanced(const control::Plan& plan) {
+std::string unbalanced(const cluster::Plan& plan) {
   std::map<NodeId, std::uint64_t> led;
-  for (const control::PlanLine& line : plan.lines) ++led[*line.leader];
-  for (const control::PlanLine& line : plan.lines) {
+  for (const cluster::PlanLine& line : plan.lines) ++led[*line.leader];
+  for (const cluster::PlanLine& line : plan.lines) {
     if (line.frozen || line.pinned) continue;
     for (const NodeId replica : line.replicas) {
       if (led[*line.leader] < led[replica] + 2) continue;
@@ -101,7 +101,7 @@ struct Fleet::Seen {
 
   const node::Shard::Rooms& first() const { return *shards.front(); }
   NodeId node() const { return first().layout.node; }
-  const node::Replica* replica(PartitionId partition) const {
+  const replica::Replica* replica(PartitionId partition) const {
     for (const node::Shard::Rooms* const rooms : shards) {
       if (!rooms->replicas) continue;
       const auto found = rooms->replicas->all().find(partition);
@@ -111,10 +111,10 @@ struct Fleet::Seen {
   }
   // Whatever the plan says.
   bool leads(PartitionId partition) const {
-    const node::Replica* const here = replica(partition);
+    const replica::Replica* const here = replica(partition);
     return here != nullptr && here->partition() != nullptr && here->partition()->leads();
   }
-  static const control::Plan& latest_plan(const std::vector<Seen>& servers) {
+  static const cluster::Plan& latest_plan(const std::vector<Seen>& servers) {
     const auto latest = std::ranges::max_element(
         servers, {}, [](const Seen& server) { return server.first().state->plan_version(); });
     return latest->first().state->plan();
@@ -145,8 +145,8 @@ std::string Fleet::unformed() const {
     const auto& group = server.first().store_of_metadata->raft().configuration();
     const auto& nodes = server.first().state->nodes();
     for (const Seen& other : servers) {
-      const control::NodeEntry* const entry = nodes.find(other.node());
-      if (entry == nullptr || entry->state != control::NodeState::active) {
+      const membership::NodeEntry* const entry = nodes.find(other.node());
+      if (entry == nullptr || entry->state != membership::NodeState::active) {
         return fmt::format("{} is not an active node in the view of {}", other.host->name(),
                            server.host->name());
       }
@@ -160,10 +160,10 @@ std::string Fleet::unformed() const {
                          server.host->name());
     }
   }
-  const control::Plan& plan = Seen::latest_plan(servers);
+  const cluster::Plan& plan = Seen::latest_plan(servers);
   if (plan.lines.size() < servers.front().first().layout.partitions)
     return "the partitions have no placement";
-  for (const control::PlanLine& line : plan.lines) {
+  for (const cluster::PlanLine& line : plan.lines) {
     const std::string which = fmt::format("partition {}", line.partition.raw());
     if (line.replicas.size() != shape_.copies) {
       return fmt::format("{} has {} replicas", which, line.replicas.size());
@@ -174,7 +174,7 @@ std::string Fleet::unformed() const {
       const auto server = by_node.find(node);
       if (server == by_node.end())
         return fmt::format("{} is placed on n{}, which is not running", which, node.raw());
-      const node::Replica* const replica = server->second->replica(line.partition);
+      const replica::Replica* const replica = server->second->replica(line.partition);
       const std::string where = which + " on " + server->second->host->name();
       if (replica == nullptr || replica->partition() == nullptr) return where + " is not open";
       if (replica->partition()->broken()) return where + " has failed";
@@ -214,7 +214,7 @@ std::string Fleet::unrest() const {
 std::string Fleet::unled() const {
   const std::vector<Seen> servers = look();
   if (servers.empty()) return "no server is running";
-  for (const control::PlanLine& line : Seen::latest_plan(servers).lines) {
+  for (const cluster::PlanLine& line : Seen::latest_plan(servers).lines) {
     if (line.frozen) continue;  // an operator wants it so
     const bool is_led = std::ranges::any_of(
         servers, [&](const Seen& server) { return server.leads(line.partition); });
@@ -235,7 +235,7 @@ std::vector<Host*> Fleet::leaders_to_spare() const {
   for (const Seen& server : servers) {
     const bool leads = std::ranges::any_of(
         Seen::latest_plan(servers).lines,
-        [&](const control::PlanLine& line) { return server.leads(line.partition); });
+        [&](const cluster::PlanLine& line) { return server.leads(line.partition); });
     if (leads && can_do_without(server, servers)) spare.push_back(server.host);
   }
   return spare;
@@ -246,7 +246,7 @@ bool Fleet::can_do_without(const Seen& missing, const std::vector<Seen>& servers
   std::vector<log::Member> all;
   log::Nodes others;
   for (const Seen& server : servers) {
-    const control::NodeEntry* const entry = missing.first().state->nodes().find(server.node());
+    const membership::NodeEntry* const entry = missing.first().state->nodes().find(server.node());
     if (entry == nullptr) return false;
     all.push_back({.node = entry->id, .zone = entry->zone, .region = entry->region});
     if (&server != &missing) others.push_back(entry->id);
@@ -254,7 +254,7 @@ bool Fleet::can_do_without(const Seen& missing, const std::vector<Seen>& servers
   const log::Replication wished = {.copies = shape_.copies, .zones = shape_.zones};
   if (!log::is_write_quorum(all, wished, others)) return false;
   for (const Seen& server : servers) {
-    for (const control::PlanLine& line : Seen::latest_plan(servers).lines) {
+    for (const cluster::PlanLine& line : Seen::latest_plan(servers).lines) {
       if (!server.leads(line.partition)) continue;
       const std::shared_ptr<log::Log> log = server.replica(line.partition)->log();
       if (!log) return false;

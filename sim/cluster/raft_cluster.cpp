@@ -4,11 +4,11 @@
 
 #include <algorithm>
 
-#include "engine/control/metadata_client.h"
 #include "engine/io/fibers.h"
 #include "engine/io/random.h"
-#include "engine/node/group_members.h"
-#include "engine/node/rpc.h"
+#include "engine/metadata/group_members.h"
+#include "engine/metadata/metadata_client.h"
+#include "engine/rpc/rpc.h"
 #include "sim/check/raft_history.h"
 #include "sim/cluster/leader_trouble.h"
 #include "sim/cluster/raft_guest.h"
@@ -39,7 +39,7 @@ RaftGuestOptions draw_options(const Experiment& experiment, const RaftPlan& plan
   Dice dice = experiment.dice("raft.options");  // the same on every member
   RaftGuestOptions options;
   options.segment_bytes = (32u << 10) << dice.below(4);
-  control::RaftMetadataOptions& metadata = options.metadata;
+  metadata::RaftMetadataOptions& metadata = options.metadata;
   metadata.self = self;
   metadata.group = 0xC1;
   metadata.snapshot_after_bytes = 64u << dice.below(8);
@@ -133,7 +133,7 @@ class RegisterClient {
     const std::uint64_t expected = seen_[key];
     const std::size_t call =
         history_.begin({.span = {}, .key = key, .version = expected, .value = value}, now());
-    control::Proposal proposal{
+    metadata::Proposal proposal{
         .id = {.high = world_.random.draw("id"), .low = world_.random.draw("id")}};
     proposal.writes.push_back({.key = key, .expected = expected, .value = value});
     const auto done = client_.compare_and_set(std::move(proposal), world_.fibers.now() + patience);
@@ -156,9 +156,9 @@ class RegisterClient {
   RaftPlan& plan_;
   RegisterHistory& history_;
   const std::uint32_t number_;
-  node::Rpc rpc_;
-  node::GroupMembers members_;
-  control::MetadataClient client_;
+  rpc::Rpc rpc_;
+  metadata::GroupMembers members_;
+  metadata::MetadataClient client_;
   std::map<std::string, std::uint64_t> seen_;
   std::uint64_t written_ = 0;
 };
@@ -166,15 +166,15 @@ class RegisterClient {
 // Now and then many proposals at once, none of which can happen: a leader that is cut off has a
 // long end to his log then, longer than what his successor keeps of his own.
 void flood(io::World& world, const RaftPlan& plan) {
-  node::Rpc rpc(world);
-  node::GroupMembers members(rpc);
-  control::MetadataClient client(world.fibers, members, [&plan] { return plan.members; });
+  rpc::Rpc rpc(world);
+  metadata::GroupMembers members(rpc);
+  metadata::MetadataClient client(world.fibers, members, [&plan] { return plan.members; });
   const auto timeout = static_cast<std::uint64_t>(plan.election_timeout.count());
   while (!plan.chaos_over) {
     io::Group asking(world.fibers);
     for (std::uint64_t n = 1 + world.random.below("flood.many", 20); n > 0; --n) {
       asking.start("flood", [&] {
-        control::Proposal proposal{.id = {.high = 0, .low = world.random.draw("id")}};
+        metadata::Proposal proposal{.id = {.high = 0, .low = world.random.draw("id")}};
         proposal.writes.push_back({.key = "never", .expected = 1, .value = ""});
         (void)client.compare_and_set(std::move(proposal),
                                      world.fibers.now() + plan.election_timeout);
@@ -189,9 +189,9 @@ void flood(io::World& world, const RaftPlan& plan) {
 // An operator: members come and go, leadership is given away.  Never fewer than two voters
 // are wanted, and never more than all hosts.  Two of them do not wait for one another.
 void operate(io::World& world, RaftPlan& plan) {
-  node::Rpc rpc(world);
-  node::GroupMembers members(rpc);
-  control::MetadataClient client(world.fibers, members, [&plan] { return plan.members; });
+  rpc::Rpc rpc(world);
+  metadata::GroupMembers members(rpc);
+  metadata::MetadataClient client(world.fibers, members, [&plan] { return plan.members; });
   std::vector<NodeId>& in = plan.in;
   while (!plan.chaos_over) {
     const Instant next =
@@ -201,15 +201,15 @@ void operate(io::World& world, RaftPlan& plan) {
     const NodeId node = plan.members[world.random.below("operator.who", plan.members.size())];
     const bool is_in = std::ranges::find(in, node) != in.end();
     if (!is_in) {
-      if (!client.act(control::GroupAct::add, node, deadline)) continue;
+      if (!client.act(metadata::GroupAct::add, node, deadline)) continue;
       std::erase(in, node);  // the other one was faster
       in.push_back(node);
     } else if (in.size() > 2 && world.random.below("operator.what", 2) == 0) {
       // Whether it goes or not: what is not in is added again some day.
       std::erase(in, node);
-      (void)client.act(control::GroupAct::remove, node, deadline);
+      (void)client.act(metadata::GroupAct::remove, node, deadline);
     } else {
-      (void)client.act(control::GroupAct::transfer, node, deadline);
+      (void)client.act(metadata::GroupAct::transfer, node, deadline);
     }
   }
 }

@@ -6,8 +6,8 @@
 #include "engine/base/check.h"
 #include "engine/io/fibers.h"
 #include "engine/io/trace.h"
-#include "engine/node/group_members.h"
-#include "engine/node/rpc.h"
+#include "engine/metadata/group_members.h"
+#include "engine/rpc/rpc.h"
 #include "engine/wal/wal.h"
 #include "sim/check/raft_disk.h"
 #include "sim/cluster/close_trace.h"
@@ -20,7 +20,7 @@ using std::chrono::milliseconds;
 
 constexpr const char* wal_folder = "wal/0";
 
-// A message is the number of the group and an envelope (engine/control/raft_driver.cpp).
+// A message is the number of the group and an envelope (engine/metadata/raft_driver.cpp).
 constexpr std::size_t group_bytes = sizeof(std::uint64_t);
 
 raft::Envelope envelope_in(std::string_view message) {
@@ -55,9 +55,9 @@ class Failure final : public wal::Listener {
 };
 
 // Shows what a member says to the others before it leaves; `leaves` may change it, or say no.
-class HeardMembers final : public control::Members {
+class HeardMembers final : public metadata::Members {
  public:
-  HeardMembers(node::Rpc& rpc, std::function<bool(raft::Envelope&)> leaves)
+  HeardMembers(rpc::Rpc& rpc, std::function<bool(raft::Envelope&)> leaves)
       : below_(rpc), leaves_(std::move(leaves)) {}
 
   void send(NodeId to, std::string message) override {
@@ -69,7 +69,7 @@ class HeardMembers final : public control::Members {
   }
 
  private:
-  node::GroupMembers below_;
+  metadata::GroupMembers below_;
   const std::function<bool(raft::Envelope&)> leaves_;
 };
 
@@ -109,20 +109,19 @@ class RaftGuest final : public Guest {
                              .first_segment_bytes = options_.segment_bytes}));
     wal_ = std::move(wal);
     wal_->listen(LogletId(1), failure_);
-    TRY(store, control::RaftMetadata::open({.fibers = world_.fibers,
-                                            .random = world_.random,
-                                            .trace = trace_,
-                                            .wal = *wal_,
-                                            .members = members_},
-                                           options_.metadata));
+    TRY(store, metadata::RaftMetadata::open({.fibers = world_.fibers,
+                                             .random = world_.random,
+                                             .trace = trace_,
+                                             .wal = *wal_,
+                                             .members = members_},
+                                            options_.metadata));
     store_ = std::move(store);
-    node::serve_group(rpc_, *store_);
+    metadata::serve_group(rpc_, *store_);
     if (!host_.dying()) witnesses_.rules.begins(host_.node(), store_->raft());
     witnesses_.states[host_.node()] = &store_->state();
-    rpc_.hear(node::Verb::group,
+    rpc_.hear(rpc::Verb::group,
               [this](const io::Origin&, std::string_view message) { receive(message); });
-    rpc_.serve(node::Verb::group_ask,
-               [this](std::string_view question) { return serve(question); });
+    rpc_.serve(rpc::Verb::group_ask, [this](std::string_view question) { return serve(question); });
     return {};
   }
 
@@ -161,9 +160,9 @@ class RaftGuest final : public Guest {
   }
 
   Result<std::string> serve(std::string_view question) {
-    const auto decoded = wire::decode<control::MetadataQuestion>(question);
-    const auto* const get = decoded ? std::get_if<control::GetWords>(&decoded->is) : nullptr;
-    const auto* const swap = decoded ? std::get_if<control::SwapWords>(&decoded->is) : nullptr;
+    const auto decoded = wire::decode<metadata::MetadataQuestion>(question);
+    const auto* const get = decoded ? std::get_if<metadata::GetWords>(&decoded->is) : nullptr;
+    const auto* const swap = decoded ? std::get_if<metadata::SwapWords>(&decoded->is) : nullptr;
     const std::uint64_t applied_most = witnesses_.group.applied_most();
     const std::uint64_t newest = get != nullptr ? witnesses_.newest(get->key) : 0;
     Result<std::string> answer = store_->serve(question);
@@ -172,7 +171,7 @@ class RaftGuest final : public Guest {
       witnesses_.group.answered_read(host_.name(),
                                      {.applied_most = applied_most,
                                       .newest = newest,
-                                      .version = control::versioned_of(*answer).value().version});
+                                      .version = metadata::versioned_of(*answer).value().version});
     }
     if (swap != nullptr) {
       for (const auto& write : swap->writes) (void)witnesses_.newest(write.key);
@@ -187,11 +186,11 @@ class RaftGuest final : public Guest {
   io::World world_;
   RaftDisk disk_;
   CloseTrace trace_;
-  node::Rpc rpc_;
+  rpc::Rpc rpc_;
   HeardMembers members_;
   Failure failure_;
   std::unique_ptr<wal::Wal> wal_;
-  std::unique_ptr<control::RaftMetadata> store_;
+  std::unique_ptr<metadata::RaftMetadata> store_;
 };
 
 }  // namespace

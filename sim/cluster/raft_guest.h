@@ -9,7 +9,7 @@
 #include <map>
 #include <string>
 
-#include "engine/control/raft_metadata.h"
+#include "engine/metadata/raft_metadata.h"
 #include "sim/check/raft_history.h"
 #include "sim/check/raft_rules.h"
 #include "sim/cluster/raft_post.h"
@@ -18,7 +18,7 @@
 namespace perdure::sim {
 
 struct RaftGuestOptions {
-  control::RaftMetadataOptions metadata;
+  metadata::RaftMetadataOptions metadata;
   std::uint32_t segment_bytes = 256 << 10;
 };
 
@@ -26,8 +26,8 @@ struct RaftGuestOptions {
 struct RaftWitnesses {
   RaftGroup group;  // what is traced
   RaftRules rules;  // what is said, and how members stand
-  std::map<NodeId, const control::MetadataState*> states = {};  // of who is up
-  std::map<std::string, std::uint64_t> versions = {};           // the newest seen
+  std::map<NodeId, const metadata::MetadataState*> states = {};  // of who is up
+  std::map<std::string, std::uint64_t> versions = {};            // the newest seen
 
   std::uint64_t newest(const std::string& key) {
     std::uint64_t& version = versions[key];

@@ -77,7 +77,7 @@ void Trims::look_at_logs(Host& leader, bool is_new) {
 }
 
 void Trims::look_at_plan() {
-  const control::Plan* latest = nullptr;
+  const cluster::Plan* latest = nullptr;
   for (const auto& host : universe_.hosts()) {
     if (host->helper()) continue;
     for (const node::Shard::Rooms* const rooms : rooms_on(*host)) {
@@ -89,7 +89,7 @@ void Trims::look_at_plan() {
     }
   }
   if (latest == nullptr) return;
-  for (const control::PlanLine& line : latest->lines) {
+  for (const cluster::PlanLine& line : latest->lines) {
     std::vector<Host*> replicas;
     for (const NodeId node : line.replicas) {
       if (const auto found = nodes_.find(node); found != nodes_.end()) {

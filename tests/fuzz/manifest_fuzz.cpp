@@ -3,11 +3,11 @@
 #include <cstdint>
 #include <cstdlib>
 
-#include "engine/control/manifest.h"
+#include "engine/registry/manifest.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
   const auto manifest =
-      perdure::control::manifest_from_json({reinterpret_cast<const char*>(bytes), size});
+      perdure::registry::manifest_from_json({reinterpret_cast<const char*>(bytes), size});
   if (!manifest && manifest.error().message.empty()) std::abort();
   return 0;
 }

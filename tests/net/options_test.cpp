@@ -84,8 +84,8 @@ TEST(Options, ComeByFlag) {
   EXPECT_EQ(given.process.log.format, LineFormat::json);
   EXPECT_EQ(given.node.join, (Words{"a:1", "b:2"}));
   EXPECT_EQ(given.node.auto_provision, false);
-  EXPECT_EQ(given.node.roles, static_cast<std::uint32_t>(control::NodeRole::log) |
-                                  static_cast<std::uint32_t>(control::NodeRole::admin));
+  EXPECT_EQ(given.node.roles, static_cast<std::uint32_t>(membership::NodeRole::log) |
+                                  static_cast<std::uint32_t>(membership::NodeRole::admin));
   EXPECT_EQ(given.node.checkpoint_every, std::chrono::seconds(90));
   EXPECT_EQ(given.node.segment_bytes, 8U << 20);
 }
@@ -201,11 +201,11 @@ TEST(Options, SnapshotsAreHandledByAVerbOfTheirOwn) {
     EXPECT_TRUE(command) << command.error().detail;
     return std::get<HandleSnapshots>(*command);
   };
-  EXPECT_EQ(verb({"snapshot", "list", "--data-dir", "d"}).verb, node::SnapshotVerb::list);
+  EXPECT_EQ(verb({"snapshot", "list", "--data-dir", "d"}).verb, tools::SnapshotVerb::list);
   EXPECT_EQ(verb({"snapshot", "list", "--data-dir", "d"}).partition, std::nullopt);
   const HandleSnapshots restore =
       verb({"snapshot", "restore", "--data-dir", "d", "--partition", "7"});
-  EXPECT_EQ(restore.verb, node::SnapshotVerb::restore);
+  EXPECT_EQ(restore.verb, tools::SnapshotVerb::restore);
   EXPECT_EQ(restore.data_dir, "d");
   EXPECT_EQ(restore.partition, PartitionId(7));
   EXPECT_TRUE(refusal({"snapshot", "restore"}).contains("--data-dir"));

@@ -30,7 +30,7 @@ WORDS = [
     ("engine/", r"\bstd::hash<\w+\s*\*>", "an id; addresses differ from run to run"),
     ("(engine|net|sim|host|sdk|faults)/", r"\b(TODO|FIXME|XXX|HACK)\b", "the issue tracker, or finish the work"),
     ("tests/", r"\b(sleep_for|usleep|DISABLED_\w*|GTEST_SKIP)\b", "virtual time; or delete the test"),
-    ("(engine|net|sim|host)/.*\\.h$", r"#include <(rocksdb|nghttp2|nlohmann|spdlog|boost|openssl)/", "it in the .cpp"),
+    ("(engine|net|sim|host)/.*\\.h$", r"#include <(rocksdb|nghttp2|nlohmann|spdlog|boost|openssl)/(?!json_fwd)", "it in the .cpp"),
     ("", r"\t", "two spaces"),
 ]
 # Files whose business it is to name a banned word.

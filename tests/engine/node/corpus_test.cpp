@@ -13,14 +13,14 @@
 #include <string>
 #include <vector>
 
-#include "engine/control/failure_detector.h"
-#include "engine/control/metadata_words.h"
-#include "engine/control/plan.h"
+#include "engine/cluster/joining.h"
+#include "engine/cluster/layout.h"
+#include "engine/cluster/plan.h"
+#include "engine/cluster/progress.h"
 #include "engine/log/messages.h"
-#include "engine/node/cluster_view.h"
-#include "engine/node/joining.h"
-#include "engine/node/layout.h"
-#include "engine/node/snapshot_fetch.h"
+#include "engine/membership/failure_detector.h"
+#include "engine/metadata/metadata_words.h"
+#include "engine/ops/cluster_view.h"
 #include "engine/raft/message.h"
 #include "engine/tables/rows.h"
 #include "engine/tables/snapshots.h"
@@ -198,15 +198,15 @@ TEST(Corpus, WhatWasWrittenIsRead) {
   KIND(raft::Envelope);
   KIND(raft::Ballot);
   KIND(raft::Snapshot);
-  KIND(control::Nodes);
-  KIND(control::Plan);
-  KIND(control::PartitionEpoch);
-  KIND(control::Gossip);
-  KIND(node::ClusterConfig);
-  KIND(node::Layout);
-  KIND(node::JoinAnswer);
-  KIND(node::ShardView);
-  KIND(node::ReplicaProgress);
+  KIND(membership::Nodes);
+  KIND(cluster::Plan);
+  KIND(cluster::PartitionEpoch);
+  KIND(membership::Gossip);
+  KIND(cluster::ClusterConfig);
+  KIND(cluster::Layout);
+  KIND(cluster::JoinAnswer);
+  KIND(ops::ShardView);
+  KIND(cluster::ReplicaProgress);
 #undef KIND
   EXPECT_EQ(missing, "") << "to be added to tests/engine/node/corpus/release_1.txt";
 }

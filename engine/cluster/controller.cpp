@@ -1,0 +1,247 @@
+#include "engine/cluster/controller.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "engine/io/clock.h"
+#include "engine/io/trace.h"
+#include "engine/metadata/metadata_update.h"
+
+namespace perdure::cluster {
+namespace {
+
+constexpr Duration step_patience = std::chrono::seconds(5);
+constexpr Duration look_around_pause = std::chrono::seconds(1);  // while there are several nodes
+constexpr Duration step_pause = std::chrono::milliseconds(500);  // between two changes
+
+constexpr Duration report_patience = std::chrono::seconds(1);
+constexpr std::uint64_t lag_max = 1000;  // records behind the leader, of who may take over
+// So many must have in their tables what was trimmed from the log
+// (docs/decisions/0020-trim-what-two-disks-laid-down.md).
+constexpr std::size_t disks_least = 2;
+
+using ProgressOf = std::function<std::optional<ReplicaProgress>(NodeId)>;
+
+// Whether the plan may take replicas away from a partition: not before enough of those that stay
+// have everything durably in their tables that is trimmed from the log.  Where nothing is trimmed
+// yet they must have laid down something all the same, for a trim may be under way that did not
+// wait for empty ones.  Replicas on nodes that are gone for good are not waited for.
+bool may_let_go(const PlanLine& before, const PlanLine& after, const membership::Nodes& nodes,
+                const ProgressOf& progress_of) {
+  const bool all_gone = std::ranges::all_of(before.replicas, [&](NodeId node) {
+    const membership::NodeEntry* const entry = nodes.find(node);
+    const bool is_gone = entry == nullptr || entry->state == membership::NodeState::gone;
+    return is_gone || std::ranges::find(after.replicas, node) != after.replicas.end();
+  });
+  if (all_gone) return true;
+  const auto leader = progress_of(*after.leader);
+  if (!leader) return false;
+  const Lsn least = std::max(leader->trimmed, std::min(leader->laid_down, Lsn(1)));
+  const auto know = std::ranges::count_if(after.replicas, [&](NodeId node) {
+    const auto there = progress_of(node);
+    return there && there->laid_down >= least;
+  });
+  return static_cast<std::size_t>(know) >= std::min(disks_least, after.replicas.size());
+}
+
+const PlanLine& line_of(const Plan& plan, PartitionId partition) {
+  return *std::ranges::find(plan.lines, partition, &PlanLine::partition);
+}
+
+}  // namespace
+
+Controller::Controller(io::World& world, metadata::RaftMetadata& metadata,
+                       const ClusterState& state, const membership::Pulse& pulse,
+                       const Layout& layout, rpc::Rpc& rpc)
+    : world_(world),
+      metadata_(metadata),
+      state_(state),
+      pulse_(pulse),
+      layout_(layout),
+      rpc_(rpc),
+      changed_(world.fibers),
+      group_(world.fibers) {}
+
+void Controller::start() {
+  group_.start("controller", [this] { run(); });
+}
+
+void Controller::stop() { group_.stop(); }
+
+void Controller::run() {
+  while (true) {
+    bool more = false;
+    if (metadata_.leads()) {
+      const Result<bool> improved = improve_plan();
+      const Result<void> tended = tend_group();
+      const Result<void> raised = tend_features();
+      for (const Error* why :
+           {improved ? nullptr : &improved.error(), tended ? nullptr : &tended.error(),
+            raised ? nullptr : &raised.error()}) {
+        if (why == nullptr) continue;
+        if (why->code == Code::cancelled) return;
+        world_.trace.event(io::Level::info, "node.controller.delayed", {{"why", why->detail}});
+      }
+      more = !improved || *improved || !tended || !raised;
+    }
+    // What follows from the last step shows a moment later.
+    const Instant now = world_.clock.steady();
+    if (more && !world_.fibers.sleep_until(now + step_pause)) return;
+    if (more) continue;
+    const Instant next =
+        state_.is_alone() && metadata_.leads() ? io::never : now + look_around_pause;
+    const Result<void> waited = changed_.wait(next);
+    if (!waited && waited.error().code == Code::cancelled) return;
+  }
+}
+
+Result<bool> Controller::improve_plan() {
+  const Instant deadline = world_.clock.steady() + step_patience;
+  TRY(nodes_found, metadata_.get(membership::nodes_key, deadline));
+  TRY(plan_found, metadata_.get(plan_key, deadline));
+  TRY(nodes, wire::decode<membership::Nodes>(nodes_found.value));
+  TRY(plan, wire::decode<Plan>(plan_found.value));
+  Plan next = plan;
+  for (std::uint64_t p = next.lines.size(); p < layout_.partitions; ++p) {
+    next.lines.push_back({.partition = PartitionId(p)});
+  }
+  const std::vector<PlacedNode> placed = placed_nodes(nodes);
+  const log::Replication wanted = state_.replication();
+  next.lines =
+      place(placed, {.copies = wanted.copies, .zones = wanted.zones, .regions = wanted.regions},
+            std::move(next.lines), heirs_in(plan, placed));
+  const Plan wished = next;
+  const auto caught_up = [&](PartitionId partition, NodeId candidate, NodeId leader) {
+    if (!has_caught_up(partition, candidate, leader)) return false;
+    if (candidate != leader) return true;
+    return may_let_go(line_of(plan, partition), line_of(wished, partition), nodes,
+                      [&](NodeId node) { return progress_of(partition, node); });
+  };
+  next = doable(plan, std::move(next), caught_up);
+  if (next == plan) return false;
+  metadata::Proposal proposal = metadata::new_proposal(world_);
+  proposal.writes.push_back(
+      {.key = std::string(plan_key), .expected = plan_found.version, .value = wire::encode(next)});
+  TRY_VOID(metadata_.compare_and_set(std::move(proposal), deadline));
+  for (const PlanLine& line : next.lines) {
+    world_.trace.event(io::Level::debug, "node.plan.line",
+                       {{"partition", line.partition.raw()},
+                        {"leader", line.leader ? line.leader->raw() : 0},
+                        {"replicas", line.replicas.size()}});
+  }
+  world_.trace.event(io::Level::info, "node.plan.changed", {{"version", plan_found.version + 1}});
+  return true;
+}
+
+// Who may lead next, for each partition whose leader leaves or is away.  If no replica answers how
+// far it is, all that are usable may.
+Heirs Controller::heirs_in(const Plan& plan, const std::vector<PlacedNode>& nodes) {
+  const auto is_usable = [&](NodeId node) {
+    const auto found = std::ranges::find(nodes, node, &PlacedNode::id);
+    return found != nodes.end() && found->use == NodeUse::usable;
+  };
+  Heirs heirs;
+  Questions questions;
+  for (const PlanLine& line : plan.lines) {
+    if (line.frozen || !line.leader || is_usable(*line.leader)) continue;
+    std::vector<NodeId> usable;
+    std::ranges::copy_if(line.replicas, std::back_inserter(usable), is_usable);
+    if (usable.empty()) continue;
+    for (const NodeId node : usable) {
+      if (usable.size() > 1) questions[node].push_back(line.partition);
+    }
+    heirs[line.partition] = std::move(usable);
+  }
+  for (const auto& [partition, replicas] : ask_how_far(questions)) {
+    heirs[partition] = able_to_go_on(replicas, lag_max);
+  }
+  return heirs;
+}
+
+// Asks all nodes at the same time, as nobody leads these partitions meanwhile.  Those that do not
+// answer are missing in the result.
+std::map<PartitionId, std::vector<Reached>> Controller::ask_how_far(const Questions& questions) {
+  const Instant deadline = world_.clock.steady() + report_patience;
+  std::map<PartitionId, std::vector<Reached>> reached;
+  io::Group asking(world_.fibers);
+  for (const auto& question : questions) {
+    asking.start("controller.asks", [this, &question, &reached, deadline] {
+      const auto& [node, partitions] = question;
+      for (const PartitionId partition : partitions) {
+        if (world_.clock.steady() >= deadline) return;
+        const auto to = state_.shard_of(node, partition);
+        if (!to) continue;
+        const Result<ReplicaProgress> there = ask_progress(rpc_, *to, partition, deadline);
+        if (!there) continue;
+        reached[partition].push_back(
+            {.node = node, .applied = there->applied, .laid_down = there->laid_down});
+      }
+    });
+  }
+  asking.join();
+  return reached;
+}
+
+bool Controller::has_caught_up(PartitionId partition, NodeId candidate, NodeId leader) {
+  if (candidate == leader) {
+    const std::optional<ReplicaProgress> progress = progress_of(partition, leader);
+    return progress && progress->leads;
+  }
+  if (pulse_.detector().health(leader) != membership::Health::alive) return true;
+  const std::optional<ReplicaProgress> theirs = progress_of(partition, leader);
+  if (!theirs || !theirs->leads) return true;
+  const std::optional<ReplicaProgress> ours = progress_of(partition, candidate);
+  return ours && ours->applied.raw() + lag_max >= theirs->applied.raw();
+}
+
+std::optional<ReplicaProgress> Controller::progress_of(PartitionId partition, NodeId node) {
+  const auto to = state_.shard_of(node, partition);
+  if (!to) return std::nullopt;
+  const Result<ReplicaProgress> progress =
+      ask_progress(rpc_, *to, partition, world_.clock.steady() + report_patience);
+  if (!progress) return std::nullopt;
+  return *progress;
+}
+
+std::vector<PlacedNode> Controller::placed_nodes(const membership::Nodes& nodes) const {
+  std::vector<PlacedNode> placed;
+  for (const membership::NodeEntry& node : nodes.nodes) {
+    if (!node.has(membership::NodeRole::worker)) continue;
+    NodeUse use = NodeUse::away;
+    switch (node.state) {
+      case membership::NodeState::gone: use = NodeUse::gone; break;
+      case membership::NodeState::draining: use = NodeUse::draining; break;
+      case membership::NodeState::joining: break;
+      case membership::NodeState::active:
+        if (pulse_.detector().is_usable(node.id)) use = NodeUse::usable;
+    }
+    placed.push_back({.id = node.id, .zone = node.zone, .region = node.region, .use = use});
+  }
+  return placed;
+}
+
+// One change at a time, as Raft's membership wants it (Raft, dissertation, 4.1).
+Result<void> Controller::tend_group() {
+  const raft::Configuration& members = metadata_.raft().configuration();
+  for (const membership::NodeEntry& node : state_.nodes().nodes) {
+    if (node.state != membership::NodeState::gone || !members.is_member(node.id)) continue;
+    return metadata_.act(metadata::GroupAct::remove, node.id,
+                         world_.clock.steady() + step_patience);
+  }
+  return {};
+}
+
+// A rolling upgrade is over when the last node has started with the new build.
+Result<void> Controller::tend_features() {
+  const membership::Nodes& now = state_.nodes();
+  if (membership::with_features_of_all(now).features == now.features) return {};
+  TRY(nodes, metadata::update<membership::Nodes>(
+                 world_, metadata_, membership::nodes_key, world_.clock.steady() + step_patience,
+                 [](membership::Nodes nodes) -> Result<membership::Nodes> {
+                   return membership::with_features_of_all(std::move(nodes));
+                 }));
+  world_.trace.event(io::Level::info, "node.features.in_use", {{"features", nodes.features}});
+  return {};
+}
+
+}  // namespace perdure::cluster

@@ -1,0 +1,64 @@
+// engine/cluster/controller.h
+//
+// Sees to it that the plan fits the cluster; on the node whose member leads the metadata
+// group, and idle on the others.
+//
+//     nodes, who is alive ──► cluster::place() ──► what of it is doable() ──► "partitions"
+//     how far replicas are ───────┴──────────────────────────┘
+//     nodes               ──► members of the metadata group: the gone out.  Newcomers ask to be
+//                             members themselves (voting.h)
+//     what all builds know ──► features in use (wire/features.h)
+//
+// Two controllers may be at work for a while: the plan is changed by compare-and-set, so one
+// of them finds that somebody was faster, and looks again.
+//
+// Not here   carrying the plan out (replicas.h): every node goes by it on its own
+#pragma once
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "engine/cluster/cluster_state.h"
+#include "engine/cluster/plan.h"
+#include "engine/cluster/progress.h"
+#include "engine/io/fibers.h"
+#include "engine/io/world.h"
+#include "engine/membership/pulse.h"
+#include "engine/metadata/raft_metadata.h"
+#include "engine/rpc/rpc.h"
+
+namespace perdure::cluster {
+
+class Controller {
+ public:
+  Controller(io::World& world, metadata::RaftMetadata& metadata, const ClusterState& state,
+             const membership::Pulse& pulse, const Layout& layout, rpc::Rpc& rpc);
+
+  void start();
+  void stop();                            // parks
+  void look() { changed_.notify_all(); }  // something changed
+
+ private:
+  void run();
+  Result<bool> improve_plan();  // whether there was something to change
+  Result<void> tend_group();
+  Result<void> tend_features();
+  Heirs heirs_in(const Plan&, const std::vector<PlacedNode>&);
+  using Questions = std::map<NodeId, std::vector<PartitionId>>;
+  std::map<PartitionId, std::vector<Reached>> ask_how_far(const Questions&);
+  bool has_caught_up(PartitionId, NodeId candidate, NodeId leader);
+  std::optional<ReplicaProgress> progress_of(PartitionId, NodeId);
+  std::vector<PlacedNode> placed_nodes(const membership::Nodes&) const;
+
+  io::World& world_;
+  metadata::RaftMetadata& metadata_;
+  const ClusterState& state_;
+  const membership::Pulse& pulse_;
+  const Layout& layout_;
+  rpc::Rpc& rpc_;
+  io::Event changed_;
+  io::Group group_;
+};
+
+}  // namespace perdure::cluster

@@ -1,0 +1,209 @@
+#include "engine/cluster/joining.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "engine/io/clock.h"
+#include "engine/io/http.h"
+#include "engine/io/peers.h"
+#include "engine/io/trace.h"
+#include "engine/metadata/metadata_update.h"
+
+namespace perdure::cluster {
+namespace {
+
+constexpr Duration address_patience = std::chrono::seconds(5);  // with one address
+constexpr Duration join_pause = std::chrono::milliseconds(200);
+// How long a node finds no cluster before it makes one: if others may do so before it; and if some
+// are silent, who may be in one and just be starting, as after a power cut, while this one may have
+// lost its disk.  For ever would be safest, but some start the second node when the first is ready.
+constexpr Duration others_first = std::chrono::seconds(2);
+constexpr Duration silence_patience = std::chrono::seconds(5);
+// Our name is that of a node with another disk: perhaps of the one whose place we take, and
+// it is not taken for dead yet.
+constexpr Duration conflict_patience = std::chrono::seconds(15);
+constexpr Duration store_patience = std::chrono::seconds(4);
+constexpr std::size_t answer_bytes_max = 4 << 20;
+constexpr std::string_view waits_for_the_silent =
+    "they may be in a cluster; this node makes a new one if they stay silent";
+
+struct JoinQuestion {
+  std::string cluster;
+  membership::NodeEntry process;
+  static constexpr auto fields = wire::list(wire::field(1, "cluster", &JoinQuestion::cluster),
+                                            wire::field(2, "process", &JoinQuestion::process));
+};
+
+Result<std::string> whole_body(io::HttpCall& call, Instant deadline) {
+  std::string body;
+  while (true) {
+    TRY(piece, call.read(deadline));
+    if (piece.empty()) return body;
+    body += piece;
+    if (body.size() > answer_bytes_max) return fail(Code::invalid, "its answer has no end");
+  }
+}
+
+// invalid: for good.  retry_later: another try may cure it.  conflict: perhaps.  not_found: it
+// is in no cluster itself.
+Code code_of(int status) {
+  if (status == 409) return Code::conflict;
+  if (status == 404) return Code::not_found;
+  return status == 400 || status == 403 ? Code::invalid : Code::retry_later;
+}
+
+struct Reply {
+  int status = 0;
+  std::string body;
+};
+
+// Of the node port at that address.  Errors: as Peers::call.
+Result<Reply> say(io::World& world, io::Request request, std::string_view body) {
+  const Instant deadline = world.clock.steady() + address_patience;
+  const std::string address = request.authority;
+  TRY(call, world.peers.call(address, std::move(request), deadline));
+  if (!body.empty()) TRY_VOID(call->write(body, deadline));
+  call->finish();
+  TRY(response, call->response(deadline));
+  TRY(answer, whole_body(*call, deadline));
+  return Reply{.status = response.status, .body = std::move(answer)};
+}
+
+Result<JoinAnswer> ask(io::World& world, const JoinOptions& options, const std::string& address,
+                       const std::string& question) {
+  io::Request request{.method = "POST",
+                      .target = std::string(join_path),
+                      .authority = address,
+                      .headers = {{"content-type", "application/octet-stream"}}};
+  if (options.proves) {
+    request.headers.push_back(options.proves(request, question, world.clock.wall()));
+  }
+  const Result<Reply> reply = say(world, std::move(request), question);
+  if (!reply) {  // an unknown name is silence: it does not say that it is in no cluster
+    const Code code = reply.error().code;
+    return fail(code == Code::not_found ? Code::failed : code, reply.error().detail);
+  }
+  if (reply->status != 200) return fail(code_of(reply->status), reply->body);
+  return wire::decode<JoinAnswer>(reply->body);
+}
+
+// One address after the other.  `silent` becomes those of which nothing was heard.  Errors:
+// not_found, all others are in no cluster; conflict, retry_later, somebody is or may be in one, and
+// may let us in later; the rest is for good.
+Result<JoinAnswer> ask_all(io::World& world, const JoinOptions& options,
+                           const std::string& own_address, const std::string& question,
+                           std::string& silent) {
+  silent.clear();
+  Error found{Code::not_found, "there is no cluster to join yet"};
+  for (const std::string& address : options.join) {
+    if (address == own_address) continue;  // we are no cluster yet
+    Result<JoinAnswer> answer = ask(world, options, address, question);
+    if (answer) return answer;
+    const Error& why = answer.error();
+    if (why.code == Code::cancelled) return answer;
+    world.trace.event(io::Level::info, "node.join.not_yet",
+                      {{"address", address}, {"why", why.detail}});
+    const Error refused{why.code, address + " does not let this node join: " + why.detail};
+    if (why.code == Code::invalid) return std::unexpected(refused);
+    if (why.code == Code::failed || why.code == Code::timed_out) {
+      silent += (silent.empty() ? "" : " ") + address;
+    } else if (why.code == Code::conflict) {
+      found = refused;
+    } else if (why.code != Code::not_found && found.code == Code::not_found) {
+      found.code = Code::retry_later;
+    }
+  }
+  return std::unexpected(found);
+}
+
+// Who begins without a flag that says so: the first of a list that all have.
+bool begins(const JoinOptions& options, const std::string& own_address) {
+  return options.auto_provision.value_or(true) && options.join.front() == own_address;
+}
+
+// Whether a node that has found no cluster for so long may make one.
+bool may_begin(const JoinOptions& options, const std::string& own_address, Duration searched,
+               bool all_answered) {
+  const bool alone = std::ranges::all_of(
+      options.join, [&](const std::string& address) { return address == own_address; });
+  if (alone) return true;
+  if (begins(options, own_address)) return all_answered || searched >= silence_patience;
+  return options.auto_provision.value_or(false) && searched >= others_first;
+}
+
+}  // namespace
+
+Result<JoinAnswer> join(io::World& world, const JoinOptions& options,
+                        const membership::NodeEntry& process, const bool& told_to_begin) {
+  const std::string question =
+      wire::encode(JoinQuestion{.cluster = options.cluster_name, .process = process});
+  // Moves on while nobody says that our name is in use.
+  Instant conflict_is_final = world.clock.steady() + conflict_patience;
+  Instant found_one = world.clock.steady();  // or the beginning
+  std::string silent, last_told;
+  while (true) {
+    Result<JoinAnswer> answer = ask_all(world, options, process.address, question, silent);
+    if (answer) return answer;
+    const Error& why = answer.error();
+    if (why.code == Code::cancelled || why.code == Code::invalid) return answer;
+    const Instant now = world.clock.steady();
+    if (why.code != Code::conflict) conflict_is_final = now + conflict_patience;
+    if (now >= conflict_is_final) return fail(Code::invalid, why.detail);
+
+    const bool nobody = why.code == Code::not_found;
+    if (!nobody) found_one = now;
+    const bool may = may_begin(options, process.address, now - found_one, silent.empty());
+    if (nobody && (told_to_begin || may)) return answer;
+    if (nobody && silent != last_told && begins(options, process.address)) {
+      world.trace.event(io::Level::warn, "node.join.waits_for",
+                        {{"silent", silent}, {"why", waits_for_the_silent}});
+      last_told = silent;
+    }
+    TRY_VOID(world.fibers.sleep_until(now + join_pause));
+  }
+}
+
+Result<NodeId> who_is_at(io::World& world, const std::string& address) {
+  io::Request request{.method = "GET", .target = "/health", .authority = address, .headers = {}};
+  TRY(reply, say(world, std::move(request), {}));
+  constexpr std::string_view before = "\"node_id\":\"N";
+  const std::size_t at = reply.body.find(before);
+  std::uint64_t number = 0;
+  if (at != std::string::npos) {
+    const char* const digits = reply.body.data() + at + before.size();
+    std::from_chars(digits, reply.body.data() + reply.body.size(), number);
+  }
+  if (number == 0) return fail(Code::not_found, address + " does not say which node it is");
+  return NodeId(number);
+}
+
+Result<std::string> admit_newcomer(io::World& world, metadata::Metadata& metadata,
+                                   const JoinOptions& options, const Layout& layout,
+                                   std::string_view bytes,
+                                   const std::function<bool(NodeId)>& is_dead) {
+  TRY(question, wire::decode<JoinQuestion>(bytes));
+  if (question.cluster != options.cluster_name) {
+    return fail(Code::invalid,
+                "this is cluster '" + options.cluster_name + "', not '" + question.cluster + "'");
+  }
+  membership::NodeEntry& process = question.process;
+  TRY(nodes, metadata::update<membership::Nodes>(
+                 world, metadata, membership::nodes_key, world.clock.steady() + store_patience,
+                 [&](membership::Nodes nodes) -> Result<membership::Nodes> {
+                   const membership::NodeEntry* const known = nodes.find(process.name);
+                   const bool other = known != nullptr && known->storage != process.storage;
+                   if (other && is_dead(known->id)) {
+                     TRY(left, membership::without(std::move(nodes), known->id));
+                     nodes = std::move(left);
+                   }
+                   return membership::joined(std::move(nodes), process);
+                 }));
+  const membership::NodeEntry* const entry = nodes.find(process.name);
+  if (entry == nullptr) return fail(Code::failed, "the newcomer is gone already");
+  world.trace.event(io::Level::info, "node.joined",
+                    {{"node", entry->id.raw()}, {"name", entry->name}});
+  return wire::encode(
+      JoinAnswer{.node = entry->id, .fingerprint = layout.fingerprint, .nodes = nodes});
+}
+
+}  // namespace perdure::cluster

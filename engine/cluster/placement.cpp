@@ -1,0 +1,251 @@
+#include "engine/cluster/placement.h"
+
+#include <algorithm>
+#include <map>
+#include <ranges>
+#include <tuple>
+
+namespace perdure::cluster {
+namespace {
+
+// How many of those that replicas should span they do not; less is better.
+struct Lack {
+  std::uint32_t regions = 0, zones = 0;
+  friend auto operator<=>(const Lack&, const Lack&) = default;
+};
+
+class Placing {
+ public:
+  Placing(const std::vector<PlacedNode>& nodes, const PlacementWish& wish,
+          std::vector<PlanLine> lines, const Heirs& heirs)
+      : wish_(wish), heirs_(heirs), lines_(std::move(lines)) {
+    for (const PlacedNode& node : nodes) nodes_[node.id] = node;
+    for (const PlanLine& line : lines_) {
+      for (const NodeId replica : line.replicas) ++replicas_[replica];
+      if (line.leader) ++leads_[*line.leader];
+    }
+  }
+
+  std::vector<PlanLine> run() {
+    for (PlanLine& line : lines_) {
+      if (!line.frozen) place_replicas(line);
+    }
+    for (PlanLine& line : lines_) {
+      if (!line.frozen) place_leader(line);
+    }
+    balance();
+    balance_replicas();
+    return std::move(lines_);
+  }
+
+ private:
+  NodeUse use(NodeId node) const {
+    const auto found = nodes_.find(node);
+    return found == nodes_.end() ? NodeUse::gone : found->second.use;
+  }
+
+  // --- replicas ---
+
+  void place_replicas(PlanLine& line) {
+    const bool is_new = line.replicas.empty();
+    while (line.replicas.size() < wish_.copies && add_best(line)) {
+      if (!is_new) return;  // one at a time: the newcomer must catch up first
+    }
+    if (is_new) return;
+    // Full: one that is not wanted goes when those that stay are enough.
+    // The gone first: who drains may have to wait until others know what it does.
+    auto unwanted = find_used(line, NodeUse::gone);
+    if (unwanted == line.replicas.end()) unwanted = find_used(line, NodeUse::draining);
+    if (unwanted != line.replicas.end()) {
+      const bool is_gone = use(*unwanted) == NodeUse::gone;
+      if (line.replicas.size() > wish_.copies) return remove(line, *unwanted);
+      if (add_best(line) || !is_gone) return;
+      if (usable_of(line) > 0) remove(line, *unwanted);
+      return;
+    }
+    // A leader first: the one too many may be the only heir.
+    const bool is_led = !heirs_.contains(line.partition);
+    if (!is_led) return;
+    if (line.replicas.size() > wish_.copies) return remove(line, least_needed(line));
+    if (lack_of(line) == Lack()) return;
+    const std::optional<NodeId> newcomer = best_newcomer(line);
+    if (newcomer && lack_after_exchange(line, *newcomer) < lack_of(line)) add(line, *newcomer);
+  }
+
+  std::vector<NodeId>::const_iterator find_used(const PlanLine& line, NodeUse as) const {
+    return std::ranges::find_if(line.replicas, [&](NodeId node) { return use(node) == as; });
+  }
+
+  std::optional<NodeId> best_newcomer(const PlanLine& line) {
+    std::optional<std::tuple<Lack, std::int64_t, NodeId>> best;
+    for (const auto& [id, node] : nodes_) {
+      if (node.use != NodeUse::usable || has(line, id)) continue;
+      const auto rank = std::tuple(lack_of(with(line, id)), replicas_[id], id);
+      if (!best || rank < *best) best = rank;
+    }
+    return best ? std::optional(std::get<NodeId>(*best)) : std::nullopt;
+  }
+
+  bool add_best(PlanLine& line) {
+    const std::optional<NodeId> newcomer = best_newcomer(line);
+    if (newcomer) add(line, *newcomer);
+    return newcomer.has_value();
+  }
+
+  static PlanLine with(PlanLine line, NodeId node) {
+    line.replicas.insert(std::ranges::upper_bound(line.replicas, node), node);
+    return line;
+  }
+
+  void add(PlanLine& line, NodeId node) {
+    line = with(line, node);
+    ++replicas_[node];
+  }
+
+  void remove(PlanLine& line, NodeId node) {
+    std::erase(line.replicas, node);
+    --replicas_[node];
+    if (line.leader == node) {
+      line.leader.reset();
+      --leads_[node];
+    }
+  }
+
+  // Who drains, or is gone, holds no zone.
+  Lack lack_of(const PlanLine& line, std::optional<NodeId> without = {}) const {
+    Lack lack = {.regions = wish_.regions, .zones = wish_.zones};
+    std::vector<const PlacedNode*> seen;
+    for (const NodeId replica : line.replicas) {
+      const bool stays = use(replica) == NodeUse::usable || use(replica) == NodeUse::away;
+      if (!stays || replica == without) continue;
+      const PlacedNode& node = nodes_.at(replica);
+      const auto same_region = [&](const PlacedNode* other) {
+        return other->region == node.region;
+      };
+      const auto same_zone = [&](const PlacedNode* other) {
+        return same_region(other) && other->zone == node.zone;
+      };
+      if (lack.regions > 0 && std::ranges::none_of(seen, same_region)) --lack.regions;
+      if (lack.zones > 0 && std::ranges::none_of(seen, same_zone)) --lack.zones;
+      if (lack == Lack()) break;
+      seen.push_back(&node);
+    }
+    return lack;
+  }
+
+  // Once he has come, and the one too many has gone.
+  Lack lack_after_exchange(const PlanLine& line, NodeId newcomer) {
+    const PlanLine more = with(line, newcomer);
+    return lack_of(more, least_needed(more));
+  }
+
+  std::size_t usable_of(const PlanLine& line) const {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        line.replicas, [&](NodeId replica) { return use(replica) == NodeUse::usable; }));
+  }
+
+  // Of those that do not lead and whose zone is missed least, the one with most replicas.
+  NodeId least_needed(const PlanLine& line) {
+    return std::ranges::min(line.replicas | std::views::reverse, {}, [&](NodeId node) {
+      return std::tuple(line.leader == node, lack_of(line, node), -replicas_[node]);
+    });
+  }
+
+  static bool has(const PlanLine& line, NodeId node) {
+    return std::ranges::find(line.replicas, node) != line.replicas.end();
+  }
+
+  // --- leaders ---
+
+  bool may_lead(const PlanLine& line, NodeId node) const {
+    if (!has(line, node) || use(node) != NodeUse::usable) return false;
+    const auto heirs = heirs_.find(line.partition);
+    return heirs == heirs_.end() || std::ranges::find(heirs->second, node) != heirs->second.end();
+  }
+
+  void appoint(PlanLine& line, std::optional<NodeId> leader) {
+    if (line.leader == leader) return;
+    if (line.leader) --leads_[*line.leader];
+    line.leader = leader;
+    if (leader) ++leads_[*leader];
+  }
+
+  void place_leader(PlanLine& line) {
+    if (line.pinned && may_lead(line, *line.pinned)) return appoint(line, line.pinned);
+    if (line.leader && may_lead(line, *line.leader)) return;
+    std::optional<NodeId> best;
+    for (const NodeId replica : line.replicas) {
+      if (may_lead(line, replica) && (!best || leads_[replica] < leads_[*best])) best = replica;
+    }
+    // Nobody who may: one that drains, or is away and may be back, leads on as it can.
+    if (!best && line.leader && has(line, *line.leader)) return;
+    appoint(line, best);
+  }
+
+  void balance() {
+    for (std::uint32_t moved = 0; moved < wish_.moves_max; ++moved) {
+      if (!move_one()) return;
+    }
+  }
+
+  bool move_one() {
+    PlanLine* line_to_move = nullptr;
+    std::optional<NodeId> target;
+    std::int64_t widest = 1;  // a difference of one is no reason
+    for (PlanLine& line : lines_) {
+      if (line.frozen || !line.leader) continue;
+      if (line.pinned && may_lead(line, *line.pinned)) continue;
+      for (const NodeId replica : line.replicas) {
+        if (!may_lead(line, replica)) continue;
+        const std::int64_t difference = leads_[*line.leader] - leads_[replica];
+        if (difference <= widest) continue;
+        widest = difference;
+        line_to_move = &line;
+        target = replica;
+      }
+    }
+    if (line_to_move == nullptr) return false;
+    appoint(*line_to_move, target);
+    return true;
+  }
+
+  // One newcomer at a time: the next call takes the replica away that there is one too many of.
+  void balance_replicas() {
+    const bool under_way = std::ranges::any_of(lines_, [&](const PlanLine& line) {
+      return !line.frozen && line.replicas.size() != wish_.copies;
+    });
+    if (under_way) return;
+    for (PlanLine& line : lines_) {
+      if (line.frozen) continue;
+      if (const std::optional<NodeId> newcomer = who_relieves(line)) return add(line, *newcomer);
+    }
+  }
+
+  // Somebody who has two fewer than the one that would be taken away for him.
+  std::optional<NodeId> who_relieves(const PlanLine& line) {
+    std::int64_t most = 0;
+    for (const NodeId replica : line.replicas) most = std::max(most, replicas_[replica]);
+    std::optional<NodeId> best;
+    for (const auto& [id, node] : nodes_) {
+      if (node.use != NodeUse::usable || has(line, id) || replicas_[id] + 2 > most) continue;
+      if (best && replicas_[*best] <= replicas_[id]) continue;
+      if (replicas_[id] + 2 <= replicas_[least_needed(with(line, id))]) best = id;
+    }
+    return best;
+  }
+
+  const PlacementWish wish_;
+  const Heirs& heirs_;
+  std::vector<PlanLine> lines_;
+  std::map<NodeId, PlacedNode> nodes_;
+  std::map<NodeId, std::int64_t> replicas_, leads_;
+};
+
+}  // namespace
+
+std::vector<PlanLine> place(const std::vector<PlacedNode>& nodes, const PlacementWish& wish,
+                            std::vector<PlanLine> lines, const Heirs& heirs) {
+  return Placing(nodes, wish, std::move(lines), heirs).run();
+}
+
+}  // namespace perdure::cluster

@@ -1,0 +1,119 @@
+#include "engine/cluster/reconfigure.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/base/number.h"
+
+namespace perdure::cluster {
+namespace {
+
+Result<NodeId> replica_of(const PlanLine& line, std::string_view text) {
+  const std::optional<std::uint64_t> id = number_in(text);
+  if (!id) return fail(Code::invalid, "'" + std::string(text) + "' is not the number of a node");
+  if (std::ranges::find(line.replicas, NodeId(*id)) == line.replicas.end()) {
+    return fail(Code::conflict, "node " + std::to_string(*id) + " has no replica of partition " +
+                                    std::to_string(line.partition.raw()));
+  }
+  return NodeId(*id);
+}
+
+Result<void> change(PlanLine& line, std::string_view word, std::string_view node) {
+  if (word == "freeze" || word == "unfreeze") {
+    line.frozen = word == "freeze";
+  } else if (word == "unpin") {
+    line.pinned.reset();
+  } else if (word == "pin") {
+    TRY(pinned, replica_of(line, node));
+    line.pinned = pinned;
+  } else if (word == "leader") {
+    TRY(leader, replica_of(line, node));
+    if (line.pinned && line.pinned != leader) {
+      return fail(Code::conflict,
+                  "node " + std::to_string(line.pinned->raw()) + " is pinned as its leader");
+    }
+    line.leader = leader;
+  } else {
+    return fail(Code::not_found, "a partition takes leader/N, pin/N, unpin, freeze and unfreeze");
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<Plan> replanned(Plan plan, PartitionId partition, std::string_view words) {
+  const auto line = std::ranges::lower_bound(plan.lines, partition, {}, &PlanLine::partition);
+  if (line == plan.lines.end() || line->partition != partition) {
+    return fail(Code::not_found, "the plan has no partition " + std::to_string(partition.raw()));
+  }
+  const std::size_t slash = words.find('/');
+  TRY_VOID(change(*line, words.substr(0, slash),
+                  slash == words.npos ? std::string_view() : words.substr(slash + 1)));
+  return plan;
+}
+
+Result<void> check_enough(const membership::Nodes& nodes, const log::Replication& replication) {
+  const auto check = [&](membership::NodeRole role, std::string_view what) -> Result<void> {
+    std::vector<log::Member> members;
+    for (const membership::NodeEntry& node : nodes.nodes) {
+      if (node.state != membership::NodeState::active || !node.has(role)) continue;
+      members.push_back({.node = node.id, .zone = node.zone, .region = node.region});
+    }
+    if (log::check_nodeset(members, replication)) return {};
+    return fail(Code::conflict, "the active nodes that " + std::string(what) +
+                                    " are too few for replication " + log::to_text(replication));
+  };
+  TRY_VOID(check(membership::NodeRole::log, "keep logs"));
+  return check(membership::NodeRole::worker, "have partitions");
+}
+
+Result<ClusterConfig> with_replication(ClusterConfig config, std::string_view text,
+                                       const membership::Nodes& nodes) {
+  TRY(replication, log::parse_replication(text));
+  TRY_VOID(check_enough(nodes, replication));
+  config.replication = replication;
+  return config;
+}
+
+Result<void> check_drained(NodeId node, const membership::Nodes& nodes, const Plan& plan,
+                           const std::vector<log::Chain>& chains) {
+  const std::string name = "node " + std::to_string(node.raw());
+  for (const PlanLine& line : plan.lines) {
+    if (std::ranges::find(line.replicas, node) == line.replicas.end()) continue;
+    return fail(Code::conflict,
+                name + " still has a replica of partition " + std::to_string(line.partition.raw()));
+  }
+  const auto is_on = [node](const log::Loglet& loglet) {
+    return std::ranges::find(loglet.nodeset, node, &log::Member::node) != loglet.nodeset.end();
+  };
+  // Those who went before it may have had all other copies.
+  const auto may_be_last_of = [&](const log::Loglet& loglet) {
+    const auto gone = std::ranges::count_if(loglet.nodeset, [&](const log::Member& member) {
+      const membership::NodeEntry* const entry = nodes.find(member.node);
+      return member.node != node && entry && entry->state == membership::NodeState::gone;
+    });
+    return is_on(loglet) && std::cmp_less_equal(loglet.replication.copies, 1 + gone);
+  };
+  const auto partition_of = [](const log::Loglet& loglet) {
+    return std::to_string(log::partition_of(loglet.id).raw());
+  };
+  for (const log::Chain& chain : chains) {
+    if (chain.loglets.empty()) continue;
+    const log::Loglet& open = chain.loglets.back();
+    if (chain.sealed_tail == Lsn(0) && is_on(open)) {
+      return fail(Code::conflict,
+                  "the log of partition " + partition_of(open) + " is still written to " + name);
+    }
+    const auto last_copy = std::ranges::find_if(chain.loglets, may_be_last_of);
+    if (last_copy == chain.loglets.end()) continue;
+    return fail(Code::conflict, name + " may have the only copy of records of partition " +
+                                    partition_of(*last_copy) +
+                                    " that are not trimmed yet: wait, they will be");
+  }
+  return {};
+}
+
+}  // namespace perdure::cluster

@@ -1,0 +1,152 @@
+#include "engine/membership/pulse.h"
+
+#include <algorithm>
+
+#include "engine/io/clock.h"
+#include "engine/io/peers.h"
+#include "engine/io/trace.h"
+
+namespace perdure::membership {
+namespace {
+
+// A shard that opened after the last change has not heard of it.
+constexpr Duration tell_again = std::chrono::seconds(1);
+
+struct UsableWords {
+  std::vector<NodeId> alive;
+  std::vector<NodeId> awaited;
+  static constexpr auto fields = wire::list(wire::field(1, "alive", &UsableWords::alive),
+                                            wire::field(2, "awaited", &UsableWords::awaited));
+};
+
+}  // namespace
+
+Pulse::Pulse(io::World& world, rpc::Rpc& rpc, NodeLife life, Options options,
+             std::function<void()> changed)
+    : world_(world),
+      rpc_(rpc),
+      options_(options),
+      changed_(std::move(changed)),
+      detector_(options.detector, world.peers.self().node, life),
+      watching_(rpc.watch([this](const io::Link& link) {
+        if (link.peer.shard != 0) return;
+        if (link.now == io::Link::Now::down) return detector_.lost(link.peer.node);
+        detector_.found(link.peer.node);
+      })),
+      work_(world.fibers),
+      group_(world.fibers) {
+  rpc_.hear(rpc::Verb::gossip, [this](const io::Origin& from, std::string_view bytes) {
+    const Result<Gossip> gossip = wire::decode<Gossip>(bytes);
+    if (!gossip || gossip->from != from.shard.node) {
+      return world_.trace.count("pulse.gossip_malformed");
+    }
+    detector_.hear(*gossip);
+    if (detector_.is_superseded()) changed_();
+  });
+}
+
+Pulse::~Pulse() { rpc_.unwatch(watching_); }
+
+void Pulse::start() {
+  look();
+  group_.start("pulse", [this] { run(); });
+}
+
+void Pulse::stop() { group_.stop(); }
+
+void Pulse::watch(const Nodes& nodes) {
+  const NodeId self = world_.peers.self().node;
+  std::vector<NodeId> all;
+  others_.clear();
+  for (const NodeEntry& node : nodes.nodes) {
+    if (node.state == NodeState::gone) continue;
+    all.push_back(node.id);
+    if (node.id != self) others_.emplace(node.id, node.life);
+  }
+  detector_.watch(all);
+  work_.notify_all();
+}
+
+void Pulse::leave() {
+  detector_.leave();
+  send();
+  look();
+}
+
+void Pulse::run() {
+  Instant last = world_.clock.steady();
+  while (true) {
+    if (others_.empty()) {
+      if (!work_.wait()) return;
+      last = world_.clock.steady();
+    }
+    if (!world_.fibers.sleep_until(last + options_.tick)) return;
+    const Duration passed = world_.clock.steady() - last;
+    const auto intervals = std::max<Duration::rep>(1, passed / options_.tick);
+    last += intervals * options_.tick;
+    detector_.tick(static_cast<std::uint32_t>(std::min<Duration::rep>(intervals, UINT32_MAX)));
+    send();
+    look();
+  }
+}
+
+// What does not leave is lost, as gossip may be.
+void Pulse::send() {
+  const std::string words = wire::encode(detector_.gossip());
+  for (const auto& [node, life] : others_) {
+    const io::ShardAddress to = {.node = node, .shard = 0};
+    (void)rpc_.tell(to, rpc::Verb::gossip, words);
+    if (detector_.health(node) != Health::dead) continue;
+    const Gossip known{.from = world_.peers.self().node, .heard = {{.node = node, .life = life}}};
+    (void)rpc_.tell(to, rpc::Verb::gossip, wire::encode(known));
+  }
+}
+
+void Pulse::look() {
+  for (const HealthChange& change : detector_.take_changes()) {
+    world_.trace.event(io::Level::info, "node.health",
+                       {{"node", change.node.raw()},
+                        {"was", name_of(change.before)},
+                        {"is", name_of(change.after)}});
+  }
+  Opinion now = opinion();
+  const bool news = now != told_;
+  if (!news && world_.clock.steady() < told_at_ + tell_again) return;
+  told_ = std::move(now);
+  tell_shards();
+  if (news) changed_();
+}
+
+void Pulse::tell_shards() {
+  told_at_ = world_.clock.steady();
+  const std::string words =
+      wire::encode(UsableWords{.alive = std::vector(told_.alive.begin(), told_.alive.end()),
+                               .awaited = std::vector(told_.awaited.begin(), told_.awaited.end())});
+  for (std::uint32_t shard = 1; shard < world_.peers.shards(); ++shard) {
+    (void)rpc_.tell({.node = NodeId(0), .shard = shard}, rpc::Verb::usable, words);
+  }
+}
+
+Opinion Pulse::opinion() const {
+  Opinion opinion;
+  const NodeId self = world_.peers.self().node;
+  if (detector_.is_usable(self)) opinion.alive.insert(self);
+  for (const auto& [node, life] : others_) {
+    if (detector_.is_usable(node)) opinion.alive.insert(node);
+    if (detector_.health(node) == Health::unknown) opinion.awaited.insert(node);
+  }
+  return opinion;
+}
+
+void hear_usable(rpc::Rpc& rpc, Usable& usable, std::function<void()> changed) {
+  rpc.hear(rpc::Verb::usable,
+           [&usable, changed = std::move(changed)](const io::Origin& from, std::string_view bytes) {
+             const Result<UsableWords> words = wire::decode<UsableWords>(bytes);
+             if (from.connection != 0 || !words) return;  // of this process only
+             Opinion opinion{.alive = {words->alive.begin(), words->alive.end()},
+                             .awaited = {words->awaited.begin(), words->awaited.end()}};
+             if (usable.tell(std::move(opinion))) changed();
+           });
+}
+
+}  // namespace perdure::membership

@@ -1,0 +1,97 @@
+// engine/membership/pulse.h
+//
+// Who is alive, as this node sees it: the journey around membership::FailureDetector.  Lives on
+// shard 0; tells the node's other shards whenever its opinion changes.
+//
+//     every tick    gossip ──► shard 0 of each other node; to the dead also in which life the
+//                   cluster knows them: what comes back may be an old copy of a disk
+//     link to its shard 0 down, up ──► detector
+//     gossip heard  ──► detector ─ changes ─► changed(), Verb::usable to the own shards
+//
+// A node that is alone in its cluster has no ticks.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string_view>
+
+#include "engine/io/fibers.h"
+#include "engine/io/world.h"
+#include "engine/membership/failure_detector.h"
+#include "engine/membership/nodes.h"
+#include "engine/rpc/rpc.h"
+
+namespace perdure::membership {
+
+// What a node makes of the others.  Whoever is in neither set is away, or leaves.
+struct Opinion {
+  std::set<NodeId> alive;
+  std::set<NodeId> awaited;  // not heard of yet, nor for so long that they are taken for dead
+  friend bool operator==(const Opinion&, const Opinion&) = default;
+};
+
+// Whom a shard takes for alive.  Until it is told, everybody.
+class Usable {
+ public:
+  bool is(NodeId node) const { return !told_ || told_->alive.contains(node); }
+  // For what must not miss a node that has just started, or that we know of since just now.
+  bool may_be(NodeId node) const { return is(node) || told_->awaited.contains(node); }
+  bool tell(Opinion opinion) {  // whether that is news
+    const bool news = told_ != opinion;
+    told_ = std::move(opinion);
+    return news;
+  }
+
+ private:
+  std::optional<Opinion> told_;
+};
+
+class Pulse {
+ public:
+  struct Options {
+    // Gossip is most of what a cluster at rest costs, and three ticks most of a failover.
+    Duration tick = std::chrono::milliseconds(75);
+    DetectorOptions detector = {
+        .suspect_after = 6, .dead_after = 40, .steady_after = 13, .listen_first = 4};
+  };
+  // `changed` is called when somebody came or went, or a later life of this node is known; it may
+  // not park.
+  Pulse(io::World& world, rpc::Rpc& rpc, NodeLife life, Options options,
+        std::function<void()> changed);
+  ~Pulse();
+
+  void start();
+  void stop();  // parks
+  // Who there is, ourselves included.
+  void watch(const Nodes& nodes);
+  // Says to the others that this node shuts down, and is to be given nothing more.
+  void leave();
+
+  const FailureDetector& detector() const { return detector_; }
+  Opinion opinion() const;
+
+ private:
+  void run();
+  void send();
+  void look();
+  void tell_shards();
+
+  io::World& world_;
+  rpc::Rpc& rpc_;
+  const Options options_;
+  const std::function<void()> changed_;
+  FailureDetector detector_;
+  std::map<NodeId, NodeLife> others_;
+  Opinion told_;
+  Instant told_at_;
+  const std::uint64_t watching_;  // links, under that number
+  io::Event work_;
+  io::Group group_;
+};
+
+// Makes this shard hear whom shard 0 takes for alive.
+void hear_usable(rpc::Rpc&, Usable&, std::function<void()> changed);
+
+}  // namespace perdure::membership

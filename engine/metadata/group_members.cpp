@@ -1,0 +1,27 @@
+#include "engine/metadata/group_members.h"
+
+#include "engine/metadata/raft_metadata.h"
+
+namespace perdure::metadata {
+
+void GroupMembers::send(NodeId to, std::string message) {
+  // What does not leave is lost, as Raft expects of messages.
+  (void)rpc_.tell({.node = to, .shard = 0}, rpc::Verb::group, message);
+}
+
+Result<std::string> GroupMembers::ask(NodeId to, std::string_view question, Instant deadline) {
+  return rpc_.ask({.node = to, .shard = 0}, rpc::Verb::group_ask, question, deadline);
+}
+
+void serve_group(rpc::Rpc& rpc, RaftMetadata& store) {
+  rpc.hear(rpc::Verb::group, [&store](const io::Origin& from, std::string_view message) {
+    store.receive(from.shard.node, message);
+  });
+  rpc.watch([&store](const io::Link& link) {
+    if (link.now == io::Link::Now::down && link.peer.shard == 0) store.lost(link.peer.node);
+  });
+  rpc.serve(rpc::Verb::group_ask,
+            [&store](std::string_view question) { return store.serve(question); });
+}
+
+}  // namespace perdure::metadata

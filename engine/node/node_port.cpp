@@ -1,0 +1,138 @@
+#include "engine/node/node_port.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "engine/cluster/joining.h"
+#include "engine/io/clock.h"
+#include "engine/io/http.h"
+#include "engine/io/peers.h"
+#include "engine/node/rooms.h"
+#include "engine/ops/gauges.h"
+#include "engine/ops/health.h"
+#include "engine/ops/log_verbs.h"
+
+namespace perdure::node {
+namespace {
+
+std::unexpected<Error> not_in_a_cluster() {
+  return fail(Code::retry_later, "this node is not in a cluster yet");
+}
+
+std::optional<std::string> bound_address(const std::unique_ptr<io::HttpServer>& server,
+                                         const std::string& advertised) {
+  if (!advertised.empty()) return std::nullopt;
+  return server ? server->address() : std::string();
+}
+
+ops::LogSources log_sources(Shard::Rooms& r) {
+  return {.world = r.world,
+          .rpc = r.rpc,
+          .layout = r.layout,
+          .chains = *r.chains,
+          .servers = *r.log_servers,
+          .loglets = r.loglets,
+          .replicas = *r.replicas};
+}
+
+}  // namespace
+
+Result<void> open_node_port(Shard::Rooms& r) {
+  r.operations = std::make_unique<ops::Operations>(
+      r.world,
+      ops::Operations::Sources{
+          .metadata = [&r] { return r.layout.partitions == 0 ? nullptr : r.metadata; },
+          .health = [&r] { return health_text(r); },
+          .metrics =
+              [&r] { return gauges_text(r) + (r.options.metrics ? r.options.metrics() : ""); },
+          .cluster = [&r] { return cluster_text(r); },
+          .log = [&r](std::string_view method,
+                      std::string_view target) { return answer_log_verb(r, method, target); },
+          .admits = [&r](const io::Request& request, std::string_view body) -> Result<void> {
+            if (!r.options.admits) return {};
+            return r.options.admits(request, body, r.world.clock.wall());
+          },
+          .join = [&r](std::string_view question) -> Result<std::string> {
+            const bool is_new = r.layout.fingerprint == 0 && r.layout.storage_id != 0;
+            if (is_new) return fail(Code::not_found, "this node is in no cluster yet");
+            // Its disk may still have to say that it is in one.
+            if (r.layout.partitions == 0) return fail(Code::retry_later, "this node is starting");
+            return cluster::admit_newcomer(
+                r.world, *r.metadata, r.options, r.layout, question, [&r](NodeId node) {
+                  return r.pulse && r.pulse->detector().health(node) == membership::Health::dead;
+                });
+          },
+          .provision =
+              [&r] {
+                r.told_to_provision = true;
+                r.provisioned.notify_all();
+              },
+          .demote =
+              [&r](NodeId node, Instant deadline) {
+                constexpr auto act = metadata::GroupAct::demote;
+                return r.store_of_metadata ? r.store_of_metadata->act(act, node, deadline)
+                                           : r.metadata_client->act(act, node, deadline);
+              }});
+  TRY(server, r.world.peers.listen(r.options.node_address, io::HttpLimits(),
+                                   [&r](io::Exchange& e) { r.operations->serve(e); }));
+  r.node_server = std::move(server);
+  return {};
+}
+
+void serve_view(Shard::Rooms& r) { ops::serve_view(view_sources(r)); }
+
+void serve_log_verbs(Shard::Rooms& r) { ops::serve_log_verbs(log_sources(r)); }
+
+ops::ShardView view_of(const Shard::Rooms& r) {
+  ops::ShardView view;
+  if (r.ingress) view.requests = r.ingress->requests();
+  if (r.invoker) {
+    view.running = r.invoker->in_flight();
+    view.queued = r.invoker->queued();
+  }
+  for (const auto& [stream, wal] : r.wals) {
+    view.log_disk_bytes += wal->disk_bytes();
+    view.log_live_bytes += wal->live_bytes();
+  }
+  if (r.replicas) view.partitions = ops::partition_views(*r.replicas);
+  return view;
+}
+
+ops::ViewSources view_sources(Shard::Rooms& r) {
+  return {.world = r.world, .rpc = r.rpc, .own = [&r] { return view_of(r); }};
+}
+
+std::string health_text(const Shard::Rooms& r) {
+  const auto has_failed = [](const auto& wal) { return wal.second->failed(); };
+  return ops::health_text({.started = r.ingress != nullptr,
+                           .cluster_name = r.options.cluster_name,
+                           .layout = r.layout,
+                           .partitions = view_of(r).partitions,
+                           .wal_failed = std::ranges::any_of(r.wals, has_failed)});
+}
+
+std::string gauges_text(Shard::Rooms& r) { return ops::gauges_text(view_sources(r)); }
+
+Result<std::string> cluster_text(Shard::Rooms& r) {
+  if (!r.pulse || !r.state) return not_in_a_cluster();
+  return ops::cluster_text(
+      {.views = view_sources(r),
+       .cluster_name = r.options.cluster_name,
+       .layout = r.layout,
+       .state = *r.state,
+       .detector = r.pulse->detector(),
+       .raft = r.store_of_metadata ? &r.store_of_metadata->raft() : nullptr,
+       .bound = {.node = bound_address(r.node_server, r.options.advertised_node),
+                 .ingress = bound_address(r.ingress_server, r.options.advertised_ingress),
+                 .admin = bound_address(r.admin_server, {})}});
+}
+
+Result<std::string> answer_log_verb(Shard::Rooms& r, std::string_view method,
+                                    std::string_view target) {
+  if (!r.chains || !r.replicas) return not_in_a_cluster();
+  return ops::answer_log_verb(log_sources(r), method, target);
+}
+
+}  // namespace perdure::node

@@ -1,0 +1,146 @@
+#include "engine/ops/cluster_view.h"
+
+#include <algorithm>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "engine/io/clock.h"
+#include "engine/io/peers.h"
+#include "engine/ops/json.h"
+#include "engine/replica/replicas.h"
+
+namespace perdure::ops {
+namespace {
+
+constexpr Duration view_patience = std::chrono::seconds(3);
+
+std::string hexadecimal(std::uint64_t number) {
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string text;
+  for (int shift = 60; shift >= 0; shift -= 4) text += digits[number >> shift & 15];
+  return text;
+}
+
+std::string roles_text(std::uint32_t roles) {
+  std::string text;
+  for (const auto& [role, name] : {std::pair(membership::NodeRole::metadata, "metadata"),
+                                   std::pair(membership::NodeRole::log, "log"),
+                                   std::pair(membership::NodeRole::worker, "worker"),
+                                   std::pair(membership::NodeRole::ingress, "ingress"),
+                                   std::pair(membership::NodeRole::admin, "admin")}) {
+    if ((roles & static_cast<std::uint32_t>(role)) == 0) continue;
+    text += (text.empty() ? "" : ",") + std::string(name);
+  }
+  return text;
+}
+
+Json node_json(const StatusSources& r, const membership::NodeEntry& node) {
+  const StatusSources::Bound bound = node.id == r.layout.node ? r.bound : StatusSources::Bound();
+  return {{"id", node.id.raw()},
+          {"name", node.name},
+          {"incarnation", node.life.raw()},
+          {"shards", node.shards},
+          {"version", node.version},
+          {"state", membership::name_of(node.state)},
+          {"health", membership::name_of(r.detector.health(node.id))},
+          {"roles", roles_text(node.roles)},
+          {"zone", node.zone},
+          {"node", bound.node.value_or(node.address)},
+          {"ingress",
+           bound.ingress.value_or(node.has(membership::NodeRole::ingress) ? node.ingress : "")},
+          {"admin", bound.admin.value_or(node.has(membership::NodeRole::admin) ? node.admin : "")}};
+}
+
+Json replica_json(io::ShardAddress at, const PartitionView& view) {
+  return {{"id", view.id},
+          {"node", at.node.raw()},
+          {"shard", at.shard},
+          {"mode", view.broken  ? "broken"
+                   : view.leads ? "leader"
+                                : "follower"},
+          {"epoch", view.epoch},
+          {"applied", view.applied},
+          {"dirty_bytes", view.dirty_bytes}};
+}
+
+Json metadata_json(const raft::Raft* raft) {
+  if (raft == nullptr) return Json::object();
+  Json voters = Json::array();
+  for (const NodeId voter : raft->configuration().voters) voters.push_back(voter.raw());
+  return {{"leader", raft->leader() ? raft->leader()->raw() : 0},
+          {"voters", std::move(voters)},
+          {"term", raft->term().raw()},
+          {"committed", raft->commit().raw()}};
+}
+
+}  // namespace
+
+std::vector<PartitionView> partition_views(const replica::Replicas& replicas) {
+  std::vector<PartitionView> views;
+  for (const auto& [id, replica] : replicas.all()) {
+    if (replica->partition() == nullptr) continue;
+    const processor::Partition& partition = *replica->partition();
+    views.push_back({.id = id.raw(),
+                     .epoch = partition.epoch().raw(),
+                     .applied = partition.applied().raw(),
+                     .dirty_bytes = partition.dirt().dirty_bytes,
+                     .leads = partition.leads(),
+                     .broken = partition.broken().has_value()});
+  }
+  return views;
+}
+
+void serve_view(const ViewSources& r) {
+  r.rpc.serve(rpc::Verb::view, [own = r.own](std::string_view) -> Result<std::string> {
+    return wire::encode(own());
+  });
+}
+
+ShardViews views_of(const ViewSources& r, const std::vector<io::ShardAddress>& shards) {
+  const io::ShardAddress self = r.world.peers.self();
+  const Instant deadline = r.world.clock.steady() + view_patience;
+  ShardViews views;
+  io::Group asking(r.world.fibers);
+  for (const io::ShardAddress& at : shards) {
+    if (at == self) {
+      views[at] = r.own();
+      continue;
+    }
+    asking.start("cluster.view", [&r, &views, at, deadline] {
+      const Result<std::string> bytes = r.rpc.ask(at, rpc::Verb::view, {}, deadline);
+      if (!bytes) return;
+      if (Result<ShardView> view = wire::decode<ShardView>(*bytes)) views[at] = *std::move(view);
+    });
+  }
+  asking.join();
+  return views;
+}
+
+std::string cluster_text(const StatusSources& r) {
+  const membership::Nodes nodes = r.state.nodes();
+  std::vector<io::ShardAddress> shards;
+  for (const membership::NodeEntry& node : nodes.nodes) {
+    const bool away = node.id != r.layout.node && !r.state.is_usable(node.id);
+    if (node.state == membership::NodeState::gone || away) continue;
+    for (std::uint32_t shard = 0; shard < node.shards; ++shard) shards.push_back({node.id, shard});
+  }
+  std::map<std::pair<std::uint64_t, io::ShardAddress>, PartitionView> replicas;
+  for (const auto& [at, view] : views_of(r.views, shards)) {
+    for (const PartitionView& each : view.partitions) replicas[{each.id, at}] = each;
+  }
+  Json listed = Json::array(), partitions = Json::array();
+  for (const membership::NodeEntry& node : nodes.nodes) {
+    if (node.state != membership::NodeState::gone) listed.push_back(node_json(r, node));
+  }
+  for (const auto& [place, replica] : replicas) {
+    partitions.push_back(replica_json(place.second, replica));
+  }
+  return json_line({{"cluster", r.cluster_name},
+                    {"fingerprint", hexadecimal(r.layout.fingerprint)},
+                    {"nodes", std::move(listed)},
+                    {"partitions", std::move(partitions)},
+                    {"metadata", metadata_json(r.raft)}});
+}
+
+}  // namespace perdure::ops

@@ -1,0 +1,90 @@
+// engine/ops/cluster_view.h
+//
+// What the nodes of a cluster say of themselves and their partitions, gathered over all their
+// shards, as JSON:
+//
+//     {"cluster": "orders", "fingerprint": "7f3a...", "nodes": [
+//        {"id": 1, "name": "n1", "incarnation": 3, "version": "0.1.0",
+//         "state": "active", "health": "alive", "roles": "metadata,log,worker,ingress,admin",
+//         "zone": "", "shards": 2,
+//         "node": "10.0.0.1:5122", "ingress": "10.0.0.1:8080", "admin": "10.0.0.1:9070"}],
+//      "partitions": [
+//        {"id": 0, "node": 1, "shard": 0, "mode": "leader", "epoch": 7, "applied": 1402,
+//         "dirty_bytes": 8812}],
+//      "metadata": {"leader": 1, "voters": [1, 2, 3], "term": 4, "committed": 118}}
+//
+// One entry for each replica; those of nodes that do not answer are missing.
+// `mode` is what the partition does, not what it was told to: leader, follower, or broken.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "engine/base/result.h"
+#include "engine/cluster/cluster_state.h"
+#include "engine/io/peers.h"
+#include "engine/raft/raft.h"
+#include "engine/rpc/rpc.h"
+#include "engine/wire/codec.h"
+
+namespace perdure::replica {
+class Replicas;
+}
+
+namespace perdure::ops {
+
+struct PartitionView {
+  std::uint64_t id = 0, epoch = 0, applied = 0, dirty_bytes = 0;
+  bool leads = false, broken = false;
+  static constexpr auto fields = wire::list(
+      wire::field(1, "id", &PartitionView::id), wire::field(2, "epoch", &PartitionView::epoch),
+      wire::field(3, "applied", &PartitionView::applied),
+      wire::field(4, "dirty_bytes", &PartitionView::dirty_bytes),
+      wire::field(5, "leads", &PartitionView::leads),
+      wire::field(6, "broken", &PartitionView::broken));
+};
+struct ShardView {
+  std::vector<PartitionView> partitions;
+  std::uint64_t requests = 0;                            // of clients, being served
+  std::uint64_t running = 0, queued = 0;                 // invocations that want a handler
+  std::uint64_t log_disk_bytes = 0, log_live_bytes = 0;  // files, and the records they are kept for
+  static constexpr auto fields = wire::list(
+      wire::field(1, "partitions", &ShardView::partitions),
+      wire::field(2, "requests", &ShardView::requests),
+      wire::field(3, "running", &ShardView::running), wire::field(4, "queued", &ShardView::queued),
+      wire::field(5, "log_disk_bytes", &ShardView::log_disk_bytes),
+      wire::field(6, "log_live_bytes", &ShardView::log_live_bytes));
+};
+using ShardViews = std::map<io::ShardAddress, ShardView>;
+
+std::vector<PartitionView> partition_views(const replica::Replicas&);
+
+struct ViewSources {
+  io::World& world;
+  rpc::Rpc& rpc;
+  std::function<ShardView()> own;  // the view of this shard
+};
+void serve_view(const ViewSources&);  // to other shards and nodes
+// Parks.  All are asked side by side; who does not answer is missing.
+ShardViews views_of(const ViewSources&, const std::vector<io::ShardAddress>&);
+
+struct StatusSources {
+  // The addresses that this node listens on.  Absent: show the one in the node list.
+  struct Bound {
+    std::optional<std::string> node, ingress, admin;
+  };
+  ViewSources views;
+  std::string cluster_name;
+  const cluster::Layout& layout;
+  const cluster::ClusterState& state;
+  const membership::FailureDetector& detector;
+  const raft::Raft* raft = nullptr;  // null without the metadata role
+  Bound bound;
+};
+std::string cluster_text(const StatusSources&);  // parks, too
+
+}  // namespace perdure::ops

@@ -1,0 +1,212 @@
+#include "engine/registry/schema_rules.h"
+
+#include <algorithm>
+#include <cctype>
+
+namespace perdure::registry {
+namespace {
+
+wire::Service* find(std::vector<wire::Service>& services, std::string_view name) {
+  const auto found = std::ranges::find(services, name, &wire::Service::name);
+  return found == services.end() ? nullptr : &*found;
+}
+
+wire::Deployment* find(std::vector<wire::Deployment>& deployments, wire::DeploymentId id) {
+  const auto found = std::ranges::find(deployments, id, &wire::Deployment::id);
+  return found == deployments.end() ? nullptr : &*found;
+}
+
+void put_sorted(std::vector<wire::Service>& services, wire::Service service) {
+  const auto at = std::ranges::lower_bound(services, service.name, {}, &wire::Service::name);
+  if (at != services.end() && at->name == service.name) {
+    *at = std::move(service);
+  } else {
+    services.insert(at, std::move(service));
+  }
+}
+
+// New invocations of a service go where its highest revision is; of equal ones, to the newer
+// deployment.
+void point_to_highest(wire::Schema& schema) {
+  schema.services.clear();
+  for (const wire::Deployment& deployment : schema.deployments) {
+    for (const wire::Service& service : deployment.services) {
+      const wire::Service* other = schema.find_service(service.name);
+      if (!other || other->revision <= service.revision) put_sorted(schema.services, service);
+    }
+  }
+}
+
+// What `deployment` serves from now on, with the revisions that stand there.
+void declare(wire::Schema& schema, wire::Deployment& deployment,
+             std::vector<wire::Service> declared) {
+  for (wire::Service& service : declared) service.deployment = deployment.id;
+  deployment.services = std::move(declared);
+  point_to_highest(schema);
+}
+
+void take_address(wire::Deployment& deployment, const Declared& declared) {
+  deployment.uri = declared.uri;
+  deployment.mode = declared.manifest.mode;
+  deployment.http = declared.http;
+  deployment.min_protocol_version = declared.manifest.min_protocol_version;
+  deployment.max_protocol_version = declared.manifest.max_protocol_version;
+  deployment.sdk_version = declared.sdk_version;
+  deployment.additional_headers = declared.additional_headers;
+}
+
+std::string versions(const auto& spoken) {
+  return std::to_string(spoken.min_protocol_version) + " to " +
+         std::to_string(spoken.max_protocol_version);
+}
+
+// What a handler said of its own stands: who hid one does not mean it to be seen when the rest is.
+void patch(wire::Service& service, const ServicePatch& said) {
+  const auto take = [](auto& into, const auto& from) {
+    if (from) into = from;
+  };
+  take(service.options.idempotency_retention, said.idempotency_retention);
+  take(service.options.workflow_completion_retention, said.workflow_completion_retention);
+  take(service.options.journal_retention, said.journal_retention);
+  take(service.options.inactivity_timeout, said.inactivity_timeout);
+  take(service.options.abort_timeout, said.abort_timeout);
+  if (said.is_public) service.options.ingress_private = !*said.is_public;
+}
+
+}  // namespace
+
+const wire::Deployment* find_by_uri(const wire::Schema& schema, std::string_view uri) {
+  const wire::Deployment* newest = nullptr;
+  for (const wire::Deployment& one : schema.deployments) {
+    if (one.uri != uri) continue;
+    if (!newest || newest->created_at <= one.created_at) newest = &one;
+  }
+  return newest;
+}
+
+OrSchemaError<Changed> register_deployment(const wire::Schema& schema, Declared declared,
+                                           const RegisterOptions& options, wire::DeploymentId fresh,
+                                           WallTime now) {
+  const wire::Deployment* known = find_by_uri(schema, declared.uri);
+  if (known && !options.force) {
+    return Changed{.schema = schema, .deployment = known->id, .created = false};
+  }
+  for (wire::Service& service : declared.manifest.services) {
+    const wire::Service* before = schema.find_service(service.name);
+    if (before && before->type != service.type && !options.breaking && !options.force) {
+      return refuse(
+          409, "META0006",
+          "detected a new service revision for '" + service.name +
+              "' changing the service type from previous revision. Service type cannot be "
+              "changed across revisions.");
+    }
+    service.revision = before ? before->revision + 1 : 1;
+  }
+  Changed changed{
+      .schema = schema, .deployment = known ? known->id : fresh, .created = known == nullptr};
+  if (!known) {
+    const wire::Deployment empty{.id = fresh};
+    auto& all = changed.schema.deployments;
+    all.insert(std::ranges::upper_bound(all, fresh, {}, &wire::Deployment::id), empty);
+  }
+  wire::Deployment& deployment = *find(changed.schema.deployments, changed.deployment);
+  deployment.created_at = now;  // that of what is described, not of the id
+  take_address(deployment, declared);
+  deployment.metadata = std::move(declared.metadata);
+  declare(changed.schema, deployment, std::move(declared.manifest.services));
+  ++changed.schema.version;
+  return changed;
+}
+
+OrSchemaError<wire::Schema> update_deployment(const wire::Schema& schema, wire::DeploymentId id,
+                                              DeploymentPatch said) {
+  wire::Schema next = schema;
+  wire::Deployment* deployment = find(next.deployments, id);
+  if (!deployment) {
+    return refuse(404, "", "The requested deployment '" + id.text() + "' does not exist");
+  }
+  Manifest& manifest = said.declared.manifest;
+  if (manifest.min_protocol_version != deployment->min_protocol_version ||
+      manifest.max_protocol_version != deployment->max_protocol_version) {
+    return refuse(400, "META0016",
+                  "the deployment there speaks versions " + versions(manifest) +
+                      " of the service protocol, and not " + versions(*deployment) +
+                      " as before: register it as a new one");
+  }
+  take_address(*deployment, said.declared);
+  if (said.overwrite) {
+    // It stays as old as it is: a draining deployment gets no new invocations by this.
+    for (wire::Service& service : manifest.services) {
+      const wire::Service* before = find(deployment->services, service.name);
+      service.revision = before ? before->revision : 1;
+    }
+    declare(next, *deployment, std::move(manifest.services));
+  }
+  ++next.version;
+  return next;
+}
+
+OrSchemaError<wire::Schema> remove_deployment(const wire::Schema& schema, wire::DeploymentId id) {
+  if (!schema.find_deployment(id)) {
+    return refuse(404, "",
+                  "not found in the schema registry: deployment with id '" + id.text() + "'");
+  }
+  wire::Schema next = schema;
+  std::erase_if(next.deployments, [&](const wire::Deployment& one) { return one.id == id; });
+  point_to_highest(next);
+  ++next.version;
+  return next;
+}
+
+OrSchemaError<wire::Schema> modify_service(const wire::Schema& schema, std::string_view name,
+                                           const ServicePatch& said) {
+  wire::Schema next = schema;
+  wire::Service* service = find(next.services, name);
+  if (!service) {
+    return refuse(
+        404, "", "not found in the schema registry: service with name '" + std::string(name) + "'");
+  }
+  if (said.workflow_completion_retention && service->type != wire::ServiceType::workflow) {
+    return refuse(400, "",
+                  "modifying retention time for service type " +
+                      std::string(wire::name_of(service->type)) + " is unsupported");
+  }
+  patch(*service, said);
+  if (wire::Deployment* deployment = find(next.deployments, service->deployment)) {
+    if (wire::Service* declared = find(deployment->services, name)) *declared = *service;
+  }
+  ++next.version;
+  return next;
+}
+
+OrSchemaError<std::string> normalised_uri(std::string_view uri) {
+  const auto invalid = [](const std::string& why) {
+    return refuse(400, "", "The request field 'uri' is invalid. Reason: " + why);
+  };
+  const std::size_t colon = uri.find("://");
+  if (colon == std::string_view::npos) {
+    return invalid("The provided uri " + std::string(uri) +
+                   " is not absolute, only absolute URIs can be used.");
+  }
+  std::string scheme(uri.substr(0, colon));
+  std::ranges::transform(scheme, scheme.begin(), [](char c) {
+    return static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  });
+  if (scheme != "http" && scheme != "https") {
+    return invalid("the scheme must be http or https, not " + scheme + ".");
+  }
+  const std::string_view rest = uri.substr(colon + 3);
+  const std::string_view bare = rest.substr(0, rest.find_first_of("?#"));
+  const std::size_t slash = std::min(bare.find('/'), bare.size());
+  const std::string_view authority = bare.substr(0, slash);
+  const bool visible = std::ranges::all_of(bare, [](char c) { return c > ' ' && c <= '~'; });
+  if (authority.empty() || !visible) return invalid("there is no host in it.");
+  if (authority.find('@') != std::string_view::npos) {
+    return invalid("user names and passwords in it are not supported, use additional_headers.");
+  }
+  std::string normal = scheme + "://" + std::string(bare);
+  if (!normal.ends_with('/')) normal += '/';
+  return normal;
+}
+
+}  // namespace perdure::registry

@@ -1,0 +1,176 @@
+#include "engine/routing/query_source.h"
+
+#include "engine/tables/scan.h"
+
+namespace perdure::routing {
+namespace {
+
+constexpr std::size_t scan_piece_bytes = 512 << 10;
+constexpr std::size_t attempts_of_a_piece = 200;  // each may have a long stack trace
+constexpr Duration confirm_rows_within = std::chrono::seconds(5);
+constexpr Duration leaderless_pause = std::chrono::milliseconds(50);
+
+struct ConfirmQuestion {
+  PartitionId partition;
+  static constexpr auto fields =
+      wire::list(wire::field(1, "partition", &ConfirmQuestion::partition));
+};
+struct RowsQuestion {
+  PartitionId partition;
+  std::string from, to;
+  static constexpr auto fields = wire::list(wire::field(1, "partition", &RowsQuestion::partition),
+                                            wire::field(2, "from", &RowsQuestion::from),
+                                            wire::field(3, "to", &RowsQuestion::to));
+};
+struct RowsAnswer {
+  std::vector<wire::KeyValue> rows;
+  static constexpr auto fields = wire::list(wire::field(1, "rows", &RowsAnswer::rows));
+};
+struct AttemptsQuestion {
+  PartitionId partition;
+  std::optional<wire::InvocationId> after, only;
+  static constexpr auto fields =
+      wire::list(wire::field(1, "partition", &AttemptsQuestion::partition),
+                 wire::field(2, "after", &AttemptsQuestion::after),
+                 wire::field(3, "only", &AttemptsQuestion::only));
+};
+struct AttemptsAnswer {
+  std::vector<query::Attempt> attempts;
+  static constexpr auto fields = wire::list(wire::field(1, "attempts", &AttemptsAnswer::attempts));
+};
+
+std::string bare_name(wire::MessageType type) {
+  std::string name(wire::name_of(type));
+  constexpr std::string_view end = "Command";
+  if (name.ends_with(end)) name.resize(name.size() - end.size());
+  return name;
+}
+
+query::Attempt attempt_of(invoker::InvocationState state) {
+  query::Attempt attempt{.id = state.id,
+                         .in_flight = state.in_flight,
+                         .attempts = state.attempts,
+                         .last_start = state.last_start,
+                         .next_retry = state.next_retry,
+                         .deployment = state.last_deployment,
+                         .server = std::move(state.last_server)};
+  if (const auto& failure = state.last_failure) {
+    attempt.failure = failure->text();
+    attempt.failure_code = failure->restate_code;
+    attempt.command_index = failure->command_index;
+    attempt.command_name = failure->command_name.value_or("");
+    if (failure->command_type) attempt.command_type = bare_name(*failure->command_type);
+  }
+  return attempt;
+}
+
+}  // namespace
+
+void QuerySource::serve() {
+  parts_.rpc.serve(rpc::Verb::rows,
+                   [this](std::string_view question) { return rows_here(question); });
+  parts_.rpc.serve(rpc::Verb::confirm,
+                   [this](std::string_view question) { return confirm_here(question); });
+  parts_.rpc.serve(rpc::Verb::attempts,
+                   [this](std::string_view question) { return attempts_here(question); });
+}
+
+// Who is alone in his cluster cannot have been replaced.
+Result<void> QuerySource::confirm(PartitionId partition, Instant deadline) {
+  if (parts_.state.is_alone()) return {};
+  const ConfirmQuestion question{.partition = partition};
+  TRY_VOID(ask(partition, rpc::Verb::confirm, wire::encode(question), deadline));
+  return {};
+}
+
+Result<QuerySource::Rows> QuerySource::rows(PartitionId partition, const tables::KeyRange& range,
+                                            Instant deadline) {
+  const RowsQuestion question{.partition = partition, .from = range.from, .to = range.to};
+  TRY(bytes, ask(partition, rpc::Verb::rows, wire::encode(question), deadline));
+  TRY(answer, wire::decode<RowsAnswer>(bytes));
+  Rows rows;
+  rows.reserve(answer.rows.size());
+  for (auto& [key, value] : answer.rows) rows.emplace_back(std::move(key), std::move(value));
+  return rows;
+}
+
+Result<std::vector<query::Attempt>> QuerySource::attempts(PartitionId partition,
+                                                          std::optional<wire::InvocationId> only,
+                                                          Instant deadline) {
+  std::vector<query::Attempt> all;
+  AttemptsQuestion question{.partition = partition, .only = only};
+  while (true) {
+    TRY(bytes, ask(partition, rpc::Verb::attempts, wire::encode(question), deadline));
+    TRY(answer, wire::decode<AttemptsAnswer>(bytes));
+    if (!answer.attempts.empty()) question.after = answer.attempts.back().id;
+    const bool more = !only && !answer.attempts.empty();
+    for (query::Attempt& attempt : answer.attempts) all.push_back(std::move(attempt));
+    if (!more) return all;
+  }
+}
+
+Result<std::string> QuerySource::ask(PartitionId partition, rpc::Verb verb,
+                                     const std::string& question, Instant deadline) {
+  while (true) {
+    Result<std::string> answer = ask_once(partition, verb, question, deadline);
+    const bool may_pass =
+        !answer &&
+        (answer.error().code == Code::retry_later || answer.error().code == Code::retry_elsewhere ||
+         answer.error().code == Code::timed_out || answer.error().code == Code::failed);
+    const Instant again = parts_.world.fibers.now() + leaderless_pause;
+    if (!may_pass || again >= deadline) return answer;
+    TRY_VOID(parts_.world.fibers.sleep_until(again));
+  }
+}
+
+Result<std::string> QuerySource::ask_once(PartitionId partition, rpc::Verb verb,
+                                          const std::string& question, Instant deadline) {
+  const auto leader = parts_.state.leader_of(partition);
+  if (!leader) return fail(Code::retry_later, "nobody leads a partition now");
+  if (*leader != parts_.world.peers.self())
+    return parts_.rpc.ask(*leader, verb, question, deadline);
+  if (verb == rpc::Verb::confirm) return confirm_here(question);
+  return verb == rpc::Verb::rows ? rows_here(question) : attempts_here(question);
+}
+
+Result<std::string> QuerySource::confirm_here(std::string_view bytes) {
+  TRY(question, wire::decode<ConfirmQuestion>(bytes));
+  const std::shared_ptr<processor::Partition> partition =
+      parts_.partitions.find(question.partition);
+  if (!partition) return fail(Code::retry_later, "the partition is not open here");
+  TRY_VOID(partition->confirm(parts_.world.clock.steady() + confirm_rows_within));
+  return std::string();
+}
+
+Result<std::string> QuerySource::rows_here(std::string_view bytes) {
+  TRY(question, wire::decode<RowsQuestion>(bytes));
+  const std::shared_ptr<processor::Partition> partition =
+      parts_.partitions.find(question.partition);
+  if (!partition || !partition->leads()) {
+    return fail(Code::retry_later, "the partition is not led here");
+  }
+  TRY(scan, partition->store().scan(question.from, question.to));
+  TRY(found, scan->next(scan_piece_bytes));
+  RowsAnswer answer;
+  answer.rows.reserve(found.size());
+  for (auto& [key, value] : found) {
+    answer.rows.push_back({.key = std::move(key), .value = std::move(value)});
+  }
+  return wire::encode(answer);
+}
+
+Result<std::string> QuerySource::attempts_here(std::string_view bytes) {
+  TRY(question, wire::decode<AttemptsQuestion>(bytes));
+  AttemptsAnswer answer;
+  if (question.only) {
+    auto found = parts_.invoker.find(*question.only);
+    if (found) answer.attempts.push_back(attempt_of(std::move(*found)));
+    return wire::encode(answer);
+  }
+  for (auto& state : parts_.invoker.list(question.partition, question.after, attempts_of_a_piece)) {
+    answer.attempts.push_back(attempt_of(std::move(state)));
+  }
+  return wire::encode(answer);
+}
+
+}  // namespace perdure::routing

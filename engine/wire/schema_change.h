@@ -1,0 +1,25 @@
+// engine/wire/schema_change.h
+//
+// The values that the admin API and the schema registry exchange.
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+namespace perdure::wire {
+
+// Why not, as an operator is told.  `code` is documented ("META0006"), or empty.
+struct Refused {
+  int status = 500;
+  std::string code;
+  std::string message;  // without the code
+};
+
+struct ServicePatch {  // absent: as it is
+  std::optional<bool> is_public;
+  std::optional<std::chrono::milliseconds> idempotency_retention, workflow_completion_retention,
+      journal_retention, inactivity_timeout, abort_timeout;
+};
+
+}  // namespace perdure::wire

@@ -1,0 +1,55 @@
+#include "engine/membership/pulse.h"
+
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <span>
+#include <vector>
+
+#include "engine/io/clock.h"
+#include "sim/world/host.h"
+#include "sim/world/universe.h"
+
+namespace perdure::membership {
+namespace {
+
+constexpr NodeId absent_node(2);
+
+// A node that knows of another, which never says anything.  Its shard 0 has an opinion of that
+// one; shard 1 opens late, and hears what it is.
+class Waiter final : public sim::Guest {
+ public:
+  Waiter(std::span<const io::World> worlds, Usable& heard)
+      : worlds_(worlds.begin(), worlds.end()), heard_(heard) {}
+  void run(std::uint32_t shard) override {
+    if (shard == 0) {
+      pulse_.watch({.nodes = {{.id = NodeId(1)}, {.id = absent_node}}});
+      return pulse_.start();
+    }
+    io::World& world = worlds_[1];
+    (void)world.fibers.sleep_until(world.clock.steady() + std::chrono::milliseconds(500));
+    hear_usable(late_rpc_, heard_, [] {});
+  }
+
+ private:
+  std::vector<io::World> worlds_;
+  Usable& heard_;
+  rpc::Rpc rpc_{worlds_[0]}, late_rpc_{worlds_[1]};
+  Pulse pulse_{worlds_[0], rpc_, NodeLife(1), {}, [] {}};
+};
+
+// Else a change of services leaves it out, and whoever calls there does not find them.
+TEST(Pulse, WhoHasOnlyJustStartedIsCountedInUntilItIsTakenForDead) {
+  sim::Universe universe({.seed = 3});
+  Usable heard;
+  universe.add_host({.name = "n1", .shards = 2}).start([&](std::span<const io::World> worlds) {
+    return std::make_unique<Waiter>(worlds, heard);
+  });
+  ASSERT_TRUE(universe.run_until(2 * sim::second, [&] { return !heard.is(absent_node); }));
+  const auto is_dead = [&] { return !heard.may_be(absent_node); };
+  EXPECT_FALSE(universe.run_until(2 * sim::second, is_dead));
+  EXPECT_TRUE(universe.run_until(5 * sim::second, is_dead));
+}
+
+}  // namespace
+}  // namespace perdure::membership

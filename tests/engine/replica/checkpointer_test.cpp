@@ -1,0 +1,88 @@
+#include "engine/replica/checkpointer.h"
+
+#include <gtest/gtest.h>
+
+#include "tests/engine/processor/partition_node.h"
+#include "tests/engine/tables/memory_disk.h"
+
+namespace perdure::replica {
+namespace {
+
+using tests::PartitionNode;
+
+// A partition with rows that nobody has laid down, and who would.
+class CheckpointerTest : public testing::Test {
+ protected:
+  void SetUp() override {
+    partition.start();
+    partition.lead();
+    loop = partition.node.loop.get();
+    bare.emplace(tests::BareParts{
+        .clock = loop->clock, .fibers = loop->fibers, .random = random, .trace = trace});
+    checkpointer.emplace(
+        bare->world, tables::CheckpointOptions{.age_max = Duration(0)}, [](const Error&) {},
+        [this] {
+          ++looks;
+          loop->clock.advance(std::chrono::milliseconds(1));  // it costs time
+          return false;
+        });
+    checkpointer->add({.partition = *partition.all[0],
+                       .family = partition.family(0),
+                       .snapshots = snapshots,
+                       .trim = [](Lsn) { return Result<void>(); }});
+  }
+  void TearDown() override {
+    ASSERT_TRUE(partition.run([this] { checkpointer->stop(); }));
+    partition.stop();
+    checkpointer.reset();
+  }
+
+  PartitionNode partition;
+  host::ManualLoop* loop = nullptr;
+  tests::MemoryDisk disk;
+  tests::SilentTrace trace;
+  tests::CountingRandom random;
+  tables::Snapshots snapshots{disk, trace, PartitionId(0)};
+  std::optional<tests::BareWorld> bare;
+  std::optional<Checkpointer> checkpointer;
+  int looks = 0;
+};
+
+TEST_F(CheckpointerTest, RestsWhileTheDiskFails) {
+  partition.family(0).next_ingest = tests::TestFamily::Fate::fails_before;
+  ASSERT_TRUE(partition.run([this] {
+    checkpointer->start();
+    ASSERT_TRUE(loop->fibers.sleep_until(loop->in(std::chrono::seconds(1))));
+    const auto id = tests::id_at(0, 1);  // more rows, which are old at once
+    ASSERT_TRUE(partition.submit(0, PartitionNode::invoke(id, "Hang", "")));
+    checkpointer->look();
+    ASSERT_TRUE(loop->fibers.sleep_until(loop->in(std::chrono::seconds(3))));
+  }));
+  EXPECT_EQ(trace.events["node.checkpoint.failed"], 1u);
+  EXPECT_LT(looks, 50);
+}
+
+TEST_F(CheckpointerTest, WhatIsCleanIsCopiedWhenSomebodyAsks) {
+  ASSERT_TRUE(partition.run([this] {
+    const auto begun_after = [this](Duration span) {
+      EXPECT_TRUE(loop->fibers.sleep_until(loop->in(span)));
+      return trace.events["node.checkpoint.started"];
+    };
+    checkpointer->start();
+    EXPECT_EQ(begun_after(std::chrono::seconds(20)), 1u);
+    EXPECT_EQ(begun_after(std::chrono::seconds(20)), 1u);  // nothing by itself
+    checkpointer->ask(PartitionId(0));
+    EXPECT_EQ(begun_after(std::chrono::seconds(20)), 2u);
+  }));
+}
+
+TEST_F(CheckpointerTest, NobodyWaitsForWhatWillNotStart) {
+  EXPECT_TRUE(partition.run([this] {
+    checkpointer->start();
+    checkpointer->stop();  // before its first look
+    checkpointer->remove(PartitionId(0));
+  }));
+}
+
+}  // namespace
+}  // namespace perdure::replica
