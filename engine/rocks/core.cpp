@@ -80,11 +80,19 @@ rocksdb::Options database_options_of(const Options& options, rocksdb::Env* env) 
   return database;
 }
 
+// While it opens a database, RocksDB reports an I/O error in listing or reading the table files as
+// Corruption, and quotes it.  Such an error may pass, unless it says that a file is missing.
+bool quotes_io_error(const Status& corruption) {
+  const std::string text = corruption.ToString();
+  return text.contains("IO error") && !text.contains("No such file or directory");
+}
+
 }  // namespace
 
 Error error_of(const Status& status, std::string_view doing) {
   const std::string detail = std::string(doing) + ": " + status.ToString();
-  if (status.IsCorruption()) return {Code::corrupt, detail};
+  if (status.IsCorruption())
+    return {quotes_io_error(status) ? Code::failed : Code::corrupt, detail};
   if (status.IsPathNotFound()) return {Code::corrupt, detail};  // it names a file that is gone
   if (status.IsNoSpace()) return {Code::full, detail};
   if (status.IsNotFound()) return {Code::not_found, detail};

@@ -155,6 +155,8 @@ Result<std::unique_ptr<Database>> Database::open(Options options, rocksdb::Env* 
 Result<std::unique_ptr<Database>> Database::open_or_begin_anew(
     Options options, const std::function<void(const Error&)>& dropped, rocksdb::Env* env) {
   Result<std::unique_ptr<Database>> opened = open(options, env);
+  // One bad read must not cost all tables: only damage that shows twice does.
+  if (!opened && opened.error().code == Code::corrupt) opened = open(options, env);
   if (opened || opened.error().code != Code::corrupt) return opened;
   dropped(opened.error());
   TRY_VOID(destroy(options, env));

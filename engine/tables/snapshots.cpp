@@ -1,11 +1,11 @@
 #include "engine/tables/snapshots.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "engine/base/bytes.h"
 #include "engine/base/check.h"
+#include "engine/base/number.h"
 
 namespace perdure::tables {
 
@@ -17,6 +17,11 @@ constexpr std::size_t checksum_bytes = sizeof(std::uint64_t);
 std::string padded(std::uint64_t number) {
   const std::string digits = std::to_string(number);
   return std::string(20 - digits.size(), '0') + digits;
+}
+
+// Whether an error says that the snapshot itself is bad.  All others may pass.
+bool proves_damage(const Error& why) {
+  return why.code == Code::corrupt || why.code == Code::not_found || why.code == Code::invalid;
 }
 
 Result<std::string> read_all(io::Disk& disk, const std::string& path) {
@@ -49,28 +54,62 @@ void Snapshots::skip(const std::string& folder, const Error& why) {
 
 Result<void> Snapshots::open() {
   kept_.clear();
+  unverified_.clear();
   leftovers_.clear();
   TRY_VOID(disk_.make_folder(root_));
   TRY_VOID(disk_.make_folder(folder_));
   TRY(names, disk_.list(folder_));
-  for (const std::string& name : names) {
-    const std::string folder = folder_ + "/" + name;
-    auto snapshot = find(folder);
-    if (!snapshot) {
-      skip(folder, snapshot.error());
+  for (const std::string_view name : names) {
+    const std::string folder = folder_ + "/" + std::string(name);
+    const std::size_t dash = name.rfind('-');
+    const std::optional<std::uint64_t> applied = number_in(name.substr(0, dash));
+    const auto number = dash == name.npos ? std::nullopt : number_in(name.substr(dash + 1));
+    if (!applied || !number) {
+      skip(folder, {Code::invalid, "its name is not that of a snapshot"});
       leftovers_.push_back(folder);
-      // Its number may not be used again while the folder is there.
-      const auto dash = name.rfind('-');
-      std::uint64_t number = 0;
-      if (dash != name.npos) std::from_chars(&name[dash] + 1, name.data() + name.size(), number);
-      next_number_ = std::max(next_number_, number + 1);
       continue;
     }
-    next_number_ = std::max(next_number_, snapshot->number + 1);
-    kept_.push_back(std::move(*snapshot));
+    // Its number may not be used again while the folder is there.
+    next_number_ = std::max(next_number_, *number + 1);
+    (void)load({.folder = folder, .applied = Lsn(*applied)});  // traced, and tried again later
   }
-  std::ranges::sort(kept_, {}, &SnapshotManifest::number);
   return kept_.empty() ? Result<void>() : sync_names_above();
+}
+
+// Files the folder under kept, leftovers or unverified.  Error: why it is unverified.
+Result<void> Snapshots::load(const Unverified& candidate) {
+  Result<SnapshotManifest> found = find(candidate.folder);
+  if (found) {
+    insert(std::move(*found));
+    return {};
+  }
+  skip(candidate.folder, found.error());
+  if (proves_damage(found.error())) {
+    leftovers_.push_back(candidate.folder);
+    return {};
+  }
+  unverified_.push_back(candidate);
+  return fail(found.error().code,
+              "cannot verify snapshot " + candidate.folder + ": " + found.error().detail);
+}
+
+// Error: some are still unverified.
+Result<void> Snapshots::load_unverified() {
+  if (unverified_.empty()) return {};
+  TRY_VOID(sync_names_above());  // open() has not, if it kept none
+  Result<void> all;
+  for (const Unverified& candidate : std::exchange(unverified_, {})) {
+    if (Result<void> loaded = load(candidate); !loaded) all = std::move(loaded);
+  }
+  return all;
+}
+
+// Tables that were restored from an older snapshot may be exported before they have caught up.
+// Such a snapshot must not count as the newest.
+void Snapshots::insert(SnapshotManifest snapshot) {
+  const auto order = [](const SnapshotManifest& one) { return std::pair(one.applied, one.number); };
+  const auto place = std::ranges::upper_bound(kept_, order(snapshot), {}, order);
+  kept_.insert(place, std::move(snapshot));
 }
 
 // Whoever wrote it may have died before it was synced, or could not sync it.  After a failed sync
@@ -133,7 +172,7 @@ Result<std::vector<SnapshotFile>> Snapshots::look_at_new(const io::Family& famil
 Result<void> Snapshots::keep(const SnapshotManifest& snapshot) {
   TRY_VOID(write_manifest(snapshot));
   std::erase(leftovers_, folder_of(snapshot));
-  kept_.push_back(snapshot);
+  insert(snapshot);
   forget_old();
   return {};
 }
@@ -180,6 +219,12 @@ void Snapshots::forget_old() {
   std::erase_if(kept_, [&](const SnapshotManifest& snapshot) {
     if (at++ >= old || read.contains(snapshot.number)) return false;
     leftovers_.push_back(folder_of(snapshot));
+    return true;
+  });
+  const std::optional<Lsn> covered = trim_point();
+  std::erase_if(unverified_, [&](const Unverified& one) {
+    if (!covered || *covered < one.applied) return false;
+    leftovers_.push_back(one.folder);
     return true;
   });
   remove_leftovers();
@@ -258,7 +303,24 @@ void Snapshots::distrust(SnapshotManifest snapshot) {
   std::erase(kept_, snapshot);
 }
 
+Result<bool> Snapshots::has_whole_one(io::Tables& tables, const Filter& wanted) {
+  Result<void> certain = load_unverified();
+  for (const SnapshotManifest& snapshot : std::vector(kept_)) {
+    if (!wanted(snapshot)) continue;
+    const std::string folder = folder_of(snapshot);
+    Result<void> whole = verify(snapshot);
+    if (whole) whole = tables.verify_export(folder + "/rows");
+    if (whole) return true;
+    if (proves_damage(whole.error())) continue;
+    certain =
+        fail(whole.error().code, "cannot verify snapshot " + folder + ": " + whole.error().detail);
+  }
+  TRY_VOID(certain);
+  return false;
+}
+
 Result<SnapshotManifest> Snapshots::restore(io::Tables& tables, std::string_view family) {
+  Result<void> certain = load_unverified();
   std::string last_reason = "none exists";
   for (std::size_t at = kept_.size(); at-- > 0;) {
     const std::string folder = folder_of(kept_[at]);
@@ -269,9 +331,13 @@ Result<SnapshotManifest> Snapshots::restore(io::Tables& tables, std::string_view
     if (why.code == Code::conflict) return std::unexpected(why);
     skip(folder, why);
     last_reason = why.detail;
-    if (why.code != Code::corrupt && why.code != Code::not_found) continue;
-    distrust(kept_[at]);
+    if (proves_damage(why)) {
+      distrust(kept_[at]);
+    } else {
+      certain = fail(why.code, "cannot restore snapshot " + folder + ": " + why.detail);
+    }
   }
+  TRY_VOID(certain);
   return fail(Code::not_found, "no snapshot of partition " + std::to_string(partition_.raw()) +
                                    " can be used: " + last_reason);
 }

@@ -10,6 +10,10 @@
 // trim_point() is the position of the *older* one: should the newer turn out damaged,
 // the older and the log behind it still give everything.
 //
+// Only evidence of damage condemns a snapshot.  One that could not be read or synced because of an
+// error that may pass is *unverified*: it does not count towards trim_point(), it is tried again
+// before a restore, and it stays on disk until two snapshots reach at least as far.
+//
 // The position is a lower bound; the rows say for themselves how far they go (the
 // applied LSN is one of them), and replay begins there.
 //
@@ -18,6 +22,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -68,7 +73,7 @@ class Snapshots {
             std::string_view root = "snapshots");
 
   // Finds what is there.  What has no whole manifest is told, passed over, and removed
-  // after the next take().
+  // after the next take().  An error that may pass leaves its snapshot unverified.
   Result<void> open();
 
   // Exports the family, whose checkpoint reaches `applied`, and forgets the oldest.
@@ -92,9 +97,17 @@ class Snapshots {
   // Reads every file.  Errors: corrupt, with the file's name; the disk's.
   Result<void> verify(const SnapshotManifest& snapshot);
 
-  // Makes the family from the newest one that verifies.  Errors: not_found when none
-  // does, and the reason of the last; conflict when the family exists.  Those that it finds
-  // damaged are kept no longer.
+  // Whether the log may have been trimmed on the strength of these snapshots, verified or not.
+  bool log_may_be_trimmed() const { return kept_.size() + unverified_.size() >= kept_max; }
+
+  // Whether a `wanted` snapshot could be restored: it reads every block.  False means that all
+  // are damaged.  Error: none is whole, and an error that may pass leaves one in doubt.
+  using Filter = std::function<bool(const SnapshotManifest&)>;
+  Result<bool> has_whole_one(io::Tables& tables, const Filter& wanted);
+
+  // Makes the family from the newest one that verifies.  Those that it finds damaged are kept no
+  // longer.  Errors: not_found when all are damaged, with the reason of the last; conflict when
+  // the family exists; any other is an error that may pass, and the caller tries again.
   Result<SnapshotManifest> restore(io::Tables& tables, std::string_view family);
 
   // Keeps it no longer.  Its files may match the manifest and be damaged all the same: they are
@@ -104,6 +117,14 @@ class Snapshots {
   std::string folder_of(const SnapshotManifest& snapshot) const;
 
  private:
+  struct Unverified {
+    std::string folder;
+    Lsn applied;  // from the folder's name
+  };
+
+  Result<void> load(const Unverified& candidate);
+  Result<void> load_unverified();
+  void insert(SnapshotManifest snapshot);
   Result<SnapshotManifest> find(const std::string& folder);
   Result<SnapshotManifest> read_manifest(const std::string& folder);
   Result<void> write_manifest(const SnapshotManifest& snapshot);
@@ -120,7 +141,8 @@ class Snapshots {
   io::Trace& trace_;
   const PartitionId partition_;
   const std::string root_, folder_;
-  std::vector<SnapshotManifest> kept_;
+  std::vector<SnapshotManifest> kept_;  // by position, then by number
+  std::vector<Unverified> unverified_;
   std::set<std::uint64_t> read_;        // numbers, since the last take
   std::vector<std::string> leftovers_;  // folders to be removed: old, damaged or unfinished
   std::uint64_t next_number_ = 1;

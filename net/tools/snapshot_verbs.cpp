@@ -97,14 +97,13 @@ Result<std::string> restore(io::World& world, PartitionId id) {
   tables::Snapshots snapshots(world.disk, world.trace, id);
   TRY_VOID(snapshots.open());
   // Before anything is dropped.
-  std::string why = "there is none";
-  bool usable = false;
-  for (const tables::SnapshotManifest& snapshot : snapshots.kept()) {
-    const Result<void> whole = snapshots.verify(snapshot);
-    usable = usable || whole.has_value();
-    if (!whole) why = whole.error().detail;
-  }
+  TRY(usable, snapshots.has_whole_one(world.tables, [](const auto&) { return true; }));
   if (!usable) {
+    std::string why = "there is none";
+    for (const tables::SnapshotManifest& snapshot : snapshots.kept()) {
+      const Result<void> whole = snapshots.verify(snapshot);
+      why = whole ? snapshots.folder_of(snapshot) + " has a damaged block" : whole.error().detail;
+    }
     return fail(Code::not_found, "no snapshot of " + name(id) + " can be used (" + why +
                                      "): its tables are as they were");
   }

@@ -25,6 +25,8 @@ class MemoryDisk : public io::Disk {
   std::set<std::string> synced;  // files and folders
   std::set<std::string> written;
   std::string fails_below;  // writes to paths that begin so, and folders, answer full
+  std::string unreadable;   // reads of paths that contain this answer failed
+  std::string unsyncable;   // so do syncs of files
 
   Result<std::unique_ptr<io::File>> open(std::string_view path, io::Open mode) override {
     const std::string name(path);
@@ -81,6 +83,7 @@ class MemoryDisk : public io::Disk {
       name_ = std::move(name);
     }
     Result<std::size_t> read(std::uint64_t at, std::span<std::byte> into) override {
+      if (matches(disk_.unreadable)) return fail(Code::failed, "read failed");
       if (at >= bytes_.size()) return std::size_t{0};
       const std::size_t count = std::min<std::size_t>(into.size(), bytes_.size() - at);
       std::memcpy(into.data(), bytes_.data() + at, count);
@@ -96,6 +99,7 @@ class MemoryDisk : public io::Disk {
       return {};
     }
     Result<void> sync() override {
+      if (matches(disk_.unsyncable)) return fail(Code::failed, "sync failed");
       disk_.synced.insert(name_);
       return {};
     }
@@ -110,6 +114,8 @@ class MemoryDisk : public io::Disk {
     }
 
    private:
+    bool matches(const std::string& part) const { return !part.empty() && name_.contains(part); }
+
     MemoryDisk& disk_;
     std::string name_;
     std::string& bytes_;

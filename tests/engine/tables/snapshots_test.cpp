@@ -48,6 +48,7 @@ class Imports : public io::Tables {
  public:
   explicit Imports(MemoryDisk& disk) : disk_(disk) {}
   std::string imported;
+  Result<void> blocks;  // what verify_export() answers
   Result<std::unique_ptr<io::Family>> open(std::string_view) override {
     return fail(Code::invalid, "not here");
   }
@@ -56,9 +57,7 @@ class Imports : public io::Tables {
     imported = disk_.files.at(std::string(folder) + "/1");
     return {};
   }
-  Result<void> verify_export(std::string_view) override {
-    return fail(Code::invalid, "no exports here");
-  }
+  Result<void> verify_export(std::string_view) override { return blocks; }
   Result<std::vector<std::string>> list() override { return std::vector<std::string>(); }
 
  private:
@@ -137,6 +136,60 @@ TEST_F(SnapshotsTest, WhatIsFoundIsDurableBeforeItCounts) {
   EXPECT_EQ(disk.synced,
             (std::set<std::string>{found + "/manifest", found, "snapshots/7", "snapshots", ""}));
   EXPECT_TRUE(disk.written.contains(found + "/manifest"));  // a sync of it may have failed before
+}
+
+TEST_F(SnapshotsTest, ASyncErrorAtOpenLosesNoSnapshot) {
+  take(snapshots, 10, "ten");
+  take(snapshots, 20, "twenty");
+  disk.unsyncable = "manifest";
+  Snapshots again(disk, events, PartitionId(7));
+  ASSERT_TRUE(again.open());
+  EXPECT_EQ(again.trim_point(), std::nullopt);
+  EXPECT_TRUE(again.log_may_be_trimmed());
+  EXPECT_EQ(again.restore(imports, "p7").error().code, Code::failed);
+  SnapshotManifest incoming{.partition = PartitionId(7), .applied = Lsn(30)};
+  ASSERT_TRUE(again.begin_receiving(incoming));  // removes all leftovers
+  disk.unsyncable.clear();
+  ASSERT_TRUE(again.restore(imports, "p7"));
+  EXPECT_EQ(imports.imported, "twenty");
+  EXPECT_EQ(again.trim_point(), Lsn(10));
+}
+
+TEST_F(SnapshotsTest, AReadErrorDoesNotMeanThatThereIsNoSnapshot) {
+  take(snapshots, 10, "ten");
+  const auto any = [](const SnapshotManifest&) { return true; };
+  disk.unreadable = "rows";
+  EXPECT_EQ(snapshots.restore(imports, "p7").error().code, Code::failed);
+  EXPECT_EQ(snapshots.has_whole_one(imports, any).error().code, Code::failed);
+  disk.unreadable.clear();
+  EXPECT_TRUE(snapshots.has_whole_one(imports, any).value());
+  imports.blocks = fail(Code::corrupt, "bad block");
+  EXPECT_FALSE(snapshots.has_whole_one(imports, any).value());
+}
+
+TEST_F(SnapshotsTest, AnUnverifiedOneStaysUntilTwoReachAsFar) {
+  take(snapshots, 10, "ten");
+  take(snapshots, 20, "twenty");
+  const std::string manifest = "snapshots/7/00000000000000000020-2/manifest";
+  disk.unreadable = manifest;
+  Snapshots again(disk, events, PartitionId(7));
+  ASSERT_TRUE(again.open());
+  take(again, 15, "fifteen");
+  take(again, 25, "twenty-five");
+  EXPECT_TRUE(disk.files.contains(manifest));
+  take(again, 30, "thirty");
+  EXPECT_FALSE(disk.files.contains(manifest));
+}
+
+TEST_F(SnapshotsTest, OlderTablesDoNotPushOutNewerSnapshots) {
+  take(snapshots, 10, "ten");
+  take(snapshots, 20, "twenty");
+  take(snapshots, 15, "fifteen");
+  EXPECT_EQ(snapshots.trim_point(), Lsn(15));
+  take(snapshots, 5, "five");
+  EXPECT_EQ(snapshots.trim_point(), Lsn(15));
+  ASSERT_TRUE(snapshots.restore(imports, "p7"));
+  EXPECT_EQ(imports.imported, "twenty");
 }
 
 TEST_F(SnapshotsTest, ADamagedOneIsPassedOverWithItsReason) {

@@ -1,0 +1,70 @@
+// An I/O error while the database opens must never be taken for damage, which deletes all tables.
+#include <gtest/gtest.h>
+#include <rocksdb/env.h>
+
+#include <atomic>
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "engine/rocks/database.h"
+#include "tests/engine/rocks/rocks_host.h"
+
+namespace perdure::rocks {
+namespace {
+
+// Fails every call from the `from`th on that lists a folder, measures a file or opens one to read.
+class FailingEnv final : public rocksdb::EnvWrapper {
+ public:
+  explicit FailingEnv(int from) : EnvWrapper(rocksdb::Env::Default()), calls_left_(from) {}
+  bool has_failed() const { return calls_left_ < 0; }
+
+  rocksdb::Status GetChildren(const std::string& path, std::vector<std::string>* names) override {
+    return fails() ? error() : target()->GetChildren(path, names);
+  }
+  rocksdb::Status GetFileSize(const std::string& path, std::uint64_t* size) override {
+    return fails() ? error() : target()->GetFileSize(path, size);
+  }
+  rocksdb::Status NewSequentialFile(const std::string& path,
+                                    std::unique_ptr<rocksdb::SequentialFile>* file,
+                                    const rocksdb::EnvOptions& options) override {
+    return fails() ? error() : target()->NewSequentialFile(path, file, options);
+  }
+  rocksdb::Status NewRandomAccessFile(const std::string& path,
+                                      std::unique_ptr<rocksdb::RandomAccessFile>* file,
+                                      const rocksdb::EnvOptions& options) override {
+    return fails() ? error() : target()->NewRandomAccessFile(path, file, options);
+  }
+
+ private:
+  bool fails() { return --calls_left_ < 0; }
+  static rocksdb::Status error() { return rocksdb::Status::IOError("Too many open files"); }
+
+  std::atomic<int> calls_left_;
+};
+
+TEST(RocksDatabase, AnIoErrorAtOpenDeletesNothing) {
+  std::string folder = testing::TempDir() + "perdure_rocks_XXXXXX";
+  ASSERT_TRUE(mkdtemp(folder.data()));
+  const Options options{.data_folder = folder};
+  tests::AtOnce offload;
+  for (int from = 0;; ++from) {
+    std::filesystem::remove_all(folder + "/" + options.folder);
+    {
+      const auto fresh = Database::open(options).value();
+      ASSERT_TRUE(fresh->front(offload)->open("p").value()->ingest(
+          {.changes = {{.key = "key", .value = "value"}}}));
+    }
+    FailingEnv env(from);
+    const auto dropped = [from](const Error& why) { ADD_FAILURE() << from << ": " << why.detail; };
+    (void)Database::open_or_begin_anew(options, dropped, &env);
+    const auto database = Database::open(options).value();
+    ASSERT_EQ(database->front(offload)->open("p").value()->get("key").value(), "value") << from;
+    if (!env.has_failed()) break;
+  }
+  std::filesystem::remove_all(folder);
+}
+
+}  // namespace
+}  // namespace perdure::rocks
