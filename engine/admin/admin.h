@@ -74,6 +74,10 @@ struct Look {
   std::optional<wire::DeploymentId> pinned;
   std::uint32_t protocol_version = 0;  // pinned with it; 0: none yet
   std::string service;                 // that it calls
+  static constexpr auto fields =
+      wire::list(wire::field(1, "stage", &Look::stage), wire::field(2, "pinned", &Look::pinned),
+                 wire::field(3, "protocol_version", &Look::protocol_version),
+                 wire::field(4, "service", &Look::service));
 };
 
 // What is kept of a completed one, for who restarts it as another.

@@ -1,8 +1,9 @@
 #include "engine/cluster/controller.h"
 
 #include <algorithm>
-#include <iterator>
 
+#include "engine/cluster/removal.h"
+#include "engine/cluster/takeover.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
 #include "engine/metadata/metadata_update.h"
@@ -15,34 +16,6 @@ constexpr Duration look_around_pause = std::chrono::seconds(1);  // while there 
 constexpr Duration step_pause = std::chrono::milliseconds(500);  // between two changes
 
 constexpr Duration report_patience = std::chrono::seconds(1);
-constexpr std::uint64_t lag_max = 1000;  // records behind the leader, of who may take over
-// So many must have in their tables what was trimmed from the log
-// (docs/decisions/0020-trim-what-two-disks-laid-down.md).
-constexpr std::size_t disks_least = 2;
-
-using ProgressOf = std::function<std::optional<ReplicaProgress>(NodeId)>;
-
-// Whether the plan may take replicas away from a partition: not before enough of those that stay
-// have everything durably in their tables that is trimmed from the log.  Where nothing is trimmed
-// yet they must have laid down something all the same, for a trim may be under way that did not
-// wait for empty ones.  Replicas on nodes that are gone for good are not waited for.
-bool may_let_go(const PlanLine& before, const PlanLine& after, const membership::Nodes& nodes,
-                const ProgressOf& progress_of) {
-  const bool all_gone = std::ranges::all_of(before.replicas, [&](NodeId node) {
-    const membership::NodeEntry* const entry = nodes.find(node);
-    const bool is_gone = entry == nullptr || entry->state == membership::NodeState::gone;
-    return is_gone || std::ranges::find(after.replicas, node) != after.replicas.end();
-  });
-  if (all_gone) return true;
-  const auto leader = progress_of(*after.leader);
-  if (!leader) return false;
-  const Lsn least = std::max(leader->trimmed, std::min(leader->laid_down, Lsn(1)));
-  const auto know = std::ranges::count_if(after.replicas, [&](NodeId node) {
-    const auto there = progress_of(node);
-    return there && there->laid_down >= least;
-  });
-  return static_cast<std::size_t>(know) >= std::min(disks_least, after.replicas.size());
-}
 
 const PlanLine& line_of(const Plan& plan, PartitionId partition) {
   return *std::ranges::find(plan.lines, partition, &PlanLine::partition);
@@ -112,10 +85,9 @@ Result<bool> Controller::improve_plan() {
             std::move(next.lines), heirs_in(plan, placed));
   const Plan wished = next;
   const auto caught_up = [&](PartitionId partition, NodeId candidate, NodeId leader) {
-    if (!has_caught_up(partition, candidate, leader)) return false;
-    if (candidate != leader) return true;
-    return may_let_go(line_of(plan, partition), line_of(wished, partition), nodes,
-                      [&](NodeId node) { return progress_of(partition, node); });
+    if (candidate != leader) return has_caught_up(partition, candidate, leader);
+    return is_leading(progress_of(partition, leader)) &&
+           may_let_go(line_of(plan, partition), line_of(wished, partition), nodes);
   };
   next = doable(plan, std::move(next), caught_up);
   if (next == plan) return false;
@@ -133,65 +105,43 @@ Result<bool> Controller::improve_plan() {
   return true;
 }
 
-// Who may lead next, for each partition whose leader leaves or is away.  If no replica answers how
-// far it is, all that are usable may.
+// Asks all nodes at the same time, because these partitions have no leader meanwhile.
 Heirs Controller::heirs_in(const Plan& plan, const std::vector<PlacedNode>& nodes) {
-  const auto is_usable = [&](NodeId node) {
-    const auto found = std::ranges::find(nodes, node, &PlacedNode::id);
-    return found != nodes.end() && found->use == NodeUse::usable;
-  };
-  Heirs heirs;
-  Questions questions;
-  for (const PlanLine& line : plan.lines) {
-    if (line.frozen || !line.leader || is_usable(*line.leader)) continue;
-    std::vector<NodeId> usable;
-    std::ranges::copy_if(line.replicas, std::back_inserter(usable), is_usable);
-    if (usable.empty()) continue;
-    for (const NodeId node : usable) {
-      if (usable.size() > 1) questions[node].push_back(line.partition);
-    }
-    heirs[line.partition] = std::move(usable);
-  }
-  for (const auto& [partition, replicas] : ask_how_far(questions)) {
-    heirs[partition] = able_to_go_on(replicas, lag_max);
-  }
-  return heirs;
-}
-
-// Asks all nodes at the same time, as nobody leads these partitions meanwhile.  Those that do not
-// answer are missing in the result.
-std::map<PartitionId, std::vector<Reached>> Controller::ask_how_far(const Questions& questions) {
   const Instant deadline = world_.clock.steady() + report_patience;
-  std::map<PartitionId, std::vector<Reached>> reached;
+  Failover failover(plan, nodes);
   io::Group asking(world_.fibers);
-  for (const auto& question : questions) {
-    asking.start("controller.asks", [this, &question, &reached, deadline] {
-      const auto& [node, partitions] = question;
+  for (const auto& request : failover.to_ask()) {
+    asking.start("controller.asks", [this, &request, &failover, deadline] {
+      const auto& [node, partitions] = request;
       for (const PartitionId partition : partitions) {
         if (world_.clock.steady() >= deadline) return;
         const auto to = state_.shard_of(node, partition);
         if (!to) continue;
         const Result<ReplicaProgress> there = ask_progress(rpc_, *to, partition, deadline);
-        if (!there) continue;
-        reached[partition].push_back(
-            {.node = node, .applied = there->applied, .laid_down = there->laid_down});
+        if (there) failover.report(partition, node, *there);
       }
     });
   }
   asking.join();
-  return reached;
+  return failover.candidates();
 }
 
 bool Controller::has_caught_up(PartitionId partition, NodeId candidate, NodeId leader) {
-  if (candidate == leader) {
-    const std::optional<ReplicaProgress> progress = progress_of(partition, leader);
-    return progress && progress->leads;
-  }
-  if (pulse_.detector().health(leader) != membership::Health::alive) return true;
-  const std::optional<ReplicaProgress> theirs = progress_of(partition, leader);
-  if (!theirs || !theirs->leads) return true;
-  const std::optional<ReplicaProgress> ours = progress_of(partition, candidate);
-  return ours && ours->applied.raw() + lag_max >= theirs->applied.raw();
+  const bool is_alive = pulse_.detector().health(leader) == membership::Health::alive;
+  const auto ahead = is_alive ? progress_of(partition, leader) : std::nullopt;
+  const auto behind = is_leading(ahead) ? progress_of(partition, candidate) : std::nullopt;
+  return may_take_over(ahead, behind);
+}
+
+bool Controller::may_let_go(const PlanLine& before, const PlanLine& after,
+                            const membership::Nodes& nodes) {
+  if (!removes_live_replica(before, after, nodes)) return true;
+  CHECK(after.leader);
+  const std::optional<ReplicaProgress> leader = progress_of(after.partition, *after.leader);
+  if (!leader) return false;
+  std::vector<std::optional<ReplicaProgress>> staying;
+  for (const NodeId node : after.replicas) staying.push_back(progress_of(after.partition, node));
+  return may_remove_replicas(*leader, staying);
 }
 
 std::optional<ReplicaProgress> Controller::progress_of(PartitionId partition, NodeId node) {

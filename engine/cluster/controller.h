@@ -12,7 +12,8 @@
 // Two controllers may be at work for a while: the plan is changed by compare-and-set, so one
 // of them finds that somebody was faster, and looks again.
 //
-// Not here   carrying the plan out (replicas.h): every node goes by it on its own
+// Not here   which replica may lead (takeover.h) or be removed (removal.h);
+//            carrying the plan out (replicas.h): every node goes by it on its own
 #pragma once
 
 #include <map>
@@ -45,8 +46,7 @@ class Controller {
   Result<void> tend_group();
   Result<void> tend_features();
   Heirs heirs_in(const Plan&, const std::vector<PlacedNode>&);
-  using Questions = std::map<NodeId, std::vector<PartitionId>>;
-  std::map<PartitionId, std::vector<Reached>> ask_how_far(const Questions&);
+  bool may_let_go(const PlanLine& before, const PlanLine& after, const membership::Nodes&);
   bool has_caught_up(PartitionId, NodeId candidate, NodeId leader);
   std::optional<ReplicaProgress> progress_of(PartitionId, NodeId);
   std::vector<PlacedNode> placed_nodes(const membership::Nodes&) const;

@@ -78,42 +78,4 @@ Result<ClusterConfig> with_replication(ClusterConfig config, std::string_view te
   return config;
 }
 
-Result<void> check_drained(NodeId node, const membership::Nodes& nodes, const Plan& plan,
-                           const std::vector<log::Chain>& chains) {
-  const std::string name = "node " + std::to_string(node.raw());
-  for (const PlanLine& line : plan.lines) {
-    if (std::ranges::find(line.replicas, node) == line.replicas.end()) continue;
-    return fail(Code::conflict,
-                name + " still has a replica of partition " + std::to_string(line.partition.raw()));
-  }
-  const auto is_on = [node](const log::Loglet& loglet) {
-    return std::ranges::find(loglet.nodeset, node, &log::Member::node) != loglet.nodeset.end();
-  };
-  // Those who went before it may have had all other copies.
-  const auto may_be_last_of = [&](const log::Loglet& loglet) {
-    const auto gone = std::ranges::count_if(loglet.nodeset, [&](const log::Member& member) {
-      const membership::NodeEntry* const entry = nodes.find(member.node);
-      return member.node != node && entry && entry->state == membership::NodeState::gone;
-    });
-    return is_on(loglet) && std::cmp_less_equal(loglet.replication.copies, 1 + gone);
-  };
-  const auto partition_of = [](const log::Loglet& loglet) {
-    return std::to_string(log::partition_of(loglet.id).raw());
-  };
-  for (const log::Chain& chain : chains) {
-    if (chain.loglets.empty()) continue;
-    const log::Loglet& open = chain.loglets.back();
-    if (chain.sealed_tail == Lsn(0) && is_on(open)) {
-      return fail(Code::conflict,
-                  "the log of partition " + partition_of(open) + " is still written to " + name);
-    }
-    const auto last_copy = std::ranges::find_if(chain.loglets, may_be_last_of);
-    if (last_copy == chain.loglets.end()) continue;
-    return fail(Code::conflict, name + " may have the only copy of records of partition " +
-                                    partition_of(*last_copy) +
-                                    " that are not trimmed yet: wait, they will be");
-  }
-  return {};
-}
-
 }  // namespace perdure::cluster

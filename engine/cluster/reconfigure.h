@@ -17,7 +17,6 @@
 
 #include "engine/cluster/layout.h"
 #include "engine/cluster/plan.h"
-#include "engine/log/chain.h"
 #include "engine/membership/nodes.h"
 
 namespace perdure::cluster {
@@ -30,11 +29,5 @@ Result<void> check_enough(const membership::Nodes&, const log::Replication&);
 // Errors: invalid; conflict (the nodes that are active are too few).
 Result<ClusterConfig> with_replication(ClusterConfig, std::string_view text,
                                        const membership::Nodes&);
-
-// Whether a drained node has nothing left to do: no replica, and no log is written to it.  What
-// it has of logs that are sealed, others are given copies of, if another node is left that has it.
-// Error: conflict, with what it has.
-Result<void> check_drained(NodeId, const membership::Nodes&, const Plan&,
-                           const std::vector<log::Chain>&);
 
 }  // namespace perdure::cluster

@@ -40,6 +40,9 @@ struct Answer {
   wire::Outcome outcome;            // never monostate
   std::optional<WallTime> expires;  // until when the result is kept; absent: it is not
   std::string service, handler;     // whose result; needed of await() and output() only
+  static constexpr auto fields = wire::list(
+      wire::one_of("outcome", &Answer::outcome, 1, 2), wire::field(3, "expires", &Answer::expires),
+      wire::field(4, "service", &Answer::service), wire::field(5, "handler", &Answer::handler));
 };
 
 enum class Wait {

@@ -7,6 +7,7 @@
 #include "engine/base/number.h"
 #include "engine/cluster/joining.h"
 #include "engine/cluster/reconfigure.h"
+#include "engine/cluster/removal.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
 #include "engine/metadata/metadata_chains.h"

@@ -20,17 +20,22 @@
 //
 // Two nodes may think that they lead: whoever extends the chain last is right, and the other
 // learns it from its log, which ends.
+//
+// This class does the I/O, in replica.cpp, leading.cpp and trimming.cpp.  The decisions are in
+// lifecycle.h, log_renewal.h, table_recovery.h and trim_point.h.
 #pragma once
 
 #include <memory>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include "engine/io/fibers.h"
 #include "engine/io/tables.h"
 #include "engine/log/log.h"
 #include "engine/log/nodeset.h"
 #include "engine/processor/partition.h"
+#include "engine/replica/lifecycle.h"
 #include "engine/tables/snapshots.h"
 #include "engine/tables/store.h"
 
@@ -65,8 +70,7 @@ class Replica {
 
  private:
   void live();
-  bool is_to_lead() const;
-  bool is_to_be() const;
+  Role role() const;
   Result<void> make();
   void unmake();  // parks until nobody is inside any more
   Result<void> lead();
@@ -80,14 +84,10 @@ class Replica {
   Result<void> follow();
   Result<Epoch> mint_epoch();
   Result<void> open_log();
-  Result<std::unique_ptr<io::Family>> open_family(tables::Snapshots& snapshots);
-  Result<std::optional<tables::SnapshotManifest>> restore_if_there_is_one(
-      tables::Snapshots& snapshots);
-  void mend();
-  Result<void> look_over(io::Family& family) const;
   Result<void> read_and_apply();
-  Result<void> take_snapshot_of_others();
-  Lsn laid_down_elsewhere();
+  Result<void> replace_stale_tables();
+  std::vector<NodeId> snapshot_sources() const;
+  std::vector<Lsn> checkpoints_of_others();
   void settled(const Result<void>& how);
 
   const ReplicaNeeds& needs_;
@@ -103,8 +103,7 @@ class Replica {
   std::shared_ptr<Standing> standing_;         // absent while it is being made
   processor::Partition* partition_ = nullptr;  // of it
   std::set<NodeId> copies_restored_;           // of what was lost with the disks of these
-  bool may_be_rotten_ = false;                 // the tables: something met a damaged block
-  bool tried_to_mend_ = false;                 // these very ones
+  Lifecycle lifecycle_;
   std::optional<Result<void>> settled_;
   io::Event changed_;
   io::Event settled_event_;

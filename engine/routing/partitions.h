@@ -22,6 +22,7 @@
 #include "engine/ingress/ingress.h"
 #include "engine/io/peers.h"
 #include "engine/processor/partition.h"
+#include "engine/routing/read_check.h"
 #include "engine/rpc/rpc.h"
 
 namespace perdure::routing {
@@ -66,14 +67,17 @@ class Partitions final : public ingress::Partitions,
   bool is_self(io::ShardAddress shard) const { return shard == world_.peers.self(); }
   Result<std::string> ask(io::ShardAddress, PartitionId, rpc::Verb, const std::string& question,
                           Instant deadline);
+  template <class T, class Request, class ReadHere>
+  Result<T> route(rpc::Verb, const Request&, Instant deadline, ReadHere read_here);
   // `asker`: when it is for another shard.
   Result<ingress::Admitted> submit_here(PartitionId, const ingress::Submission&, Instant deadline,
                                         const rpc::Asker* asker = nullptr);
   Result<ingress::Answer> await_here(const wire::InvocationId&, Instant deadline);
   Result<ingress::Answer> output_here(const wire::InvocationId&, Instant deadline);
-  // That something is not there, or not yet, is said by a leader who knows that it leads.
+  // Calls `look`, with a leadership check where read_check.h asks for one.
   template <class Look>
-  auto confirmed(processor::Partition& leader, Instant deadline, Look look) -> decltype(look());
+  auto confirmed(Read, processor::Partition& leader, Instant deadline, Look look)
+      -> decltype(look());
   Result<admin::Look> look_here(const wire::InvocationId&);
   Result<admin::Past> past_here(const wire::InvocationId&, Instant deadline);
   std::chrono::milliseconds within(Instant deadline) const;

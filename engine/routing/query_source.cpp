@@ -1,5 +1,6 @@
 #include "engine/routing/query_source.h"
 
+#include "engine/routing/read_check.h"
 #include "engine/tables/scan.h"
 
 namespace perdure::routing {
@@ -75,9 +76,9 @@ void QuerySource::serve() {
                    [this](std::string_view question) { return attempts_here(question); });
 }
 
-// Who is alone in his cluster cannot have been replaced.
 Result<void> QuerySource::confirm(PartitionId partition, Instant deadline) {
-  if (parts_.state.is_alone()) return {};
+  const ReadCheck check(Read::current, parts_.state.is_alone());
+  if (check.step() != ReadCheck::Step::confirm) return {};
   const ConfirmQuestion question{.partition = partition};
   TRY_VOID(ask(partition, rpc::Verb::confirm, wire::encode(question), deadline));
   return {};

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "engine/cluster/removal.h"
+
 namespace perdure::cluster {
 namespace {
 

@@ -1,0 +1,170 @@
+// A Replica while it leads: its epoch, its log, and the copies of that log.
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "engine/io/clock.h"
+#include "engine/io/trace.h"
+#include "engine/log/nodeset.h"
+#include "engine/metadata/metadata_update.h"
+#include "engine/replica/log_renewal.h"
+#include "engine/replica/replica.h"
+#include "engine/replica/replicas.h"
+
+namespace perdure::replica {
+namespace {
+
+constexpr Duration metadata_patience = std::chrono::seconds(30);  // with the metadata store
+constexpr Duration drain_patience = std::chrono::seconds(1);
+constexpr Duration copies_pause = std::chrono::seconds(10);  // between two tries to restore them
+
+}  // namespace
+
+// The version that the store gives the object is the epoch.
+Result<Epoch> Replica::mint_epoch() {
+  const std::string key = cluster::epoch_key(id_);
+  const cluster::PlanLine* const line = needs_.state.line_of(id_);
+  const cluster::PartitionEpoch ours{.leader = needs_.layout.node,
+                                     .life = membership::NodeLife(needs_.layout.incarnation),
+                                     .replicas = line ? line->replicas : std::vector<NodeId>()};
+  const Instant deadline = needs_.world.clock.steady() + metadata_patience;
+  while (true) {
+    TRY(found, needs_.metadata.get(key, deadline));
+    metadata::Proposal proposal = metadata::new_proposal(needs_.world);
+    proposal.writes.push_back({.key = key, .expected = found.version, .value = wire::encode(ours)});
+    const Result<void> written = needs_.metadata.compare_and_set(std::move(proposal), deadline);
+    if (written) return Epoch(found.version + 1);
+    if (written.error().code != Code::conflict) return std::unexpected(written.error());
+  }
+}
+
+// What nodes for a loglet are chosen by, and measured by while it is open.
+log::NodesetWish Replica::wish() const {
+  const cluster::PlanLine* const line = needs_.state.line_of(id_);
+  return {.partition = id_,
+          .replication = needs_.state.replication(),
+          .sequencer = needs_.layout.node,
+          .readers = line ? line->replicas : std::vector<NodeId>()};
+}
+
+Result<void> Replica::open_log() {
+  const membership::NodeEntry* const self = needs_.state.nodes().find(needs_.layout.node);
+  log::NodesetWish wished = wish();
+  TRY(logs, log::open_logs({{.partition = id_, .store = needs_.loglets_of(id_)}}, needs_.chains,
+                           needs_.world.fibers, needs_.world.trace,
+                           {.node = wished.sequencer,
+                            .incarnation = log::Incarnation(needs_.layout.incarnation),
+                            .zone = self ? self->zone : std::string(),
+                            .replication = wished.replication,
+                            .nodeset_size = wished.size,
+                            .readers = std::move(wished.readers)},
+                           &needs_.cluster));
+  standing_->log = std::move(logs.front());
+  return {};
+}
+
+Result<void> Replica::lead() {
+  TRY(epoch, mint_epoch());
+  TRY_VOID(open_log());
+  Result<void> done = partition_->open(*standing_->log);
+  const bool too_late = !done && done.error().code == Code::not_found;  // trimmed, maybe unseen
+  if (done) done = partition_->lead(epoch, needs_.state.nodes().features);
+  if (done) {
+    settled({});
+    done = lead_while_planned();
+  }
+  partition_->close();
+  standing_->log->stop();
+  standing_->log.reset();
+  if (too_late) return replace_stale_tables();
+  if (done || !partition_->broken()) return done;
+  return std::unexpected(*partition_->broken());
+}
+
+// Until the plan says otherwise, the log has ended, or is better opened anew.
+Result<void> Replica::lead_while_planned() {
+  io::Clock& clock = needs_.world.clock;
+  bool over = false, restoring = false, trimming = false;
+  io::Group watching(needs_.world.fibers);
+  watching.start("node.replica.leads", [this, &over] {
+    over = partition_->wait_until_it_leads_no_longer().has_value();
+    changed_.notify_all();
+  });
+  const auto keeps_leading = [this, &over] {
+    return lifecycle_.keeps_leading(
+        {.assigned = role(),
+         .log_ended = over,
+         .features_behind = partition_->features() < needs_.state.nodes().features});
+  };
+  LogRenewal renewal;
+  Result<void> waited;
+  while (keeps_leading()) {
+    if (!restoring && lost_copies() != copies_restored_) {
+      restoring = true;
+      watching.start("node.replica.restores_copies", [this, &restoring] {
+        if (!restore_copies()) {
+          (void)needs_.world.fibers.sleep_until(needs_.world.fibers.now() + copies_pause);
+        }
+        restoring = false;
+        changed_.notify_all();
+      });
+    }
+    if (!trimming && kept_by_who_leaves() > Lsn(0)) {
+      trimming = true;
+      watching.start("node.replica.trims", [this, &trimming] {
+        trim_for_who_leaves();
+        trimming = false;
+      });
+    }
+    const LogRenewal::Step step = renewal.poll(fitness_of_log(), clock.steady());
+    if (step == LogRenewal::Step::drain_and_renew) {
+      (void)standing_->log->drain(clock.steady() + drain_patience);
+    }
+    if (step != LogRenewal::Step::keep) break;
+    waited = changed_.wait(renewal.deadline().value_or(io::never));
+    if (!waited && waited.error().code == Code::cancelled) break;
+  }
+  watching.stop();
+  if (!waited && waited.error().code == Code::cancelled) return waited;
+  needs_.world.trace.event(io::Level::info, "node.replica.leads_no_longer",
+                           {{"partition", id_.raw()}, {"log_ended", over}});
+  return {};
+}
+
+log::NodesetFitness Replica::fitness_of_log() const {
+  const log::Loglet& open = standing_->log->chain().loglets.back();
+  return log::fitness_of(open.nodeset, open.replication, wish(), needs_.state.log_servers());
+}
+
+// Nodes that are gone for good, and held some of what the log still has.
+std::set<NodeId> Replica::lost_copies() const {
+  std::set<NodeId> lost;
+  const std::vector<log::Candidate> servers = needs_.state.log_servers();
+  for (const log::Loglet& loglet : standing_->log->chain().loglets) {
+    for (const log::Member& member : loglet.nodeset) {
+      const auto found = std::ranges::find_if(
+          servers, [&](const log::Candidate& c) { return c.member.node == member.node; });
+      if (found != servers.end() && found->state == log::StorageState::gone) {
+        lost.insert(member.node);
+      }
+    }
+  }
+  return lost;
+}
+
+Result<void> Replica::restore_copies() {
+  const std::set<NodeId> lost = lost_copies();
+  if (!lost.empty()) {
+    const Result<log::Scrubbed> done =
+        standing_->log->scrub(needs_.world.clock.steady() + metadata_patience);
+    if (!done) {
+      needs_.world.trace.event(io::Level::warn, "node.replica.copies_missing",
+                               {{"partition", id_.raw()}, {"why", done.error().detail}});
+      return std::unexpected(done.error());
+    }
+  }
+  copies_restored_ = lost;
+  return {};
+}
+
+}  // namespace perdure::replica

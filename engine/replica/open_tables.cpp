@@ -1,0 +1,135 @@
+#include "engine/replica/open_tables.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "engine/io/trace.h"
+#include "engine/replica/family.h"
+#include "engine/replica/table_recovery.h"
+
+namespace perdure::replica {
+namespace {
+
+constexpr std::size_t look_bytes = 1 << 20;  // of suspected tables, at a time
+
+// One row tells whether the family is there.  A damaged block may be anywhere.
+Result<void> look_over(io::Family& family, bool in_full) {
+  TRY_VOID(family.get(tables::partition_row_key().str()));
+  if (!in_full) return {};
+  TRY(cursor, family.scan("", tables::key_end));
+  while (true) {
+    TRY(rows, cursor->next(look_bytes));
+    if (rows.empty()) return {};
+  }
+}
+
+bool has_other_replicas(const ReplicaNeeds& needs, PartitionId partition) {
+  const cluster::PlanLine* const line = needs.state.line_of(partition);
+  return line != nullptr && std::ranges::any_of(line->replicas, [&](NodeId node) {
+           return node != needs.layout.node && needs.state.shard_of(node, partition).has_value();
+         });
+}
+
+// Carries out the steps of one TableRecovery.
+class TableOpener {
+ public:
+  TableOpener(const ReplicaNeeds& needs, PartitionId partition, tables::Snapshots& snapshots,
+              Lifecycle& lifecycle)
+      : world_(needs.world),
+        partition_(partition),
+        name_(family_of(partition)),
+        snapshots_(snapshots),
+        lifecycle_(lifecycle) {}
+
+  Result<std::unique_ptr<io::Family>> run(TableRecovery recovery) {
+    using Step = TableRecovery::Step;
+    while (true) {
+      switch (recovery.step()) {
+        case Step::restore: recovery.restored(restore()); break;
+        case Step::check: recovery.checked(check()); break;
+        case Step::survey: recovery.surveyed(survey()); break;
+        case Step::drop:
+          TRY_VOID(drop());
+          recovery.dropped();
+          break;
+        case Step::use:
+        case Step::keep:
+          CHECK(family_);
+          lifecycle_.tables_accepted();
+          return std::move(family_);
+        case Step::fail: return std::unexpected(error_);
+      }
+    }
+  }
+
+ private:
+  TableRecovery::Restored restore() {
+    Result<tables::SnapshotManifest> restored = snapshots_.restore(world_.tables, name_);
+    if (!restored && restored.error().code != Code::not_found) {
+      error_ = restored.error();
+      return TableRecovery::Restored::error;
+    }
+    lifecycle_.tables_replaced();
+    if (!restored) return TableRecovery::Restored::nothing;
+    source_ = std::move(*restored);
+    return TableRecovery::Restored::snapshot;
+  }
+
+  TableRecovery::Checked check() {
+    Result<std::unique_ptr<io::Family>> opened = world_.tables.open(name_);
+    const Result<void> read = opened ? look_over(**opened, lifecycle_.suspects_damage())
+                                     : std::unexpected(opened.error());
+    if (opened) family_ = std::move(*opened);
+    if (read) return TableRecovery::Checked::readable;
+    error_ = read.error();
+    if (error_.code != Code::corrupt) return TableRecovery::Checked::error;
+    return family_ ? TableRecovery::Checked::damaged : TableRecovery::Checked::cannot_open;
+  }
+
+  TableRecovery::Surveyed survey() {
+    const Result<bool> whole = snapshots_.has_whole_one(
+        world_.tables, [this](const tables::SnapshotManifest& one) { return one != source_; });
+    if (whole)
+      return *whole ? TableRecovery::Surveyed::whole : TableRecovery::Surveyed::all_damaged;
+    error_ = whole.error();
+    return TableRecovery::Surveyed::error;
+  }
+
+  Result<void> drop() {
+    CHECK(error_.code == Code::corrupt);
+    world_.trace.event(io::Level::warn, "node.tables.dropped",
+                       {{"partition", partition_.raw()}, {"why", error_.detail}});
+    family_.reset();
+    TRY_VOID(world_.tables.drop(name_));
+    if (source_) snapshots_.distrust(std::move(*source_));
+    source_.reset();
+    return {};
+  }
+
+  io::World& world_;
+  const PartitionId partition_;
+  const std::string name_;
+  tables::Snapshots& snapshots_;
+  Lifecycle& lifecycle_;
+  std::unique_ptr<io::Family> family_;
+  std::optional<tables::SnapshotManifest> source_;  // that the tables were just restored from
+  Error error_{Code::failed, {}};                   // the latest
+};
+
+}  // namespace
+
+Result<std::unique_ptr<io::Family>> open_tables(const ReplicaNeeds& needs, PartitionId partition,
+                                                tables::Snapshots& snapshots,
+                                                Lifecycle& lifecycle) {
+  TRY(families, needs.world.tables.list());
+  const TableRecovery recovery(
+      {.tables_exist = std::ranges::find(families, family_of(partition)) != families.end(),
+       .log_may_be_trimmed = snapshots.log_may_be_trimmed(),
+       .copies = needs.state.replication().copies,
+       .other_replicas = has_other_replicas(needs, partition)});
+  return TableOpener(needs, partition, snapshots, lifecycle).run(recovery);
+}
+
+}  // namespace perdure::replica

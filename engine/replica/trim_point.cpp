@@ -1,0 +1,45 @@
+#include "engine/replica/trim_point.h"
+
+#include <algorithm>
+
+#include "engine/base/check.h"
+#include "engine/cluster/plan.h"
+
+namespace perdure::replica {
+
+Lsn safe_trim_point(const TrimFacts& facts) {
+  if (facts.copies <= 1) return facts.unneeded;
+  // Replicas that are new or slow fetch a snapshot if a full log leaves them behind.
+  const std::size_t staying = facts.log_is_full ? facts.checkpoints.size() + 1 : facts.copies;
+  const Lsn safe =
+      std::min(facts.unneeded, cluster::laid_down_elsewhere(facts.checkpoints, staying));
+
+  const bool is_on_another_disk =
+      std::ranges::any_of(facts.checkpoints, [safe](Lsn other) { return other >= safe; });
+  CHECK(safe <= facts.unneeded);
+  IMPLIES(safe > Lsn(0), is_on_another_disk);
+  return safe;
+}
+
+bool needs_trim(Lsn safe, Lsn current, const log::Chain& chain) {
+  CHECK(!chain.loglets.empty());
+  // An earlier trim may have failed to remove an emptied loglet from the chain.
+  const bool first_is_empty = chain.loglets.size() > 1 && chain.loglets[1].base <= current.next();
+  return safe > current || first_is_empty;
+}
+
+Lsn last_on_leaving_nodes(const log::Chain& chain, const membership::Nodes& nodes) {
+  CHECK(!chain.loglets.empty());
+  const auto leaves = [&nodes](const log::Member& member) {
+    const membership::NodeEntry* const entry = nodes.find(member.node);
+    return entry != nullptr && (entry->state == membership::NodeState::draining ||
+                                entry->state == membership::NodeState::gone);
+  };
+  const std::vector<log::Loglet>& loglets = chain.loglets;
+  for (std::size_t next = loglets.size() - 1; next > 0; --next) {
+    if (std::ranges::any_of(loglets[next - 1].nodeset, leaves)) return loglets[next].base.prev();
+  }
+  return Lsn(0);
+}
+
+}  // namespace perdure::replica

@@ -1,0 +1,40 @@
+// engine/replica/trim_point.h
+//
+// How far a leader may trim its partition's log.  Decisions without I/O; trimming.cpp gathers the
+// facts and carries them out.
+//
+//     trim point <= the LSN that the leader's snapshots make unnecessary
+//     copies > 1  =>  trim point <= the checkpoint of another replica
+//
+// While a replica moves there are more replicas than copies, and the second rule must hold
+// whichever of them is removed (cluster/removal.h).  A full log does not wait for the extra ones.
+//
+// Fixtures: tests/engine/replica/trim_point.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "engine/base/ids.h"
+#include "engine/log/chain.h"
+#include "engine/membership/nodes.h"
+
+namespace perdure::replica {
+
+struct TrimFacts {
+  Lsn unneeded;  // by the leader's own snapshots
+  std::uint32_t copies = 1;
+  bool log_is_full = false;
+  std::vector<Lsn> checkpoints;  // of the other replicas that answered
+};
+
+Lsn safe_trim_point(const TrimFacts&);
+
+// Whether trimming to `safe` changes anything in a log that is trimmed to `current`.
+bool needs_trim(Lsn safe, Lsn current, const log::Chain&);
+
+// The last record of which a draining or removed node has a copy, or 0.  The open loglet does not
+// count: the leader soon replaces it with one on other nodes.
+Lsn last_on_leaving_nodes(const log::Chain&, const membership::Nodes&);
+
+}  // namespace perdure::replica

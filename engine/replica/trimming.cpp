@@ -1,0 +1,71 @@
+// How a leading Replica trims its log.  trim_point.h decides how far.
+#include <algorithm>
+#include <utility>
+
+#include "engine/cluster/progress.h"
+#include "engine/io/clock.h"
+#include "engine/io/trace.h"
+#include "engine/replica/replica.h"
+#include "engine/replica/replicas.h"
+#include "engine/replica/trim_point.h"
+
+namespace perdure::replica {
+namespace {
+
+constexpr Duration progress_patience = std::chrono::seconds(2);
+constexpr Duration trim_pause = std::chrono::minutes(1);  // or less, if checkpoints are closer
+
+}  // namespace
+
+Result<void> Replica::trim(Lsn last) {
+  if (!log() || !partition_->leads()) return {};
+  TrimFacts facts{.unneeded = last};
+  if (needs_.state.replication().copies > 1) facts.checkpoints = checkpoints_of_others();
+  // Those requests park, so the rest is read afterwards.
+  const std::shared_ptr<log::Log> log = this->log();
+  if (!log) return {};
+  facts.copies = needs_.state.replication().copies;
+  facts.log_is_full = needs_.loglets_of(id_).wal().is_full();
+  const Lsn safe = safe_trim_point(facts);
+  if (!needs_trim(safe, log->trim_point(), log->chain())) return {};
+  return log->trim(safe);
+}
+
+std::vector<Lsn> Replica::checkpoints_of_others() {
+  const cluster::PlanLine* const line = needs_.state.line_of(id_);
+  std::vector<NodeId> others = line == nullptr ? std::vector<NodeId>() : line->replicas;
+  std::erase(others, needs_.layout.node);
+  std::vector<Lsn> checkpoints;
+  for (const NodeId node : others) {
+    const auto to = needs_.state.shard_of(node, id_);
+    if (!to) continue;
+    const auto there = cluster::ask_progress(needs_.rpc, *to, id_,
+                                             needs_.world.clock.steady() + progress_patience);
+    if (there) checkpoints.push_back(there->laid_down);
+  }
+  return checkpoints;
+}
+
+Lsn Replica::kept_by_who_leaves() const {
+  return last_on_leaving_nodes(standing_->log->chain(), needs_.state.nodes());
+}
+
+// Where the log has one copy, a node can be removed only when its records are trimmed.  That takes
+// checkpoints, which a partition in which nothing happens does not take by itself.
+void Replica::trim_for_who_leaves() {
+  io::Fibers& fibers = needs_.world.fibers;
+  const Duration pause = std::min(needs_.options.checkpoint_every, trim_pause);
+  while (fibers.sleep_until(fibers.now() + pause)) {
+    const Lsn kept = kept_by_who_leaves();
+    if (kept == Lsn(0)) return;
+    const Lsn unneeded = standing_->snapshots.trim_point().value_or(Lsn(0));
+    if (unneeded < kept) {
+      needs_.checkpointer.ask(id_);  // which trims, too
+    } else if (const Result<void> trimmed = trim(unneeded); !trimmed) {
+      needs_.world.trace.event(io::Level::info, "node.replica.not_trimmed",
+                               {{"partition", id_.raw()}, {"why", trimmed.error().detail}});
+    }
+  }
+}
+
+}  // namespace perdure::replica
