@@ -1,0 +1,55 @@
+// Drives the decisions of trim_point.h from text.
+//
+//   safe unneeded=50 copies=2 [others=40,10] [full]      prints the trim point
+//   loglet base=1 nodes=1,2                              appends a loglet to the chain
+//   node n=2 active|draining|gone
+//   needed safe=10 current=5                             whether a trim changes anything
+//   leaving                                              the last record on a node that leaves
+#include "engine/replica/trim_point.h"
+
+#include <string>
+
+#include "tests/engine/cluster/script_values.h"
+#include "tests/support/script_fields.h"
+
+namespace perdure::replica {
+namespace {
+
+std::string lsn_line(Lsn lsn) { return std::to_string(lsn.raw()) + "\n"; }
+
+class Driver {
+ public:
+  std::string operator()(const tests::Command& c) {
+    if (c.verb == "safe") {
+      return lsn_line(
+          safe_trim_point({.unneeded = Lsn(tests::number(c, "unneeded")),
+                           .copies = static_cast<std::uint32_t>(tests::number(c, "copies")),
+                           .log_is_full = tests::has_word(c, "full"),
+                           .checkpoints = tests::numbers<Lsn>(c, "others")}));
+    }
+    if (c.verb == "needed") {
+      return tests::yes_or_no(
+          needs_trim(Lsn(tests::number(c, "safe")), Lsn(tests::number(c, "current")), chain_));
+    }
+    if (c.verb == "leaving") return lsn_line(last_on_leaving_nodes(chain_, nodes_));
+    if (c.verb == "loglet") {
+      chain_.loglets.push_back(tests::loglet_of(c));
+    } else if (c.verb == "node") {
+      tests::set_node(nodes_, c);
+    } else {
+      return "unknown command\n";
+    }
+    return "";
+  }
+
+ private:
+  log::Chain chain_;
+  membership::Nodes nodes_;
+};
+
+}  // namespace
+}  // namespace perdure::replica
+
+int main(int argc, char** argv) {
+  return tests::script_main(argc, argv, perdure::replica::Driver());
+}
