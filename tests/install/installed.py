@@ -1,8 +1,9 @@
 """A project outside of the tree: installs Perdure, builds examples/own_simulation against
-it, runs its simulation and its handlers.
+it, runs its simulation and its handlers.  Then builds and runs moved_names/ in the same way.
 
     installed.py CMAKE SOURCE_DIR BUILD_DIR [CXX_LAUNCHER]
 """
+import json
 import pathlib
 import shutil
 import signal
@@ -38,6 +39,16 @@ def the_handlers_are_served(build):
     assert code == 0, f"bank ended with {code}"
 
 
+def moved_names_still_work(cmake, source, prefix, build, launcher):
+    run(cmake, "-S", pathlib.Path(source) / "tests/install/moved_names", "-B", build, "-G", "Ninja",
+        f"-DCMAKE_PREFIX_PATH={prefix}", f"-DMOVED_HEADERS={source}/compat/moved_headers.txt",
+        *[f"-DCMAKE_CXX_COMPILER_LAUNCHER={word}" for word in launcher])
+    run(cmake, "--build", build, "-j", 2)
+    printed = json.loads(run(build / "moved_names"))
+    assert printed == {"worker": True, "epoch": "epoch/7", "family": "partition-7", "uri": "http://host:80/", "mark": True,
+                       "chain": {"id": 7, "version": 0, "trim_point": 0, "sealed_tail": 0, "loglets": []}}, printed
+
+
 def main():
     cmake, source, build_dir = sys.argv[1:4]
     launcher = sys.argv[4:]
@@ -53,7 +64,8 @@ def main():
     cases = [the_simulation_runs, the_handlers_are_served]
     for case in cases:
         case(build)
-    print(f"{len(cases)} passed, 0 failed")
+    moved_names_still_work(cmake, source, prefix, scratch / "moved_names", launcher)
+    print(f"{len(cases) + 1} passed, 0 failed")
 
 
 if __name__ == "__main__":
