@@ -26,8 +26,8 @@ void stop_if_over(const FencingNeeds& r, const membership::Nodes& nodes) {
       (self != nullptr && self->life.raw() > r.layout.incarnation) || r.detector.is_superseded();
   if (superseded) {
     r.stop({Code::fenced,
-            "the cluster has seen a later life of this node: the data "
-            "directory is an old copy, or there are two of it"});
+            "the cluster has seen a newer incarnation of this node: this data directory is an "
+            "outdated copy, or a copy of it is running elsewhere"});
   }
 }
 

@@ -38,8 +38,8 @@ Result<wal::StorageMarker> new_marker(const IdentityNeeds& r) {
   if (joined.error().code != Code::not_found) return std::unexpected(joined.error());
   if (!r.entry().has(membership::NodeRole::metadata)) {
     return fail(Code::invalid,
-                "who makes a cluster keeps its metadata, so --roles must have 'metadata'; "
-                "to join one, name its nodes in --join");
+                "the node that creates a cluster needs the metadata role; add 'metadata' to "
+                "--roles, or pass --join to join an existing cluster");
   }
   TRY_VOID(wait_until_told_to_provision(r));
   marker.fingerprint = r.world.random.draw("node.fingerprint") | 1;

@@ -25,7 +25,8 @@ constexpr Duration conflict_patience = std::chrono::seconds(15);
 constexpr Duration store_patience = std::chrono::seconds(4);
 constexpr std::size_t answer_bytes_max = 4 << 20;
 constexpr std::string_view waits_for_the_silent =
-    "they may be in a cluster; this node makes a new one if they stay silent";
+    "these nodes may already be in a cluster; this node will create a new one if they do not "
+    "respond";
 
 struct JoinQuestion {
   std::string cluster;
@@ -40,7 +41,7 @@ Result<std::string> whole_body(io::HttpCall& call, Instant deadline) {
     TRY(piece, call.read(deadline));
     if (piece.empty()) return body;
     body += piece;
-    if (body.size() > answer_bytes_max) return fail(Code::invalid, "its answer has no end");
+    if (body.size() > answer_bytes_max) return fail(Code::invalid, "the response is too large");
   }
 }
 
@@ -103,7 +104,7 @@ Result<JoinAnswer> ask_all(io::World& world, const JoinOptions& options,
     if (why.code == Code::cancelled) return answer;
     world.trace.event(io::Level::info, "node.join.not_yet",
                       {{"address", address}, {"why", why.detail}});
-    const Error refused{why.code, address + " does not let this node join: " + why.detail};
+    const Error refused{why.code, address + " rejected this node's request to join: " + why.detail};
     if (why.code == Code::invalid) return std::unexpected(refused);
     if (why.code == Code::failed || why.code == Code::timed_out) {
       silent += (silent.empty() ? "" : " ") + address;
@@ -173,7 +174,7 @@ Result<NodeId> who_is_at(io::World& world, const std::string& address) {
     const char* const digits = reply.body.data() + at + before.size();
     std::from_chars(digits, reply.body.data() + reply.body.size(), number);
   }
-  if (number == 0) return fail(Code::not_found, address + " does not say which node it is");
+  if (number == 0) return fail(Code::not_found, address + " did not report its node ID");
   return NodeId(number);
 }
 
@@ -199,7 +200,7 @@ Result<std::string> admit_newcomer(io::World& world, metadata::Metadata& metadat
                    return membership::joined(std::move(nodes), process);
                  }));
   const membership::NodeEntry* const entry = nodes.find(process.name);
-  if (entry == nullptr) return fail(Code::failed, "the newcomer is gone already");
+  if (entry == nullptr) return fail(Code::failed, "the joining node was removed during the join");
   world.trace.event(io::Level::info, "node.joined",
                     {{"node", entry->id.raw()}, {"name", entry->name}});
   return wire::encode(

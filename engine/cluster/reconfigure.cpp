@@ -13,7 +13,7 @@ namespace {
 
 Result<NodeId> replica_of(const PlanLine& line, std::string_view text) {
   const std::optional<std::uint64_t> id = number_in(text);
-  if (!id) return fail(Code::invalid, "'" + std::string(text) + "' is not the number of a node");
+  if (!id) return fail(Code::invalid, "'" + std::string(text) + "' is not a node ID");
   if (std::ranges::find(line.replicas, NodeId(*id)) == line.replicas.end()) {
     return fail(Code::conflict, "node " + std::to_string(*id) + " has no replica of partition " +
                                     std::to_string(line.partition.raw()));
@@ -32,12 +32,13 @@ Result<void> change(PlanLine& line, std::string_view word, std::string_view node
   } else if (word == "leader") {
     TRY(leader, replica_of(line, node));
     if (line.pinned && line.pinned != leader) {
-      return fail(Code::conflict,
-                  "node " + std::to_string(line.pinned->raw()) + " is pinned as its leader");
+      return fail(Code::conflict, "node " + std::to_string(line.pinned->raw()) +
+                                      " is pinned as the partition's leader; use --unpin first");
     }
     line.leader = leader;
   } else {
-    return fail(Code::not_found, "a partition takes leader/N, pin/N, unpin, freeze and unfreeze");
+    return fail(Code::not_found, "unknown partition operation '" + std::string(word) +
+                                     "'; expected leader/N, pin/N, unpin, freeze or unfreeze");
   }
   return {};
 }
@@ -47,7 +48,7 @@ Result<void> change(PlanLine& line, std::string_view word, std::string_view node
 Result<Plan> replanned(Plan plan, PartitionId partition, std::string_view words) {
   const auto line = std::ranges::lower_bound(plan.lines, partition, {}, &PlanLine::partition);
   if (line == plan.lines.end() || line->partition != partition) {
-    return fail(Code::not_found, "the plan has no partition " + std::to_string(partition.raw()));
+    return fail(Code::not_found, "the cluster has no partition " + std::to_string(partition.raw()));
   }
   const std::size_t slash = words.find('/');
   TRY_VOID(change(*line, words.substr(0, slash),
@@ -63,11 +64,12 @@ Result<void> check_enough(const membership::Nodes& nodes, const log::Replication
       members.push_back({.node = node.id, .zone = node.zone, .region = node.region});
     }
     if (log::check_nodeset(members, replication)) return {};
-    return fail(Code::conflict, "the active nodes that " + std::string(what) +
-                                    " are too few for replication " + log::to_text(replication));
+    return fail(Code::conflict, "too few active nodes with the " + std::string(what) +
+                                    " role for replication " + log::to_text(replication) +
+                                    "; add nodes or lower the replication");
   };
-  TRY_VOID(check(membership::NodeRole::log, "keep logs"));
-  return check(membership::NodeRole::worker, "have partitions");
+  TRY_VOID(check(membership::NodeRole::log, "log"));
+  return check(membership::NodeRole::worker, "worker");
 }
 
 Result<ClusterConfig> with_replication(ClusterConfig config, std::string_view text,

@@ -66,9 +66,9 @@ Result<void> check_drained(NodeId node, const membership::Nodes& nodes, const Pl
     }
     const auto last_copy = std::ranges::find_if(chain.loglets, may_be_last_of);
     if (last_copy == chain.loglets.end()) continue;
-    return fail(Code::conflict, name + " may have the only copy of records of partition " +
+    return fail(Code::conflict, name + " may have the only copy of some records of partition " +
                                     partition_of(*last_copy) +
-                                    " that are not trimmed yet: wait, they will be");
+                                    "; retry after they have been trimmed");
   }
   return {};
 }

@@ -25,11 +25,11 @@ Result<std::string> read_sealed(io::Disk& disk, std::string_view path) {
   TRY(size, file->size());
   std::string bytes(size, '\0');
   TRY(got, file->read(0, std::as_writable_bytes(std::span(bytes))));
-  if (got < size || size < checksum_bytes) return fail(Code::corrupt, "cut off");
+  if (got < size || size < checksum_bytes) return fail(Code::corrupt, "the file is truncated");
   const std::uint64_t sum =
       get_be<std::uint64_t>(std::string_view(bytes).substr(size - checksum_bytes));
   bytes.resize(size - checksum_bytes);
-  if (sum != hash64(bytes)) return fail(Code::corrupt, "does not match its checksum");
+  if (sum != hash64(bytes)) return fail(Code::corrupt, "the file does not match its checksum");
   return bytes;
 }
 
@@ -66,8 +66,8 @@ Result<NodeLife> next_life(io::Disk& disk) {
   }
   if (!last && found == std::size(life_files)) {
     return fail(Code::corrupt,
-                "neither life.0 nor life.1 can be read: which lives this node has "
-                "had is not known; let it join anew with an empty data directory");
+                "cannot determine this node's incarnation: neither life.0 nor life.1 is readable; "
+                "start with an empty data directory to join as a new node");
   }
   // Whoever wrote the newest may have died of a sync that failed: it can be read, and would not
   // outlive the power.  It must, before the other one is overwritten.

@@ -25,10 +25,10 @@ NodeId next_id(const Nodes& nodes) {
 
 Result<void> knows_what_is_in_use(const Nodes& nodes, const NodeEntry& process) {
   if (process.features >= nodes.features) return {};
-  return fail(Code::invalid, "this cluster uses features up to " + std::to_string(nodes.features) +
-                                 ", this build knows those up to " +
+  return fail(Code::invalid, "this cluster uses feature level " + std::to_string(nodes.features) +
+                                 ", but this release supports only level " +
                                  std::to_string(process.features) +
-                                 ": start a release that is as new as the others");
+                                 "; upgrade this node to the release that the others run");
 }
 
 }  // namespace
@@ -56,23 +56,25 @@ const NodeEntry* Nodes::find(std::string_view name) const {
 }
 
 Result<Nodes> joined(Nodes nodes, const NodeEntry& process) {
-  if (process.name.empty()) return fail(Code::invalid, "a node has a name");
+  if (process.name.empty()) return fail(Code::invalid, "a node must have a name");
   if (process.roles == 0 || process.roles > every_role) {
-    return fail(Code::invalid, "a node has one role at least, of those that there are");
+    return fail(Code::invalid, "a node must have at least one role, and only known roles");
   }
   const auto is_possible = [](std::uint32_t count) { return count > 0 && count <= shards_max; };
   if (!is_possible(process.shards) || !is_possible(process.streams)) {
-    return fail(Code::invalid, "a node has one shard and one stream at least, and 1024 at most");
+    return fail(Code::invalid, "a node must have 1 to 1024 shards and 1 to 1024 log streams");
   }
   TRY_VOID(knows_what_is_in_use(nodes, process));
   if (const NodeEntry* const known = nodes.find(process.name)) {
     if (known->storage == process.storage) return nodes;
-    return fail(Code::conflict, "the name '" + process.name + "' is that of node n" +
+    return fail(Code::conflict, "the name '" + process.name + "' is already used by node N" +
                                     std::to_string(known->id.raw()) +
-                                    ", which has another disk and is not gone");
+                                    ", which has a different data directory; choose another "
+                                    "--node-name, or remove that node first");
   }
   if (nodes.nodes.size() >= nodes_max) {
-    return fail(Code::invalid, "a cluster has had " + std::to_string(nodes_max) + " nodes at most");
+    return fail(Code::invalid, "the cluster has reached its limit of " + std::to_string(nodes_max) +
+                                   " nodes, removed nodes included");
   }
   if (nodes.nodes.empty()) nodes.features = process.features;
   NodeEntry fresh = process;
@@ -85,22 +87,26 @@ Result<Nodes> joined(Nodes nodes, const NodeEntry& process) {
 
 Result<Nodes> started(Nodes nodes, const NodeEntry& process) {
   const NodeEntry* const known = nodes.find(process.id);
-  const std::string name = "node n" + std::to_string(process.id.raw());
+  const std::string name = "node N" + std::to_string(process.id.raw());
   if (known == nullptr || known->state == NodeState::gone) {
     return fail(Code::fenced, name +
-                                  " is not of this cluster any more; start it with an empty "
-                                  "data directory to let it join anew");
+                                  " is no longer a member of this cluster; start it with an empty "
+                                  "data directory to join as a new node");
   }
   if (known->storage != process.storage) {
-    return fail(Code::fenced, name + " of this cluster has another disk");
+    return fail(Code::fenced, name +
+                                  " is registered with a different data directory; check "
+                                  "--data-dir, or start with an empty one");
   }
   if (known->life >= process.life) {
-    return fail(Code::fenced, name + " was seen in its life " + std::to_string(known->life.raw()) +
-                                  ", this would be " + std::to_string(process.life.raw()) +
-                                  ": the data directory is an old copy");
+    return fail(Code::fenced,
+                name + " has already run as incarnation " + std::to_string(known->life.raw()) +
+                    ", but this start would be incarnation " + std::to_string(process.life.raw()) +
+                    ": the data directory is an outdated copy; use the current one, or start with "
+                    "an empty one");
   }
   if (const NodeEntry* const other = nodes.find(process.name); other && other != known) {
-    return fail(Code::conflict, "the name '" + process.name + "' is that of node n" +
+    return fail(Code::conflict, "the name '" + process.name + "' is already used by node N" +
                                     std::to_string(other->id.raw()));
   }
   TRY_VOID(knows_what_is_in_use(nodes, process));
@@ -113,13 +119,15 @@ Result<Nodes> started(Nodes nodes, const NodeEntry& process) {
 
 Result<Nodes> with_state(Nodes nodes, NodeId id, NodeState state) {
   const NodeEntry* const found = nodes.find(id);
-  if (found == nullptr) return fail(Code::not_found, "no node n" + std::to_string(id.raw()));
+  if (found == nullptr)
+    return fail(Code::not_found, "the cluster has no node N" + std::to_string(id.raw()));
   NodeEntry& node = nodes.nodes[static_cast<std::size_t>(found - nodes.nodes.data())];
   if (node.state == state) return nodes;
   if (!leads_to(node.state, state)) {
-    return fail(Code::invalid, "n" + std::to_string(id.raw()) + " is " +
-                                   std::string(name_of(node.state)) + ", which does not become " +
-                                   std::string(name_of(state)));
+    return fail(Code::invalid,
+                "node N" + std::to_string(id.raw()) + " is " + std::string(name_of(node.state)) +
+                    " and cannot become " + std::string(name_of(state)) +
+                    (state == NodeState::gone ? "; drain it before removing it" : ""));
   }
   node.state = state;
   return nodes;
@@ -127,7 +135,8 @@ Result<Nodes> with_state(Nodes nodes, NodeId id, NodeState state) {
 
 Result<Nodes> without(Nodes nodes, NodeId id) {
   const NodeEntry* const found = nodes.find(id);
-  if (found == nullptr) return fail(Code::not_found, "no node n" + std::to_string(id.raw()));
+  if (found == nullptr)
+    return fail(Code::not_found, "the cluster has no node N" + std::to_string(id.raw()));
   nodes.nodes[static_cast<std::size_t>(found - nodes.nodes.data())].state = NodeState::gone;
   return nodes;
 }

@@ -61,7 +61,9 @@ Result<std::string> MetadataClient::ask(const std::string& question, Instant dea
       if (news && hops++ < hops_max && fibers_.now() < deadline) continue;
     }
     if (fibers_.now() + options_.pause >= deadline) {
-      return fail(Code::timed_out, "no leader of the metadata group has answered");
+      return fail(Code::timed_out,
+                  "the metadata group has no reachable leader; check that a majority of the nodes "
+                  "with the metadata role are running");
     }
     hops = 0;
     TRY_VOID(fibers_.sleep_until(fibers_.now() + options_.pause));

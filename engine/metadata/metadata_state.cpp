@@ -53,20 +53,22 @@ Versioned MetadataState::get(std::string_view key) const {
 Result<MetadataState::Verdict> MetadataState::check(const Proposal& proposal,
                                                     const MetadataLimits& limits) const {
   if (std::ranges::find(happened_, proposal.id) != happened_.end()) return Verdict::happened;
-  if (proposal.writes.empty()) return fail(Code::invalid, "a proposal writes at least one key");
+  if (proposal.writes.empty()) return fail(Code::invalid, "a proposal must write at least one key");
   std::size_t bytes = bytes_;
   for (auto write = proposal.writes.begin(); write != proposal.writes.end(); ++write) {
     const bool twice = std::find_if(proposal.writes.begin(), write, [&](const Write& earlier) {
                          return earlier.key == write->key;
                        }) != write;
-    if (twice) return fail(Code::invalid, "key '" + write->key + "' stands twice in one proposal");
+    if (twice) return fail(Code::invalid, "key '" + write->key + "' appears twice in one proposal");
     if (write->key.empty() || write->key.size() > limits.key_bytes) {
-      return fail(Code::invalid, "a key has 1 to " + std::to_string(limits.key_bytes) + " bytes");
+      return fail(Code::invalid,
+                  "a key must have 1 to " + std::to_string(limits.key_bytes) + " bytes");
     }
     if (write->value.size() > limits.value_bytes) {
       return fail(Code::invalid, "value of '" + write->key + "' has " +
-                                     std::to_string(write->value.size()) + " bytes, at most " +
-                                     std::to_string(limits.value_bytes) + " are taken");
+                                     std::to_string(write->value.size()) +
+                                     " bytes, which exceeds the limit of " +
+                                     std::to_string(limits.value_bytes) + " bytes");
     }
     const Versioned now = get(write->key);
     if (now.version != write->expected) {
@@ -80,8 +82,8 @@ Result<MetadataState::Verdict> MetadataState::check(const Proposal& proposal,
   }
   if (bytes > limits.all_bytes) {
     return fail(Code::full, "the metadata would have " + std::to_string(bytes) +
-                                " bytes, at most " + std::to_string(limits.all_bytes) +
-                                " are kept");
+                                " bytes, which exceeds the limit of " +
+                                std::to_string(limits.all_bytes) + " bytes");
   }
   return Verdict::write;
 }
@@ -89,7 +91,8 @@ Result<MetadataState::Verdict> MetadataState::check(const Proposal& proposal,
 Result<void> MetadataState::decide(std::string_view bytes) {
   TRY(entry, wire::decode<MetadataEntry>(bytes));
   const auto* const proposal = std::get_if<ProposalEntry>(&entry.is);
-  if (proposal == nullptr) return fail(Code::corrupt, "not a proposal that is known here");
+  if (proposal == nullptr)
+    return fail(Code::corrupt, "the metadata entry is not a proposal that this release supports");
   if (std::ranges::find(happened_, id_of(proposal->id)) != happened_.end()) return {};
   for (const ObjectRow& row : proposal->writes) {
     const std::uint64_t now = get(row.key).version;
@@ -123,7 +126,8 @@ Result<void> MetadataState::apply(std::string_view bytes) {
   return match(
       std::move(entry.is),
       [](std::monostate) -> Result<void> {
-        return fail(Code::corrupt, "metadata entry of a kind that is not known here");
+        return fail(Code::corrupt,
+                    "the metadata entry has a type that this release does not support");
       },
       [&](ProposalEntry proposal) -> Result<void> {
         for (const ObjectRow& row : proposal.writes) {

@@ -35,7 +35,7 @@ Result<Versioned> versioned_of(std::string_view answer) {
 }
 
 std::unexpected<Error> not_the_leader(std::optional<NodeId> leader) {
-  if (!leader) return fail(Code::retry_elsewhere, "there is no leader known here");
+  if (!leader) return fail(Code::retry_elsewhere, "no leader is known");
   return fail(Code::retry_elsewhere, std::string(leader_is) + std::to_string(leader->raw()));
 }
 

@@ -108,7 +108,7 @@ Result<void> RaftMetadata::pay(raft::Effects& effects) {
     state_ = std::move(fresh);
     applied_ = effects.install->last;
     bytes_since_snapshot_ = 0;
-    settle_up_to(applied_, "a snapshot stands for it");
+    settle_up_to(applied_, "a snapshot replaced the proposal's entry, so its outcome is unknown");
   }
   for (const raft::Entry& entry : effects.apply) TRY_VOID(apply(entry));
   for (const raft::Read& read : effects.reads) {
@@ -174,9 +174,10 @@ Result<void> RaftMetadata::apply(const raft::Entry& entry) {
   if (needs_.trace.wants(io::Level::debug)) tell_applied(entry);
   const auto waiting = under_way_.find(entry.index);
   if (waiting == under_way_.end()) return {};
-  waiting->second.decided = waiting->second.term == entry.term
-                                ? decided
-                                : fail(Code::retry_later, "another leader's entry stands there");
+  waiting->second.decided =
+      waiting->second.term == entry.term
+          ? decided
+          : fail(Code::retry_later, "another leader's entry replaced the proposal");
   return {};
 }
 

@@ -23,7 +23,7 @@ Result<void> RaftMetadata::lead_act(const ActWords& wanted, Instant deadline) {
     case GroupAct::transfer: return transfer(wanted.node, deadline);
     case GroupAct::demote: return demote(wanted.node, deadline);
   }
-  return fail(Code::invalid, "an act of a kind that is not known here");
+  return fail(Code::invalid, "this release does not support that metadata group operation");
 }
 
 // First a learner: a voter without the log would leave the group without a majority for as
@@ -62,7 +62,8 @@ Result<void> RaftMetadata::remove_the_gone(NodeId newcomer, Instant deadline) {
   for (const membership::NodeEntry& node : nodes.nodes) {
     if (node.state != membership::NodeState::gone) continue;
     if (node.id == newcomer) {
-      return fail(Code::fenced, "node n" + std::to_string(newcomer.raw()) + " is gone for good");
+      return fail(Code::fenced,
+                  "node N" + std::to_string(newcomer.raw()) + " was removed from the cluster");
     }
     TRY_VOID(remove(node.id, deadline));
   }
@@ -82,9 +83,9 @@ Result<void> RaftMetadata::demote(NodeId node, Instant deadline) {
   raft::Configuration next = raft_.configuration();
   if (!next.is_voter(node)) return wait_applied(raft_.configured_at(), raft_.term(), deadline);
   if (next.voters.size() == 1) {
-    return fail(Code::conflict, "node n" + std::to_string(node.raw()) +
-                                    " is the only one that keeps the metadata: let another one "
-                                    "with the role `metadata` join first");
+    return fail(Code::conflict, "node N" + std::to_string(node.raw()) +
+                                    " is the only voter of the metadata group; first add another "
+                                    "node with the metadata role");
   }
   std::erase(next.voters, node);
   next.learners.push_back(node);

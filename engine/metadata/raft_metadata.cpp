@@ -144,7 +144,7 @@ Result<std::string> RaftMetadata::answer(const MetadataQuestion& question, Insta
   return match(
       question.is,
       [](std::monostate) -> Result<std::string> {
-        return fail(Code::invalid, "a question of a kind that is not known here");
+        return fail(Code::invalid, "this release does not support that metadata request");
       },
       [&](const GetWords& get) { return object(lead_get(get.key, deadline)); },
       [&](const WatchWords& wanted) { return object(watch(wanted.key, wanted.seen, deadline)); },
@@ -213,8 +213,8 @@ Result<void> RaftMetadata::lead_swap(const Proposal& proposal, Instant deadline)
   std::string entry = MetadataState::entry_of(proposal);
   if (entry.size() > storage_.command_bytes_max()) {
     return fail(Code::invalid, "a proposal of " + std::to_string(entry.size()) +
-                                   " bytes, at most " +
-                                   std::to_string(storage_.command_bytes_max()) + " are taken");
+                                   " bytes, which exceeds the limit of " +
+                                   std::to_string(storage_.command_bytes_max()) + " bytes");
   }
   const Term term = raft_.term();
   TRY(index, raft_.propose(std::move(entry)));

@@ -91,7 +91,9 @@ Result<std::vector<raft::Entry>> RaftStorage::load_entries(Index after, Term ter
     for (const wal::Record& record : records) {
       TRY(row, wire::decode<EntryRow>(record.bytes));
       if (row.entry.index.raw() != record.offset.raw()) {
-        return fail(Code::corrupt, "a Raft entry stands in another's place");
+        return fail(Code::corrupt,
+                    "the Raft entry with index " + std::to_string(row.entry.index.raw()) +
+                        " is stored at offset " + std::to_string(record.offset.raw()));
       }
       if (row.previous_term != term) return entries;  // left over: the log was cut before it
       at = record.offset;

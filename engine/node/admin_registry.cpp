@@ -98,7 +98,7 @@ void AdminRegistry::show(io::ShardAddress to, const std::string& version, Instan
 void serve_schema_seen(io::World& world, rpc::Rpc& rpc, SchemaView& view) {
   rpc.serve(
       rpc::Verb::schema_seen, [&world, &view](std::string_view request) -> Result<std::string> {
-        if (request.size() != 8) return fail(Code::invalid, "a version has 8 bytes");
+        if (request.size() != 8) return fail(Code::invalid, "a schema version must have 8 bytes");
         TRY_VOID(
             view.reached(get_be<std::uint64_t>(request), world.clock.steady() + spread_within));
         return std::string();

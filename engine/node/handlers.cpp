@@ -4,7 +4,7 @@ namespace perdure::node {
 namespace {
 
 std::unexpected<Error> not_here() {
-  return fail(Code::fenced, "partition is not led from this shard");
+  return fail(Code::fenced, "the partition's leader is not on this shard");
 }
 
 }  // namespace

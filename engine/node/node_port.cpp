@@ -56,7 +56,7 @@ Result<void> open_node_port(Shard::Rooms& r) {
           },
           .join = [&r](std::string_view question) -> Result<std::string> {
             const bool is_new = r.layout.fingerprint == 0 && r.layout.storage_id != 0;
-            if (is_new) return fail(Code::not_found, "this node is in no cluster yet");
+            if (is_new) return fail(Code::not_found, "this node is not in a cluster yet");
             // Its disk may still have to say that it is in one.
             if (r.layout.partitions == 0) return fail(Code::retry_later, "this node is starting");
             return cluster::admit_newcomer(

@@ -90,8 +90,8 @@ Result<void> open_metadata(Rooms& r) {
     if (is_member_of_the_group(r)) {
       return fail(
           Code::invalid,
-          "this node keeps the cluster's metadata, so --roles must have 'metadata'; to take "
-          "that from it, drain and remove it, and let it join anew with an empty data directory");
+          "this node is a member of the metadata group, so --roles must include 'metadata'; to "
+          "drop the role, drain and remove the node, then rejoin with an empty data directory");
     }
     r.metadata_client = std::make_unique<metadata::MetadataClient>(
         r.world.fibers, r.group_members,
@@ -100,7 +100,9 @@ Result<void> open_metadata(Rooms& r) {
     return {};
   }
   if (r.wals.at(0)->find(former_metadata)) {
-    return fail(Code::invalid, "the data directory is of a build before the metadata group");
+    return fail(Code::invalid,
+                "the data directory was written by an unsupported release that predates the "
+                "metadata group");
   }
   raft::Configuration first;
   if (r.layout.node == cluster::founder) first.voters = {cluster::founder};
@@ -144,8 +146,9 @@ Result<void> open_first(Rooms& r) {
                                       .replication = r.options.replication};
   TRY(config, cluster::cluster_config(r.world, *r.metadata, r.layout.node, r.known, wanted));
   if (config.fingerprint != r.layout.fingerprint) {
-    return fail(Code::conflict, "the data directory belongs to another cluster of the name '" +
-                                    r.options.cluster_name + "'");
+    return fail(Code::conflict,
+                "the data directory belongs to a different cluster that is also named '" +
+                    r.options.cluster_name + "'");
   }
   r.layout.partitions = config.partitions;
   const Result<void> registered =

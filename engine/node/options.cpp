@@ -38,14 +38,14 @@ Result<void> check_limits(const Options& options) {
   if (wanted + frame_room > io::Peers::frame_bytes_max) {
     const std::uint64_t most = (io::Peers::frame_bytes_max - frame_room - record_room) / mib;
     return fail(Code::invalid, "requests of " + std::to_string(options.request_bytes_max) +
-                                   " bytes do not fit between nodes, " + std::to_string(most) +
-                                   "MiB at most do");
+                                   " bytes are too large to send between nodes; the maximum is " +
+                                   std::to_string(most) + "MiB");
   }
   if (wanted <= wal::record_bytes_max_of(options.segment_bytes)) return {};
   const std::uint64_t least = (wanted * 8 / 5 + mib) / mib;
   return fail(Code::invalid, "requests of " + std::to_string(options.request_bytes_max) +
-                                 " bytes need segments of " + std::to_string(least) +
-                                 "MiB at least");
+                                 " bytes need segments of at least " + std::to_string(least) +
+                                 "MiB");
 }
 
 }  // namespace perdure::node

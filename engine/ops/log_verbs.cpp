@@ -48,7 +48,7 @@ Result<std::uint64_t> number_of(std::string_view query, std::string_view name,
     return fail(Code::invalid, std::string(name) + " must be a number");
   }
   if (otherwise) return *otherwise;
-  return fail(Code::invalid, "the query must say " + std::string(name) + "=");
+  return fail(Code::invalid, "missing query parameter " + std::string(name) + "=");
 }
 
 // Nothing for all partitions.
@@ -107,7 +107,7 @@ class Answering {
       case LogVerb::reconfigure: return reconfigure();
       case LogVerb::trim: return trim();
     }
-    return fail(Code::invalid, "a verb of another version");
+    return fail(Code::invalid, "this release does not support that log operation");
   }
 
  private:
@@ -132,8 +132,9 @@ class Answering {
   }
   std::unexpected<Error> elsewhere(const log::Chain& chain) const {
     const NodeId by = chain.loglets.back().sequencer;
-    return fail(Code::retry_elsewhere, name() + " is not written here: its open loglet is node " +
-                                           std::to_string(by.raw()) + "'s");
+    return fail(Code::retry_elsewhere,
+                name() + " is not written by this node; send the request to its sequencer, node N" +
+                    std::to_string(by.raw()));
   }
 
   log::Reach reach() {
@@ -172,7 +173,8 @@ class Answering {
     return match(
         decision,
         [&](const log::AskMore&) -> Answer {
-          return fail(Code::timed_out, "too few copies answer");
+          return fail(Code::timed_out,
+                      "cannot find the tail: too few nodes of the loglet's nodeset responded");
         },
         [&](const log::SealFirst&) -> Answer {
           return tail_text(last.base, "being sealed", "copies");
@@ -249,8 +251,9 @@ class Answering {
     while (found.chain.loglets.back().id == old || found.chain.sealed_tail != Lsn(0)) {
       auto newer = r_.chains.wait_newer(partition(), found.version, deadline_);
       if (!newer && newer.error().code == Code::timed_out) {
-        return fail(Code::retry_later,
-                    name() + " is sealed, and nobody has opened another loglet yet");
+        return fail(Code::retry_later, name() +
+                                           " is sealed, but no leader has opened a new loglet yet; "
+                                           "check 'perdure cluster status'");
       }
       if (!newer) return std::unexpected(newer.error());
       found = std::move(*newer);
@@ -268,9 +271,10 @@ class Answering {
                          ? Lsn(0)
                          : snapshots->kept().back().applied;
     if (question_.lsn > safe) {
-      return fail(Code::invalid, "record " + std::to_string(question_.lsn.raw()) +
-                                     " is needed: the newest snapshot goes up to " +
-                                     std::to_string(safe.raw()));
+      return fail(Code::invalid,
+                  "record " + std::to_string(question_.lsn.raw()) +
+                      " cannot be trimmed: the newest snapshot covers the log only up to LSN " +
+                      std::to_string(safe.raw()));
     }
     TRY_VOID(here->trim(question_.lsn));
     return json_line({{"id", partition().raw()}, {"trim_point", log->trim_point().raw()}});
@@ -288,7 +292,9 @@ Result<std::string> answer_here(const LogSources& r, std::string_view bytes) {
 
 Result<std::string> ask_shard(const LogSources& r, const LogQuestion& question) {
   if (question.partition.raw() >= r.layout.partitions) {
-    return fail(Code::not_found, "partitions are 0 to " + std::to_string(r.layout.partitions - 1));
+    return fail(Code::not_found, "partition " + std::to_string(question.partition.raw()) +
+                                     " does not exist; the cluster has partitions 0 to " +
+                                     std::to_string(r.layout.partitions - 1));
   }
   const std::uint32_t shard = r.layout.shard_of(question.partition);
   if (shard == r.world.peers.self().shard) return Answering(r, question).answer();

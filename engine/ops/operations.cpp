@@ -87,10 +87,10 @@ void Operations::serve(io::Exchange& exchange) {
   if (path == "/cluster/status") return answer(exchange, sources_.cluster());
   if (path == "/cluster/partitions") return serve_view(exchange, plan_text);
   if (path == "/cluster/logs") return serve_view(exchange, logs_text);
-  exchange.respond(head(404, "text/plain"),
-                   "the node port has /health, /metrics, /cluster/status, "
-                   "/cluster/partitions, /cluster/logs, /cluster/metadata/KEY, /log and what "
-                   "operators post to /cluster/\n");
+  exchange.respond(
+      head(404, "text/plain"),
+      "not found; the node port serves /health, /metrics, /cluster/status, /cluster/partitions, "
+      "/cluster/logs, /cluster/metadata/KEY, /log, and POST requests under /cluster/\n");
 }
 
 void Operations::serve_view(io::Exchange& exchange,
@@ -122,7 +122,7 @@ void Operations::serve_change(io::Exchange& exchange, const std::string& path) {
 Result<std::string> Operations::change(const std::string& path, std::string_view body) {
   if (path == "/cluster/provision") {
     if (sources_.metadata() != nullptr) {
-      return fail(Code::conflict, "this node is in a cluster already");
+      return fail(Code::conflict, "this node is already in a cluster");
     }
     sources_.provision();
     return "{}\n";
@@ -141,7 +141,7 @@ Result<std::string> Operations::change(const std::string& path, std::string_view
     if (!id) return fail(Code::invalid, "'" + std::string(digits) + "' is not a number");
     return (this->*change_one)(*id, rest.substr(slash + 1));
   }
-  return fail(Code::not_found, "nothing is posted to " + path);
+  return fail(Code::not_found, "the node port has no route POST " + path);
 }
 
 Result<std::string> Operations::change_partition(std::uint64_t id, std::string_view words) {
@@ -199,7 +199,7 @@ Result<std::string> Operations::change_node(std::uint64_t id, std::string_view s
   }
   const bool lost = state_text == "lost";
   if (!state && !lost) {
-    return fail(Code::invalid, "a node becomes active, draining, gone or lost, not '" +
+    return fail(Code::invalid, "the new state must be active, draining, gone or lost, not '" +
                                    std::string(state_text) + "'");
   }
   const Instant deadline = world_.clock.steady() + operation_patience;
@@ -257,7 +257,8 @@ void Operations::get(io::Exchange& exchange, const std::string& key) {
     return store->get(key, world_.clock.steady() + operation_patience);
   }();
   if (!found) return refuse(exchange, found.error());
-  if (found->version == 0) return refuse(exchange, {Code::not_found, "no object '" + key + "'"});
+  if (found->version == 0)
+    return refuse(exchange, {Code::not_found, "the metadata store has no key '" + key + "'"});
   io::Response response = head(200, "application/octet-stream");
   response.headers.push_back({"version", std::to_string(found->version)});
   exchange.respond(std::move(response), found->value);

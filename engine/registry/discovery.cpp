@@ -60,12 +60,12 @@ OrSchemaError<Declared> Discovery::discover(Address address) {
       std::string why = "error when calling '" + address.uri + "': " + answer.error().detail;
       const bool may_be_older = address.http == wire::UsedHttp::http2 && !is_secure;
       if (may_be_older && answer.error().code == Code::failed) {
-        why += " (a server that speaks HTTP/1.1 only is registered with use_http_11)";
+        why += " (if the deployment supports only HTTP/1.1, register it with use_http_11)";
       }
       return refuse(500, "META0003", std::move(why));
     }
     if (!fibers_.sleep_until(fibers_.now() + pause)) {
-      return refuse(500, "META0003", "discovery of '" + address.uri + "' was given up");
+      return refuse(500, "META0003", "discovery of '" + address.uri + "' was cancelled");
     }
     pause *= 2;
   }
@@ -141,11 +141,10 @@ OrSchemaError<Declared> Discovery::understand(const Address& address, const Answ
   if (!manifest) return std::unexpected(manifest.error());
   const std::string* sdk = io::find_header(answer.head.headers, "x-restate-server");
   if (sdk && is_too_old(*sdk)) {
-    return refuse(
-        500, "META0012",
-        "unsupported service protocol versions: '" + *sdk +
-            "' speaks versions that this runtime does not. Please upgrade the SDK and try "
-            "registering again.");
+    return refuse(500, "META0012",
+                  "unsupported service protocol versions: '" + *sdk +
+                      "' uses only versions that this runtime does not support. Please upgrade the "
+                      "SDK and try registering again.");
   }
   return Declared{.uri = address.uri,
                   .manifest = std::move(*manifest),

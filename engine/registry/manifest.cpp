@@ -25,7 +25,7 @@ struct Wrong {
 
 void check_size(const json& members, const std::string& place) {
   if (members.size() > members_max) {
-    wrong(place, "there are more than " + std::to_string(members_max));
+    wrong(place, "too many entries; the limit is " + std::to_string(members_max));
   }
 }
 
@@ -64,7 +64,7 @@ class Object {
   std::optional<std::uint64_t> number(const char* name) {
     const json* found = take(name);
     if (!found) return std::nullopt;
-    if (!found->is_number_unsigned()) mistyped(name, "a whole number from 0", *found);
+    if (!found->is_number_unsigned()) mistyped(name, "a non-negative integer", *found);
     return found->get<std::uint64_t>();
   }
   std::optional<milliseconds> span(const char* name) {
@@ -332,7 +332,7 @@ wire::Service service(const json& value, const std::string& place) {
 std::uint32_t protocol_version(Object& object, const char* name) {
   const json& value = object.need(name);
   if (!value.is_number_unsigned() || value.get<std::uint64_t>() == 0) {
-    wrong(object.place(name), "expected a whole number from 1");
+    wrong(object.place(name), "expected a positive integer");
   }
   constexpr std::uint64_t most = 0x7FFF'FFFF;
   if (value.get<std::uint64_t>() > most) {

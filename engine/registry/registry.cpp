@@ -8,7 +8,7 @@ constexpr int rounds_max = 16;  // against somebody who is faster every time
 
 std::unexpected<SchemaError> no_metadata(const Error& error) {
   const int status = error.code == Code::invalid || error.code == Code::full ? 400 : 503;
-  return refuse(status, "", "the metadata store cannot take the change: " + error.detail);
+  return refuse(status, "", "cannot write the change to the metadata store: " + error.detail);
 }
 
 Result<wire::Schema> schema_of(const metadata::Versioned& object) {
@@ -57,7 +57,7 @@ OrSchemaError<wire::Schema> Registry::change(Decide decide) {
     if (!written) return std::unexpected(written.error());
     if (*written == Written::done) return after;
   }
-  return refuse(503, "", "the schema is changed by others all the time, try again");
+  return refuse(503, "", "the change kept conflicting with concurrent schema changes; try again");
 }
 
 OrSchemaError<Changed> Registry::add(Registration wanted) {

@@ -129,9 +129,9 @@ OrSchemaError<wire::Schema> update_deployment(const wire::Schema& schema, wire::
   if (manifest.min_protocol_version != deployment->min_protocol_version ||
       manifest.max_protocol_version != deployment->max_protocol_version) {
     return refuse(400, "META0016",
-                  "the deployment there speaks versions " + versions(manifest) +
-                      " of the service protocol, and not " + versions(*deployment) +
-                      " as before: register it as a new one");
+                  "the deployment at that address supports versions " + versions(manifest) +
+                      " of the service protocol instead of " + versions(*deployment) +
+                      "; register it as a new deployment");
   }
   take_address(*deployment, said.declared);
   if (said.overwrite) {
@@ -200,7 +200,7 @@ OrSchemaError<std::string> normalised_uri(std::string_view uri) {
   const std::size_t slash = std::min(bare.find('/'), bare.size());
   const std::string_view authority = bare.substr(0, slash);
   const bool visible = std::ranges::all_of(bare, [](char c) { return c > ' ' && c <= '~'; });
-  if (authority.empty() || !visible) return invalid("there is no host in it.");
+  if (authority.empty() || !visible) return invalid("it has no valid host.");
   if (authority.find('@') != std::string_view::npos) {
     return invalid("user names and passwords in it are not supported, use additional_headers.");
   }

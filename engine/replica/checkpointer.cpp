@@ -109,7 +109,7 @@ void Checkpointer::failed(PartitionId partition, const Error& why) {
   const bool may_pass = why.code == Code::full || why.code == Code::retry_later;
   if (may_pass || why.code == Code::cancelled) return;
   if (++failures_[partition] == failures_max) {
-    give_up_({Code::failed, "the tables take no checkpoint: " + why.detail});
+    give_up_({Code::failed, "checkpoints of the tables keep failing: " + why.detail});
   }
 }
 

@@ -38,7 +38,7 @@ void Replica::rest() { group_.stop(); }
 
 void Replica::stop() {
   rest();
-  if (!settled_) settled(fail(Code::retry_elsewhere, "it moved away"));
+  if (!settled_) settled(fail(Code::retry_elsewhere, "the replica was moved to another node"));
   unmake();
 }
 
@@ -207,7 +207,7 @@ Result<void> Replica::read_and_apply() {
     if (!batch) {
       done = std::unexpected(batch.error());
     } else if (std::holds_alternative<log::Reader::Gap>(*batch)) {
-      done = fail(Code::not_found, "what comes next is trimmed");
+      done = fail(Code::not_found, "the next record to apply has been trimmed");
     } else {
       done = partition_->follow(std::get<std::vector<log::Reader::Record>>(*batch));
       needs_.checkpointer.look();

@@ -87,7 +87,8 @@ Result<void> Replicas::wait_until_none_leads(Instant deadline) {
   };
   constexpr Duration look_again = std::chrono::milliseconds(20);
   while (std::ranges::any_of(replicas_, may_go)) {
-    if (needs_.world.clock.steady() >= deadline) return fail(Code::timed_out, "still leads");
+    if (needs_.world.clock.steady() >= deadline)
+      return fail(Code::timed_out, "this node still leads some partitions");
     TRY_VOID(needs_.world.fibers.sleep_until(needs_.world.clock.steady() + look_again));
   }
   return {};

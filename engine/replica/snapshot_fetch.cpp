@@ -31,7 +31,9 @@ struct SnapshotQuestion {
 Result<std::string> ask(const ReplicaNeeds& needs, NodeId node, rpc::Verb verb,
                         const SnapshotQuestion& question, Duration within) {
   const auto to = needs.state.shard_of(node, question.partition);
-  if (!to) return fail(Code::not_found, "node n" + std::to_string(node.raw()) + " is gone");
+  if (!to)
+    return fail(Code::not_found,
+                "node N" + std::to_string(node.raw()) + " is no longer in the cluster");
   return needs.rpc.ask(*to, verb, wire::encode(question), needs.world.clock.steady() + within);
 }
 
@@ -42,7 +44,8 @@ Result<void> fetch_file(const ReplicaNeeds& needs, NodeId from, SnapshotQuestion
   question.file = file.name;
   while (question.at < file.size) {
     TRY(piece, ask(needs, from, rpc::Verb::snapshot, question, piece_patience));
-    if (piece.empty()) return fail(Code::corrupt, file.name + " is shorter than it says");
+    if (piece.empty())
+      return fail(Code::corrupt, file.name + " is shorter than the snapshot manifest says");
     TRY_VOID(written->write(question.at, as_bytes(piece)));
     question.at += piece.size();
   }
@@ -55,8 +58,8 @@ Result<void> fetch_from(const ReplicaNeeds& needs, PartitionId partition, NodeId
       ask(needs, from, rpc::Verb::snapshot, {.partition = partition, .file = {}}, piece_patience));
   TRY(manifest, wire::decode<tables::SnapshotManifest>(bytes));
   if (manifest.partition != partition || manifest.applied <= applied) {
-    return fail(Code::not_found, "node n" + std::to_string(from.raw()) +
-                                     " has no snapshot beyond record " +
+    return fail(Code::not_found, "node N" + std::to_string(from.raw()) +
+                                     " has no snapshot beyond LSN " +
                                      std::to_string(applied.raw()));
   }
   const SnapshotQuestion question{.partition = partition, .number = manifest.number, .file = {}};
@@ -77,7 +80,7 @@ Result<void> fetch_from(const ReplicaNeeds& needs, PartitionId partition, NodeId
 Result<void> fetch_snapshot(const ReplicaNeeds& needs, PartitionId partition,
                             const std::vector<NodeId>& others, Lsn applied,
                             tables::Snapshots& into) {
-  Result<void> last = fail(Code::not_found, "there is no other node");
+  Result<void> last = fail(Code::not_found, "no other node has a replica to fetch a snapshot from");
   for (const NodeId node : others) {
     last = fetch_from(needs, partition, node, applied, into);
     if (last || last.error().code == Code::cancelled) return last;
@@ -117,7 +120,7 @@ void serve_replicas(rpc::Rpc& rpc, io::World& world, Replicas& replicas, std::si
   const auto find = [&replicas](PartitionId partition) -> Result<const Replica*> {
     const auto found = replicas.all().find(partition);
     if (found == replicas.all().end() || found->second->partition() == nullptr) {
-      return fail(Code::not_found, "there is no replica of that partition here");
+      return fail(Code::not_found, "this node has no replica of the partition");
     }
     return found->second.get();
   };
@@ -128,12 +131,13 @@ void serve_replicas(rpc::Rpc& rpc, io::World& world, Replicas& replicas, std::si
               tables::Snapshots& snapshots = *replica->snapshots();
               if (!question.file.empty()) {
                 const auto path = path_of(snapshots, question);
-                if (!path) return fail(Code::not_found, "that snapshot is here no longer");
+                if (!path)
+                  return fail(Code::not_found, "the snapshot no longer exists on this node");
                 snapshots.is_read(question.number);
                 return read_piece(world, *path, question.at, piece_bytes);
               }
               if (snapshots.kept().empty())
-                return fail(Code::not_found, "there is no snapshot here");
+                return fail(Code::not_found, "this node has no snapshot of the partition");
               snapshots.is_read(snapshots.kept().back().number);
               return wire::encode(snapshots.kept().back());
             });

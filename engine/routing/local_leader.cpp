@@ -27,7 +27,9 @@ Answer answer_of(processor::InvocationStatus status) {
 }
 
 Error not_found() { return {Code::not_found, "no such invocation"}; }
-Error too_many_wait() { return {Code::retry_later, "too many wait for answers here"}; }
+Error too_many_wait() {
+  return {Code::retry_later, "too many requests are waiting for results on this shard"};
+}
 
 Result<admin::Look> look_of(const processor::InvocationStatus& status) {
   using processor::State;
@@ -53,7 +55,7 @@ Result<Answer> output_of(Result<processor::InvocationStatus> status) {
   if (!status) return std::unexpected(status.error());
   if (status->state == processor::State::absent) return std::unexpected(not_found());
   if (status->state != processor::State::completed) {
-    return fail(Code::conflict, "invocation has not ended");
+    return fail(Code::conflict, "the invocation has not completed");
   }
   return answer_of(std::move(*status));
 }
@@ -64,7 +66,7 @@ Result<std::shared_ptr<processor::Partition>> Partitions::here(PartitionId parti
   std::shared_ptr<processor::Partition> found = find(partition);
   if (!found) {
     return fail(Code::retry_later,
-                "partition " + std::to_string(partition.raw()) + " is not open here");
+                "partition " + std::to_string(partition.raw()) + " is not open on this node");
   }
   return found;
 }

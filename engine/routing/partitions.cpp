@@ -62,7 +62,7 @@ Result<io::ShardAddress> Partitions::leader_of(PartitionId partition) const {
   const auto leader = state_ == nullptr ? std::nullopt : state_->leader_of(partition);
   if (!leader) {
     return fail(Code::retry_later,
-                "nobody leads partition " + std::to_string(partition.raw()) + " now");
+                "no leader is available for partition " + std::to_string(partition.raw()));
   }
   return *leader;
 }
@@ -146,7 +146,8 @@ Result<void> Partitions::deliver(PartitionId to, const std::string& record) {
   TRY(submitted, submit(wire::partition_start(to, partitions_), record,
                         world_.clock.steady() + deliver_within));
   // Outboxes go by marks, not by ids of requests.
-  if (submitted.refused_at) return fail(Code::invalid, "an outbox was taken for a request");
+  if (submitted.refused_at)
+    return fail(Code::invalid, "an outbox delivery was wrongly checked as a client request");
   return {};
 }
 

@@ -127,7 +127,9 @@ Result<std::string> QuerySource::ask(PartitionId partition, rpc::Verb verb,
 Result<std::string> QuerySource::ask_once(PartitionId partition, rpc::Verb verb,
                                           const std::string& question, Instant deadline) {
   const auto leader = parts_.state.leader_of(partition);
-  if (!leader) return fail(Code::retry_later, "nobody leads a partition now");
+  if (!leader)
+    return fail(Code::retry_later,
+                "no leader is available for partition " + std::to_string(partition.raw()));
   if (*leader != parts_.world.peers.self())
     return parts_.rpc.ask(*leader, verb, question, deadline);
   if (verb == rpc::Verb::confirm) return confirm_here(question);
@@ -138,7 +140,7 @@ Result<std::string> QuerySource::confirm_here(std::string_view bytes) {
   TRY(question, wire::decode<ConfirmQuestion>(bytes));
   const std::shared_ptr<processor::Partition> partition =
       parts_.partitions.find(question.partition);
-  if (!partition) return fail(Code::retry_later, "the partition is not open here");
+  if (!partition) return fail(Code::retry_later, "the partition is not open on this node");
   TRY_VOID(partition->confirm(parts_.world.clock.steady() + confirm_rows_within));
   return std::string();
 }
@@ -148,7 +150,7 @@ Result<std::string> QuerySource::rows_here(std::string_view bytes) {
   const std::shared_ptr<processor::Partition> partition =
       parts_.partitions.find(question.partition);
   if (!partition || !partition->leads()) {
-    return fail(Code::retry_later, "the partition is not led here");
+    return fail(Code::retry_later, "this node is not the partition's leader");
   }
   TRY(scan, partition->store().scan(question.from, question.to));
   TRY(found, scan->next(scan_piece_bytes));

@@ -130,9 +130,10 @@ void Rpc::on_link(const io::Link& link) {
     }
     for (auto& [question, pending] : pending_) {
       if (pending.to != link.peer) continue;
-      pending.answer = fail(link.was_up ? Code::failed : Code::retry_later,
-                            "connection to node " + std::to_string(link.peer.node.raw()) +
-                                (link.was_up ? " was lost: " : " could not be made: ") + link.why);
+      pending.answer =
+          fail(link.was_up ? Code::failed : Code::retry_later,
+               "connection to node " + std::to_string(link.peer.node.raw()) +
+                   (link.was_up ? " was lost: " : " could not be established: ") + link.why);
       pending.changed->notify_all();
     }
   }
@@ -188,7 +189,8 @@ void Rpc::serve_question(const Asker& asker, Verb verb, std::string bytes) {
   const auto serve = serves_.find(verb);
   const bool known = serve != serves_.end();
   if (!known || serving_.size() - waits_.size() >= limits_.work) {
-    const char* why = known ? "shard serves too much already" : "shard does not serve this yet";
+    const char* why = known ? "the shard is serving too many RPC requests"
+                            : "the shard does not serve this RPC yet";
     const Result<void> sent = send_answer(asker, fail(Code::retry_later, why));
     if (!sent) world_.trace.count("rpc.answers_dropped");
     return;
@@ -214,7 +216,7 @@ void Rpc::gave_up(const Asker& asker) {
 void Rpc::answer(const Asker& to, Result<std::string> result) {
   Result<void> sent = send_answer(to, result);
   if (!sent && sent.error().code == Code::invalid) {
-    result = fail(Code::invalid, "the answer is too large: " + sent.error().detail);
+    result = fail(Code::invalid, "the RPC response is too large: " + sent.error().detail);
     sent = send_answer(to, result);
   }
   if (!sent && sent.error().code == Code::retry_later) sent = answer_late(to, result);
@@ -225,7 +227,8 @@ void Rpc::answer(const Asker& to, Result<std::string> result) {
 Result<void> Rpc::answer_late(const Asker& to, const Result<std::string>& result) {
   const std::size_t bytes = result ? result->size() : 0;
   const bool too_much = late_bytes_ > 0 && late_bytes_ + bytes > late_bytes_max;
-  if (too_much || !may_wait(to)) return fail(Code::retry_later, "no room to wait for room");
+  if (too_much || !may_wait(to))
+    return fail(Code::retry_later, "RPC response dropped: the send queue is full");
   const Waiting waiting(*this, to);
   late_bytes_ += bytes;
   const Instant give_up = world_.clock.steady() + late_patience;

@@ -22,7 +22,7 @@ Result<wal::StorageMarker> read_marker(io::Disk& disk) {
   Result<std::unique_ptr<io::File>> file = disk.open(wal::marker_path, io::Open::existing);
   if (!file && file.error().code == Code::not_found) {
     return fail(Code::not_found,
-                "there is no data directory of a server: no file " + std::string(wal::marker_path));
+                "not a Perdure data directory: it has no file " + std::string(wal::marker_path));
   }
   if (!file) return std::unexpected(file.error());
   std::string text(marker_bytes_max, '\0');
@@ -143,8 +143,9 @@ ops::Json LogDirectory::partition_json(PartitionId partition) const {
 Result<std::string> LogDirectory::dump(const Range& range) {
   const auto found = loglets_.find(range.partition);
   if (found == loglets_.end()) {
-    return fail(Code::not_found,
-                "nothing of partition " + std::to_string(range.partition.raw()) + " is here");
+    return fail(Code::not_found, "no log records of partition " +
+                                     std::to_string(range.partition.raw()) +
+                                     " are stored in this directory");
   }
   std::string out;
   std::uint64_t left = range.most;

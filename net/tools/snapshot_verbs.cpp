@@ -58,7 +58,7 @@ std::string name(PartitionId id) { return "partition " + std::to_string(id.raw()
 std::string show(const tables::SnapshotManifest& snapshot) {
   std::uint64_t bytes = 0;
   for (const tables::SnapshotFile& file : snapshot.files) bytes += file.size;
-  return "snapshot " + std::to_string(snapshot.number) + " up to record " +
+  return "snapshot " + std::to_string(snapshot.number) + " up to LSN " +
          std::to_string(snapshot.applied.raw()) + ", " + std::to_string(bytes) + " bytes in " +
          std::to_string(snapshot.files.size()) + " files";
 }
@@ -70,14 +70,14 @@ Result<std::string> list(io::World& world, PartitionId id, bool has_tables) {
   } else {
     TRY(family, world.tables.open(replica::family_of(id)));
     const Result<Lsn> applied = applied_of(*family);
-    text += applied ? "tables up to record " + std::to_string(applied->raw()) + "\n"
+    text += applied ? "tables up to LSN " + std::to_string(applied->raw()) + "\n"
                     : "tables cannot be read: " + applied.error().detail + "\n";
   }
   tables::Snapshots snapshots(world.disk, world.trace, id);
   TRY_VOID(snapshots.open());
   for (const tables::SnapshotManifest& snapshot : snapshots.kept()) {
     const Result<void> whole = snapshots.verify(snapshot);
-    text += "  " + show(snapshot) + (whole ? "\n" : ", damaged: " + whole.error().detail + "\n");
+    text += "  " + show(snapshot) + (whole ? "\n" : ", corrupt: " + whole.error().detail + "\n");
   }
   if (snapshots.kept().empty()) text += "  no snapshots\n";
   return text;
@@ -99,13 +99,13 @@ Result<std::string> restore(io::World& world, PartitionId id) {
   // Before anything is dropped.
   TRY(usable, snapshots.has_whole_one(world.tables, [](const auto&) { return true; }));
   if (!usable) {
-    std::string why = "there is none";
+    std::string why = "none exists";
     for (const tables::SnapshotManifest& snapshot : snapshots.kept()) {
       const Result<void> whole = snapshots.verify(snapshot);
       why = whole ? snapshots.folder_of(snapshot) + " has a damaged block" : whole.error().detail;
     }
     return fail(Code::not_found, "no snapshot of " + name(id) + " can be used (" + why +
-                                     "): its tables are as they were");
+                                     "); its tables were left unchanged");
   }
   TRY_VOID(world.tables.drop(replica::family_of(id)));
   TRY(restored, snapshots.restore(world.tables, replica::family_of(id)));

@@ -237,7 +237,7 @@ def node_claims(binary, folder):
             c.start()
             yield "with its old disk it does not come back", False
         except RuntimeError as why:
-            yield "with its old disk it does not come back", "not of this cluster any more" in str(why)
+            yield "with its old disk it does not come back", "no longer a member of this cluster" in str(why)
         shutil.rmtree(c.folder)
         c.start()
         yield "with an empty one it joins anew", \

@@ -117,7 +117,7 @@ class Logs:
         """{(loglet, offset): record} of a server that does not run."""
         code, out, err = perdure(self.binary, "log", "dump", "--data-dir", server.folder, "--json",
                                  "--partition", str(partition), "--limit", "100000000")
-        if code != 0 and "nothing of partition" in err:
+        if code != 0 and "no log records of partition" in err:
             return {}
         if code != 0:
             raise RuntimeError(f"the disk of n{server.number}: {err.strip()}")

@@ -95,7 +95,7 @@ def live_claims(binary, node, secret):
     code, _, err = log(*trim)
     yield "nobody trims without the secret", code == 1 and "proof" in err
     code, _, err = log(*trim, "--secret-file", secret)
-    yield "nor what no snapshot contains", code == 1 and "is needed" in err
+    yield "nor what no snapshot contains", code == 1 and "cannot be trimmed" in err
     code, _, err = log("seal", "--partition", str(busy))
     yield "nobody seals without the secret", code == 1 and "proof" in err
     code, out, _ = log("seal", "--partition", str(busy), "--secret-file", secret, "--json")

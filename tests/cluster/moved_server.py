@@ -23,7 +23,7 @@ def claims(binary, folder):
         register(old, service.url)
         yield "there is something to move", [add(old, key) for key in "pqrs"] == [1] * 4
         code, _, err = Operator(binary, old, secret_file).change("remove", "n1", "--lost")
-        yield "who alone keeps the metadata is not removed", code == 1 and "only one" in err
+        yield "who alone keeps the metadata is not removed", code == 1 and "only voter" in err
 
         new.arguments += ["--join", f"127.0.0.1:{old.ports['node']}"]
         new.start()

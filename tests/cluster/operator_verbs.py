@@ -68,7 +68,7 @@ def claims(binary, folder):
         yield "an object is read", \
             code == 0 and "cluster, version 1" in out and os.path.getsize(value) > 0
         code, _, err = perdure(binary, "cluster", "metadata", "get", "nothing", *at)
-        yield "an object that is not there is said so", code == 1 and "no object 'nothing'" in err
+        yield "an object that is not there is said so", code == 1 and "has no key 'nothing'" in err
 
         put = ["cluster", "metadata", "put", "note", "--file", value, *at]
         code, _, err = perdure(binary, *put, "--expected-version", "0")

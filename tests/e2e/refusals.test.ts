@@ -54,11 +54,11 @@ describe("a server", { concurrency: true }, () => {
     const without = [...somewhere("keeper"), "--roles", "log,worker,ingress,admin"];
     const alone = await run(without);
     assert.equal(alone.code, 65);
-    assert.match(alone.text, /who makes a cluster keeps its metadata/);
+    assert.match(alone.text, /the node that creates a cluster needs the metadata role/);
     assert.match((await run(somewhere("keeper"))).text, /^ready /m);
     const later = await run(without);
     assert.equal(later.code, 65);
-    assert.match(later.text, /this node keeps the cluster's metadata/);
+    assert.match(later.text, /this node is a member of the metadata group/);
   });
 
   // The supervisor gives up on a server that ends with 65: after a power cut its network may come late.

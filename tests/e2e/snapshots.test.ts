@@ -39,7 +39,7 @@ test("what was added after the snapshot comes back from the log", async () => {
   await world.killServer();  // no last checkpoint
   const listed = snapshot("list", "--data-dir", folder);
   assert.equal(listed.code, 0, listed.text);
-  assert.match(listed.text, /partition 0: tables up to record \d+\n  snapshot \d+ up to record \d+/);
+  assert.match(listed.text, /partition 0: tables up to LSN \d+\n  snapshot \d+ up to LSN \d+/);
   const restored = snapshot("restore", "--data-dir", folder);
   assert.equal(restored.code, 0, restored.text);
   assert.match(restored.text, /partition 2: restored from snapshot/);
@@ -52,7 +52,7 @@ test("an export is a snapshot like any other", async () => {
   assert.equal(await world.stopServer(), 0);
   const exported = snapshot("export", "--data-dir", folder, "--partition", "1");
   assert.equal(exported.code, 0, exported.text);
-  assert.match(exported.text, /^partition 1: snapshot \d+ up to record \d+, \d+ bytes in \d+ files in snapshots\/1\//);
+  assert.match(exported.text, /^partition 1: snapshot \d+ up to LSN \d+, \d+ bytes in \d+ files in snapshots\/1\//);
   const restored = snapshot("restore", "--data-dir", folder, "--partition", "1");
   assert.equal(restored.code, 0, restored.text);
   await world.startServer();
@@ -88,10 +88,10 @@ test("without a whole snapshot a restore leaves the tables as they are", async (
       writeFileSync(join(rows, file), "rot");
     }
   }
-  assert.match(snapshot("list", "--data-dir", folder, "--partition", "0").text, /damaged: .*does not match/);
+  assert.match(snapshot("list", "--data-dir", folder, "--partition", "0").text, /corrupt: .*does not match/);
   const { code, text } = snapshot("restore", "--data-dir", folder, "--partition", "0");
   assert.equal(code, 65);
-  assert.match(text, /no snapshot of partition 0 can be used .*as they were/);
+  assert.match(text, /no snapshot of partition 0 can be used .*left unchanged/);
   await world.startServer();
   assert.deepEqual(await counts(), keys.map(() => 4));
 });

@@ -97,7 +97,7 @@ TEST(manifest, is_not_endless) {
   std::string handlers = R"({"name":"h"})";
   for (int i = 0; i < 1'000; ++i) handlers += R"(,{"name":"h)" + std::to_string(i) + "\"}";
   complains_of(endpoint(service("SERVICE", handlers)),
-               "services[0].handlers: there are more than 1000");
+               "services[0].handlers: too many entries; the limit is 1000");
 }
 
 TEST(manifest, refuses_what_cannot_be_served) {
