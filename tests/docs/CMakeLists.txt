@@ -2,6 +2,8 @@
 add_test(NAME docs/checks COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/checks_test.py)
 
 if(TARGET perdure AND TARGET perdure-sim AND NOT PERDURE_SANITIZE)
+  add_test(NAME docs/pages
+           COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_pages.py $<TARGET_FILE_DIR:perdure>)
   add_test(NAME docs/examples
            COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run_examples.py $<TARGET_FILE_DIR:perdure>)
   # Like the end-to-end tests, it may have to wait for their npm packages.
