@@ -35,10 +35,12 @@ def _configure(root: Path) -> dict[Path, Flags]:
     outputs = output_of(root, "ninja", "-C", build, "-t", "targets", "rule", "CUSTOM_COMMAND").splitlines()
     if headers := [output for output in outputs if output.endswith(".h")]:
         output_of(root, "ninja", "-C", build, *headers)
+    # Code that is compiled against the installed package also includes these headers.
+    installed_only = ("-iquote", str(root / "compat/include"), "-iquote", str(build / "forwarding"))
     flags = {}
     for entry in json.loads((build / "compile_commands.json").read_text()):
         words = shlex.split(entry["command"])
-        flags[Path(entry["file"])] = tuple(words[1:words.index("-o")])
+        flags[Path(entry["file"])] = (*words[1:words.index("-o")], *installed_only)
     return flags
 
 
