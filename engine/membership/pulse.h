@@ -1,6 +1,6 @@
 // engine/membership/pulse.h
 //
-// Who is alive, as this node sees it: the journey around membership::FailureDetector.  Lives on
+// Which nodes are alive, as this node sees it: runs the I/O of FailureDetector.  Lives on
 // shard 0; tells the node's other shards whenever its opinion changes.
 //
 //     every tick    gossip ──► shard 0 of each other node; to the dead also in which life the

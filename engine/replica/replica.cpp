@@ -56,7 +56,7 @@ Result<void> Replica::wait_settled() {
   return *settled_;
 }
 
-// --- the journey -----------------------------------------------------------------------------
+// --- lifecycle -------------------------------------------------------------------------------
 
 void Replica::live() {
   io::Clock& clock = needs_.world.clock;
