@@ -8,10 +8,13 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
+
+#include "send_queue.h"
 
 using std::string;
 using std::string_view;
@@ -109,12 +112,30 @@ enum : uint16_t {
   T_RUN = 0x0411,
 };
 
-static void frame(string& out, uint16_t type, string_view body) {
-  uint32_t n = uint32_t(body.size());
+// Bytes of a received message. `owner` keeps them alive.
+struct Shared {
+  string_view bytes;
+  bench::SendQueue::Owner owner;
+};
+
+// The message is `body` followed by `rest`, which is not copied if it is large.
+static void frame(bench::SendQueue& out, uint16_t type, string_view body, const Shared& rest = {}) {
+  uint32_t n = uint32_t(body.size() + rest.bytes.size());
   char h[8] = {char(type >> 8), char(type),   0,      0, char(n >> 24),
                char(n >> 16),   char(n >> 8), char(n)};
-  out.append(h, 8);
-  out.append(body);
+  out.copy({h, 8});
+  out.copy(body);
+  out.refer(rest.bytes, rest.owner);
+}
+
+// Appends all but the content of a Value message in field `field`.
+static void value_header(string& out, unsigned field, size_t content_bytes) {
+  string content;
+  pb::tag(content, 1, 2);
+  pb::varint(content, content_bytes);
+  pb::tag(out, field, 2);
+  pb::varint(out, content.size() + content_bytes);
+  out += content;
 }
 
 // ---------------------------------------------------------------- handlers
@@ -124,7 +145,7 @@ static uint64_t g_done[16];
 struct Completion {
   uint32_t id;
   bool failure;
-  string value;
+  Shared value;
   bool is_void;
 };
 
@@ -136,7 +157,7 @@ struct Invocation {
   bool partial_state = false;
   bool have_value = false;
   string value;  // eager state "counter"
-  string input;
+  Shared input;
   struct Cmd {
     uint16_t type;
     string body;
@@ -144,8 +165,8 @@ struct Invocation {
   std::vector<Cmd> replay;  // commands after the input command
   size_t cmd = 0;           // next command index to execute
   std::vector<Completion> comp;
-  string in, out;
-  size_t in_off = 0;
+  std::shared_ptr<string> in;  // The start of a message that is still arriving.
+  bench::SendQueue out;
   uint32_t n = 0, step = 0;  // steps handler
 
   const Completion* find(uint32_t id) const {
@@ -154,7 +175,7 @@ struct Invocation {
     return nullptr;
   }
   // True when the command is already in the journal (then nothing is sent).
-  bool command(uint16_t type, const string& body) {
+  bool command(uint16_t type, const string& body, const Shared& rest = {}) {
     if (cmd < replay.size()) {
       if (replay[cmd].type != type) {
         fail(570, "journal mismatch");
@@ -164,7 +185,7 @@ struct Invocation {
       return true;
     }
     cmd++;
-    frame(out, type, body);
+    frame(out, type, body, rest);
     return false;
   }
   void fail(int code, string_view msg) {
@@ -176,10 +197,17 @@ struct Invocation {
     finished = true;
   }
   void output(string_view v) {
-    string val, b;
-    pb::s(val, 1, v);
-    pb::s(b, 14, val);
-    command(T_OUTPUT, b);
+    string b;
+    value_header(b, 14, v.size());
+    finish(b.append(v), {});
+  }
+  void output(const Shared& v) {
+    string b;
+    value_header(b, 14, v.bytes.size());
+    finish(b, v);
+  }
+  void finish(const string& b, const Shared& rest) {
+    command(T_OUTPUT, b, rest);
     if (finished) return;
     frame(out, T_END, {});
     finished = true;
@@ -256,9 +284,11 @@ struct Invocation {
     auto* c = await(1);
     if (!c) return 0;
     have = !c->is_void;
-    v = c->value;
+    v = c->value.bytes;
     return 1;
   }
+
+  long long input_number() const { return atoll(string(input.bytes).c_str()); }
 
   void advance() {
     if (finished || !started || seen < known || !got_input) return;
@@ -266,7 +296,7 @@ struct Invocation {
       case H::Echo: output(input); break;
       case H::Steps: {
         if (n == 0) {
-          n = uint32_t(atoi(input.c_str()));
+          n = uint32_t(input_number());
           if (n < 1) n = 1;
           if (n > 1000) n = 1000;
         }
@@ -303,14 +333,15 @@ struct Invocation {
           string b;
           pb::s(b, 1, "Bench");
           pb::s(b, 2, "echo");
-          pb::s(b, 3, input);
           string hd;
           pb::s(hd, 1, "content-type");
           pb::s(hd, 2, "application/json");
           pb::s(b, 4, hd);
           pb::u(b, 10, 1);
           pb::u(b, 11, 2);
-          command(T_CALL, b);
+          pb::tag(b, 3, 2);
+          pb::varint(b, input.bytes.size());
+          command(T_CALL, b, input);
           step = 1;
           if (finished) return;
         }
@@ -320,16 +351,14 @@ struct Invocation {
           fail(500, "callee failed");
           return;
         }
-        string v = c->value;
-        output(v);
+        output(c->value);
         break;
       }
       case H::Sleep: {
         if (step == 0) {
           timespec ts;
           clock_gettime(CLOCK_REALTIME, &ts);
-          uint64_t at = uint64_t(ts.tv_sec) * 1000 + ts.tv_nsec / 1000000 +
-                        strtoull(input.c_str(), nullptr, 10);
+          uint64_t at = uint64_t(ts.tv_sec) * 1000 + ts.tv_nsec / 1000000 + input_number();
           string b;
           pb::u(b, 1, at);
           pb::u(b, 11, 1);
@@ -348,7 +377,7 @@ struct Invocation {
         if (!get_counter(have, v)) return;
         if (finished) return;
         long long cur = have ? atoll(v.c_str()) : 0;
-        if (h == H::Add) cur += input.empty() ? 1 : atoll(input.c_str());
+        if (h == H::Add) cur += input.bytes.empty() ? 1 : input_number();
         char nv[32];
         int l = snprintf(nv, sizeof nv, "%lld", cur);
         if (h == H::Add) {
@@ -366,7 +395,14 @@ struct Invocation {
     }
   }
 
-  void message(uint16_t type, string_view b) {
+  // Copies the bytes unless they have an owner.
+  static Shared keep(string_view bytes, const bench::SendQueue::Owner& owner) {
+    if (owner) return {bytes, owner};
+    auto copy = std::make_shared<string>(bytes);
+    return {*copy, copy};
+  }
+
+  void message(uint16_t type, string_view b, const bench::SendQueue::Owner& owner) {
     unsigned f;
     uint64_t num;
     string_view s;
@@ -408,7 +444,7 @@ struct Invocation {
           uint64_t m;
           string_view t;
           while (q.next(g, m, t))
-            if (g == 1) input.assign(t);
+            if (g == 1) input = keep(t, owner);
         }
       return;
     }
@@ -436,7 +472,7 @@ struct Invocation {
           uint64_t m;
           string_view t;
           while (q.next(g, m, t))
-            if (g == 1) c.value.assign(t);
+            if (g == 1) c.value = keep(t, owner);
         } else if (f == 6)
           c.failure = true;
       }
@@ -449,21 +485,33 @@ struct Invocation {
     }
   }
 
+  // The size of the message that `bytes` starts with, or of its header while that is incomplete.
+  static size_t message_size(string_view bytes) {
+    if (bytes.size() < 8) return 8;
+    const uint8_t* q = (const uint8_t*)bytes.data();
+    return 8 + size_t(uint32_t(q[4]) << 24 | uint32_t(q[5]) << 16 | uint32_t(q[6]) << 8 | q[7]);
+  }
+  void whole_message(string_view bytes, const bench::SendQueue::Owner& owner) {
+    message(uint16_t(uint8_t(bytes[0]) << 8 | uint8_t(bytes[1])), bytes.substr(8), owner);
+  }
+
   void feed(const uint8_t* d, size_t len) {
-    in.append((const char*)d, len);
-    for (;;) {
-      size_t left = in.size() - in_off;
-      if (left < 8) break;
-      const uint8_t* q = (const uint8_t*)in.data() + in_off;
-      uint16_t type = uint16_t(q[0] << 8 | q[1]);
-      uint32_t n = uint32_t(q[4]) << 24 | uint32_t(q[5]) << 16 | uint32_t(q[6]) << 8 | q[7];
-      if (left < 8 + size_t(n)) break;
-      message(type, string_view((const char*)q + 8, n));
-      in_off += 8 + n;
-    }
-    if (in_off == in.size()) {
-      in.clear();
-      in_off = 0;
+    string_view bytes((const char*)d, len);
+    while (!bytes.empty()) {
+      if (const size_t size = message_size(bytes); !in && size <= bytes.size()) {
+        whole_message(bytes.substr(0, size), nullptr);
+        bytes.remove_prefix(size);
+        continue;
+      }
+      if (!in) in = std::make_shared<string>();
+      const size_t size = message_size(in->empty() ? bytes : *in);
+      const string_view part = bytes.substr(0, size - in->size());
+      in->reserve(size);
+      in->append(part);
+      bytes.remove_prefix(part.size());
+      if (in->size() < message_size(*in)) continue;
+      whole_message(*in, in);
+      in.reset();
     }
     advance();
   }

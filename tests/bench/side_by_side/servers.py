@@ -79,6 +79,7 @@ class Server:
             "RESTATE_BASE_DIR": self.folder,
             "RESTATE_NODE_NAME": f"n{self.number}",
             "RESTATE_CLUSTER_NAME": "bench",
+            "RESTATE_DEFAULT_NUM_PARTITIONS": "4",
             "RESTATE_LISTEN_MODE": "tcp",
             "RESTATE_BIND_ADDRESS": self.address("node"),
             "RESTATE_ADVERTISED_ADDRESS": "http://" + self.address("node"),
@@ -139,7 +140,8 @@ class Server:
                 self.kill()
 
     def remove(self):
-        self.stop()
+        if self.process and self.process.poll() is None:
+            self.kill()
         shutil.rmtree(self.folder, ignore_errors=True)
 
 

@@ -8,6 +8,8 @@ DISTURBED = 0.3  # cores that others used meanwhile
 
 def spread(values, digits=0):
     low, middle, high = min(values), statistics.median(values), max(values)
+    if len(values) == 1:
+        return f"{middle:,.{digits}f}"
     return f"{middle:,.{digits}f} ({low:,.{digits}f}–{high:,.{digits}f})"
 
 
@@ -16,10 +18,19 @@ def problems(cell):
     return sum(cell[name] for name in ("errors", "wrong", "unfinished", "permutation_bad_keys", "readback_bad"))
 
 
+def progress(server: str, cell: dict) -> str:
+    """One line about a cell that has just been measured."""
+    return (f"  {server:9} {cell['work']:18} {cell['concurrency']:>4} {cell['rps']:9.1f}/s  p50 {cell['p50']:.2f}  "
+            f"p99 {cell['p99']:.2f}  p99.9 {cell['p999']:.2f} ms  CPU {cell['cpu_s_per_1k'] * 1000:.1f} µs "
+            f"(harness {cell['harness_cpu_s_per_1k'] * 1000:.1f})  disk {cell['written_per_byte']:.2f} B/B  "
+            f"peak {cell['peak_mb']:.0f} MB  other cores {cell['other_cores']:.1f}  errors {problems(cell)} {cell['first_error']}")
+
+
 def of_servers(rounds):
     """Those that were started and measured at rest."""
     columns = {"healthy after ms": "healthy_ms", "first response after ms": "first_answer_ms",
                "idle CPU %": "idle_cpu_percent", "idle MB": "idle_mb", "threads": "threads", "MB at the end": "end_mb"}
+    columns = {title: name for title, name in columns.items() if all(name in each for each in rounds)}
     yield "| server | " + " | ".join(columns) + " |"
     yield "|---" * (len(columns) + 1) + "|"
     for server in dict.fromkeys(each["server"] for each in rounds):
@@ -30,8 +41,9 @@ def of_servers(rounds):
 
 def of_cells(rounds):
     """By kind of work; the first server is what the others are compared with."""
-    yield "| workload | in flight | server | per second | p50 ms | p99 ms | CPU s per 1,000 | peak MB | flushes per request | errors |"
-    yield "|---" * 10 + "|"
+    yield ("| workload | in flight | server | per second | p50 ms | p99 ms | p99.9 ms | CPU s per 1,000 | peak RSS MB | "
+           "disk bytes per request byte | flushes per request | errors |")
+    yield "|---" * 12 + "|"
     cells = [cell | {"server": each["server"]} for each in rounds for cell in each["cells"]]
     for work in dict.fromkeys((cell["work"], cell["concurrency"]) for cell in cells):
         base = None
@@ -40,9 +52,10 @@ def of_cells(rounds):
             quiet = [cell for cell in own if cell["other_cores"] <= DISTURBED] or own
             rate = statistics.median(cell["rps"] for cell in quiet)
             base = base or rate
-            columns = (("rps", 0), ("p50", 2), ("p99", 2), ("cpu_s_per_1k", 3), ("peak_mb", 0), ("flushes_each", 2))
-            rps, *others = (spread([cell[name] for cell in quiet], digits) for name, digits in columns)
-            yield (f"| {work[0]} | {work[1]} | {server} | {rps} ×{rate / base:.1f} | {' | '.join(others)} | "
+            columns = (("rps", 0 if rate >= 100 else 1), ("p50", 2), ("p99", 2), ("p999", 2), ("cpu_s_per_1k", 3), ("peak_mb", 0),
+                       ("written_per_byte", 2), ("flushes_each", 2))
+            rps, *others = (spread([cell.get(name, math.nan) for cell in quiet], digits) for name, digits in columns)
+            yield (f"| {work[0]} | {work[1]} | {server} | {rps} ×{rate / base if base else math.nan:.1f} | {' | '.join(others)} | "
                    f"{sum(map(problems, own))} |")
 
 

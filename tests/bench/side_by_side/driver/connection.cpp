@@ -10,15 +10,13 @@
 #include <array>
 #include <cerrno>
 #include <charconv>
-#include <cstring>
 #include <string_view>
 #include <vector>
 
+#include "../http2_tuning.h"
+
 namespace bench {
 namespace {
-
-constexpr std::size_t unsent_enough = 128 << 10;
-constexpr std::int32_t stream_window = 1 << 20, connection_window = 64 << 20;
 
 void switch_on(int socket, int option) {
   const int on = 1;
@@ -37,15 +35,14 @@ Exchange* exchange_of(nghttp2_session* session, std::int32_t stream) {
   return static_cast<Exchange*>(nghttp2_session_get_stream_user_data(session, stream));
 }
 
-ssize_t read_body(nghttp2_session*, std::int32_t, std::uint8_t* to, std::size_t room,
+// Only sizes the frame. Callbacks::send_body() queues its bytes.
+ssize_t read_body(nghttp2_session*, std::int32_t, std::uint8_t*, std::size_t room,
                   std::uint32_t* flags, nghttp2_data_source* source, void*) {
-  Exchange& exchange = *static_cast<Exchange*>(source->ptr);
-  const std::string& body = exchange.request.body;
-  const std::size_t n = std::min(room, body.size() - exchange.body_sent);
-  std::memcpy(to, body.data() + exchange.body_sent, n);
-  exchange.body_sent += n;
-  if (exchange.body_sent == body.size()) *flags |= NGHTTP2_DATA_FLAG_EOF;
-  return static_cast<ssize_t>(n);
+  const Exchange& exchange = *static_cast<Exchange*>(source->ptr);
+  const std::size_t left = exchange.request.body.size() - exchange.body_sent;
+  *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
+  if (left <= room) *flags |= NGHTTP2_DATA_FLAG_EOF;
+  return static_cast<ssize_t>(std::min(room, left));
 }
 
 }  // namespace
@@ -57,19 +54,32 @@ struct Callbacks {
     if (std::string_view(reinterpret_cast<const char*>(name), name_size) != ":status") return 0;
     Exchange* const exchange = exchange_of(session, frame->hd.stream_id);
     const char* const digits = reinterpret_cast<const char*>(value);
-    if (exchange != nullptr) std::from_chars(digits, digits + value_size, exchange->status);
+    if (exchange != nullptr) std::from_chars(digits, digits + value_size, exchange->answer.status);
     return 0;
   }
   static int heard_data(nghttp2_session* session, std::uint8_t, std::int32_t stream,
                         const std::uint8_t* bytes, std::size_t size, void*) {
     Exchange* const exchange = exchange_of(session, stream);
-    if (exchange != nullptr) exchange->answer.append(reinterpret_cast<const char*>(bytes), size);
+    if (exchange == nullptr) return 0;
+    exchange->answer.append({reinterpret_cast<const char*>(bytes), size}, exchange->request.body);
+    return 0;
+  }
+  static int send_body(nghttp2_session*, nghttp2_frame*, const std::uint8_t* frame_header,
+                       std::size_t size, nghttp2_data_source* source, void* connection) {
+    Exchange& exchange = *static_cast<Exchange*>(source->ptr);
+    SendQueue& unsent = static_cast<Connection*>(connection)->unsent_;
+    const auto [head, filler, tail] = exchange.request.body.range(exchange.body_sent, size);
+    unsent.copy({reinterpret_cast<const char*>(frame_header), frame_header_bytes});
+    unsent.copy(head);
+    unsent.refer(filler);
+    unsent.copy(tail);
+    exchange.body_sent += size;
     return 0;
   }
   static int closed(nghttp2_session* session, std::int32_t stream, std::uint32_t error,
                     void* connection) {
     Exchange* const exchange = exchange_of(session, stream);
-    const bool whole = error == 0 || (exchange != nullptr && exchange->status != 0);
+    const bool whole = error == 0 || (exchange != nullptr && exchange->answer.status != 0);
     if (exchange != nullptr) {
       static_cast<Connection*>(connection)->owner_.answered(*exchange, whole);
     }
@@ -82,6 +92,8 @@ struct Callbacks {
       nghttp2_session_callbacks_set_on_header_callback(callbacks, heard_header);
       nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, heard_data);
       nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, closed);
+      nghttp2_session_callbacks_set_send_data_callback(callbacks, send_body);
+      nghttp2_session_callbacks_set_data_source_read_length_callback(callbacks, largest_frame);
       return callbacks;
     }();
     return made;
@@ -90,6 +102,7 @@ struct Callbacks {
 
 bool Connection::dial(const Target& target) {
   socket_ = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  authority_ = target.authority();
   switch_on(socket_, TCP_NODELAY);
   sockaddr_in address{};
   address.sin_family = AF_INET;
@@ -113,35 +126,29 @@ bool Connection::establish(std::uint32_t events) {
   if (error != 0 || (events & (EPOLLERR | EPOLLHUP)) != 0) return false;
   if ((events & EPOLLOUT) == 0) return true;
   up_ = true;
-  nghttp2_session_client_new(&session_, Callbacks::all(), this);
-  const std::array settings = {
-      nghttp2_settings_entry{NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
-      nghttp2_settings_entry{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, stream_window}};
-  nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, settings.data(), settings.size());
-  nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0, connection_window);
+  nghttp2_session_client_new2(&session_, Callbacks::all(), this, session_options());
+  announce_settings(session_, {NGHTTP2_SETTINGS_ENABLE_PUSH, 0});
   owner_.connected(*this);
   return flush();
 }
 
-bool Connection::send(Exchange& exchange, const Target& target) {
+bool Connection::send(Exchange& exchange) {
   const Request& request = exchange.request;
   exchange.answer.clear();
-  exchange.status = 0;
   exchange.body_sent = 0;
-  const std::string authority = target.authority();
   std::array<nghttp2_nv, 6> headers;
   std::size_t n = 0;
   headers[n++] = header(":method", "POST");
   headers[n++] = header(":scheme", "http");
-  headers[n++] = header(":authority", authority);
+  headers[n++] = header(":authority", authority_);
   headers[n++] = header(":path", request.path);
-  if (!request.body.empty()) headers[n++] = header("content-type", "application/json");
+  if (request.body.size() != 0) headers[n++] = header("content-type", request.content_type);
   if (!request.idempotency_key.empty()) {
     headers[n++] = header("idempotency-key", request.idempotency_key);
   }
   const nghttp2_data_provider body{.source = {.ptr = &exchange}, .read_callback = read_body};
   return nghttp2_submit_request(session_, nullptr, headers.data(), n,
-                                request.body.empty() ? nullptr : &body, &exchange) >= 0;
+                                request.body.size() == 0 ? nullptr : &body, &exchange) >= 0;
 }
 
 bool Connection::took(std::uint32_t events) {
@@ -162,26 +169,20 @@ bool Connection::receive() {
 
 bool Connection::flush() {
   while (true) {
-    while (unsent_.size() - sent_ < unsent_enough) {
+    bool more = true;
+    while (more && unsent_.size() < unsent_bytes_max) {
       const std::uint8_t* bytes = nullptr;
       const ssize_t n = nghttp2_session_mem_send(session_, &bytes);
       if (n < 0) return false;
-      if (n == 0) break;
-      unsent_.append(reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(n));
+      unsent_.copy({reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(n)});
+      more = n != 0;
     }
-    if (sent_ == unsent_.size()) {
-      unsent_.clear();
-      sent_ = 0;
-      wait_for_room(false);
+    const SendQueue::Written written = unsent_.write_to(socket_);
+    if (written == SendQueue::Written::failed) return false;
+    if (written == SendQueue::Written::blocked || !more) {
+      wait_for_room(written == SendQueue::Written::blocked);
       return true;
     }
-    const ssize_t n = ::send(socket_, unsent_.data() + sent_, unsent_.size() - sent_, MSG_NOSIGNAL);
-    if (n < 0 && errno != EAGAIN) return false;
-    if (n < 0) {
-      wait_for_room(true);
-      return true;
-    }
-    sent_ += static_cast<std::size_t>(n);
   }
 }
 
@@ -201,7 +202,6 @@ void Connection::close() {
   socket_ = -1;
   up_ = waits_for_room_ = false;
   unsent_.clear();
-  sent_ = 0;
   if (session_ != nullptr) nghttp2_session_del(session_);
   session_ = nullptr;
 }

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string>
 
+#include "../send_queue.h"
 #include "options.h"
 #include "workload.h"
 
@@ -17,8 +18,7 @@ namespace bench {
 struct Exchange {
   Request request;
   std::size_t body_sent = 0;
-  int status = 0;
-  std::string answer;
+  Answer answer;
 };
 
 class Connection {
@@ -40,7 +40,7 @@ class Connection {
   bool is_down() const { return socket_ < 0; }
 
   bool dial(const Target& target);
-  bool send(Exchange& exchange, const Target& target);
+  bool send(Exchange& exchange);
   // What epoll told.  False: it is of no use any more; close it.
   bool took(std::uint32_t events);
   bool flush();
@@ -58,8 +58,8 @@ class Connection {
   int socket_ = -1;
   nghttp2_session* session_ = nullptr;
   bool up_ = false, waits_for_room_ = false;
-  std::string unsent_;
-  std::size_t sent_ = 0;  // of that
+  std::string authority_;
+  SendQueue unsent_;
 };
 
 }  // namespace bench

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "clock.h"
 
@@ -46,6 +47,7 @@ void Driver::run(Workload& workload, Tally& tally, Until until) {
     slot.has_request = false;
     if (slot.line->is_up()) go_on(slot);
   }
+  flush();
   while (!over()) {
     const std::uint64_t now = now_us();
     if (now >= until.end) return;
@@ -75,15 +77,20 @@ bool Driver::keep_time(std::uint64_t now) {
     }
     soon |= line.is_down();
   }
+  if (!std::exchange(any_waits_, false)) return soon;
   for (Slot& slot : slots_) {
     if (slot.state != Slot::State::waits) continue;
-    soon = true;
+    soon = any_waits_ = true;
     if (slot.again_at <= now) go_on(slot);
   }
+  flush();
+  return soon;
+}
+
+void Driver::flush() {
   for (Line& line : lines_) {
     if (line.is_up() && !line.flush()) lose(line);
   }
-  return soon;
 }
 
 void Driver::turn(int wait_ms) {
@@ -138,29 +145,33 @@ void Driver::ask(Slot& slot) {
     ++tally_->retries;
   }
   slot.state = Slot::State::asks;
-  if (!slot.line->send(slot, options_.targets[slot.line->target])) {
+  if (!slot.line->send(slot)) {
     wait(slot, same_again);
   }
 }
 
 void Driver::wait(Slot& slot, std::uint64_t us) {
   slot.state = Slot::State::waits;
+  any_waits_ = true;
   slot.again_at = now_us() + us;
 }
 
 void Driver::answered(Exchange& exchange, bool whole) {
   Slot& slot = static_cast<Slot&>(exchange);
   if (!whole) return failed(slot, Tally::no_answer);
-  const Verdict verdict = workload_->judge(exchange.request, exchange.status, exchange.answer);
-  if (verdict == Verdict::wrong) tally_->wrong(exchange.answer);
-  if (verdict != Verdict::right) return failed(slot, exchange.status);
-  if (workload_->is_measured()) tally_->right(now_us(), slot.first_asked_at);
+  const Verdict verdict = workload_->judge(exchange.request, exchange.answer);
+  if (verdict == Verdict::wrong) tally_->wrong(exchange.answer.start);
+  if (verdict != Verdict::right) return failed(slot, exchange.answer.status);
+  if (workload_->is_measured()) {
+    tally_->right(now_us(), slot.first_asked_at);
+    tally_->request_bytes += exchange.request.body.size();
+  }
   slot.has_request = false;
   go_on(slot);
 }
 
 void Driver::failed(Slot& slot, int status) {
-  tally_->failed(status, slot.answer);
+  tally_->failed(status, slot.answer.start);
   const bool probes = options_.scenario == Scenario::probe;
   if (options_.retry || probes || !workload_->is_measured()) {
     return wait(slot, probes ? probe_again : same_again);  // the same request

@@ -49,6 +49,7 @@ class Driver final : private Connection::Owner {
   void failed(Slot& slot, int status);
   void lose(Line& line);
   bool keep_time(std::uint64_t now);  // true: there is something to look after soon
+  void flush();
   void turn(int wait_ms);
   bool over() const;
 
@@ -58,6 +59,7 @@ class Driver final : private Connection::Owner {
   std::deque<Slot> slots_;
   Workload* workload_ = nullptr;
   Tally* tally_ = nullptr;
+  bool any_waits_ = false;  // False only if no slot waits.
 };
 
 }  // namespace bench

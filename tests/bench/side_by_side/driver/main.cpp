@@ -94,6 +94,7 @@ int run(const Options& options) {
       {"conns", options.connections},
       {"seconds", took},
       {"ok_total", tally.rights},
+      {"request_bytes", tally.request_bytes},
       {"unfinished", unfinished},
       {"permutation_bad_keys", adds != nullptr ? adds->keys_that_are_no_permutation() : 0},
       {"acked_adds", adds != nullptr ? adds->acknowledged() : 0},

@@ -12,6 +12,9 @@ const std::map<std::string, Scenario> scenarios = {
     {"chain", Scenario::chain}, {"sleep", Scenario::sleep},       {"send", Scenario::send},
     {"raw", Scenario::raw},     {"readback", Scenario::readback}, {"probe", Scenario::probe}};
 
+const std::map<std::string, PayloadKind> payload_kinds = {
+    {"text", PayloadKind::text}, {"random", PayloadKind::random}, {"repeat", PayloadKind::repeat}};
+
 Target target_of(const std::string& text) {
   const std::size_t colon = text.rfind(':');
   if (colon == text.npos) throw CLI::ValidationError("--targets", "'" + text + "' is no host:port");
@@ -24,6 +27,7 @@ Target target_of(const std::string& text) {
 Options parse(int argc, char** argv) {
   Options told;
   std::vector<std::string> targets;
+  std::string payload_kind = "text";
   CLI::App app("Sends load to a server and checks every response.");
   app.add_option("--targets", targets, "Comma-separated host:port pairs")
       ->required()
@@ -39,7 +43,10 @@ Options parse(int argc, char** argv) {
   app.add_option("--requests", told.requests,
                  "Stop after this many requests, instead of --seconds");
   app.add_option("--keys", told.keys, "add: number of objects");
-  app.add_option("--payload", told.payload, "echo: size of the body in bytes");
+  app.add_option("--payload", told.payload, "echo: size of the body in bytes")
+      ->check(CLI::Range(0, 1 << 30));
+  app.add_option("--payload-kind", payload_kind, "echo: how well the body compresses")
+      ->check(CLI::IsMember(payload_kinds));
   app.add_option("--steps", told.steps, "steps: number of steps");
   app.add_option("--sleep-ms", told.sleep_ms, "sleep: duration in milliseconds");
   app.add_option("--timeline", told.timeline_ms,
@@ -60,6 +67,7 @@ Options parse(int argc, char** argv) {
     std::exit(app.exit(error));
   }
   told.scenario = scenarios.at(told.scenario_name);
+  told.payload_kind = payload_kinds.at(payload_kind);
   told.idempotency |= told.retry;
   if (told.scenario == Scenario::probe) {
     told.concurrency = 1;

@@ -15,6 +15,9 @@ struct Target {
 
 enum class Scenario { echo, add, steps, chain, sleep, send, raw, readback, probe };
 
+// `text` compresses about as prose does, `random` not at all, and `repeat` to almost nothing.
+enum class PayloadKind { text, random, repeat };
+
 struct Options {
   std::vector<Target> targets;
   Scenario scenario = Scenario::echo;
@@ -22,6 +25,7 @@ struct Options {
   int concurrency = 1;
   int connections = 0;  // 0: one for each 16 in flight, 16 at most
   int keys = 10000, payload = 64, steps = 3, sleep_ms = 1;
+  PayloadKind payload_kind = PayloadKind::text;
   double seconds = 10, warmup = 2, drain = 15;
   std::uint64_t requests = 0;  // 0: as many as fit into the seconds
   int timeline_ms = 0;         // 0: none

@@ -24,6 +24,7 @@ class Tally {
   void failed(int status, const std::string& answer);
 
   std::uint64_t rights = 0, wrongs = 0, errors = 0, retries = 0, reconnects = 0;
+  std::uint64_t request_bytes = 0;                    // The bodies of the requests in `rights`.
   std::uint64_t first_right = 0;                      // when; 0: never
   std::uint64_t longest_gap = 0, longest_gap_at = 0;  // between two right answers
   std::vector<std::uint32_t> latencies;               // µs

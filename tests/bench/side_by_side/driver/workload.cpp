@@ -20,7 +20,44 @@ std::optional<long long> number_in(const std::string& text) {
 
 }  // namespace
 
+std::array<std::string_view, 3> Body::range(std::size_t offset, std::size_t bytes) const {
+  std::array<std::string_view, 3> parts = {head, filler, tail};
+  for (std::string_view& part : parts) {
+    const std::size_t skipped = std::min(offset, part.size());
+    part = part.substr(skipped, bytes);
+    offset -= skipped;
+    bytes -= part.size();
+  }
+  return parts;
+}
+
+void Answer::clear() {
+  status = 0;
+  start.clear();
+  size = 0;
+  differs = false;
+}
+
+void Answer::append(std::string_view bytes, const Body& asked) {
+  constexpr std::size_t kept_bytes_max = 256;
+  start.append(bytes.substr(0, kept_bytes_max - start.size()));
+  const auto parts = asked.range(size, bytes.size());
+  size += bytes.size();
+  for (const std::string_view part : parts) {
+    differs = differs || !bytes.starts_with(part);
+    bytes.remove_prefix(part.size());
+  }
+}
+
 // --- calls ---
+
+Calls::Calls(const Options& options) : options_(options) {
+  const Scenario scenario = options.scenario;
+  if (scenario == Scenario::echo || scenario == Scenario::chain || scenario == Scenario::send ||
+      scenario == Scenario::raw) {
+    pool_.emplace(options.payload_kind, static_cast<std::size_t>(options.payload));
+  }
+}
 
 bool Calls::over() const {
   if (options_.scenario == Scenario::probe) return answered_;
@@ -29,7 +66,7 @@ bool Calls::over() const {
 
 bool Calls::next(Request& request) {
   if (over()) return false;
-  request = {.number = ++asked_};
+  request.number = ++asked_;
   if (options_.idempotency) {
     request.idempotency_key = options_.run_id + "-i" + std::to_string(request.number);
   }
@@ -51,23 +88,28 @@ std::string_view Calls::path() const {
 void Calls::fill(Request& request) {
   request.path = path();
   if (options_.scenario == Scenario::steps) {
-    request.body = std::to_string(options_.steps);
+    request.body.head = std::to_string(options_.steps);
   } else if (options_.scenario == Scenario::sleep) {
-    request.body = std::to_string(options_.sleep_ms);
+    request.body.head = std::to_string(options_.sleep_ms);
   } else {
-    std::string& body = request.body;
-    body = "\"" + options_.run_id + "-" + std::to_string(request.number) + "-";
-    while (static_cast<int>(body.size()) < options_.payload - 1) {
-      body.push_back(static_cast<char>('a' + body.size() % 26));
+    Body& body = request.body;
+    body.head.assign("\"").append(options_.run_id).append("-");
+    body.head.append(std::to_string(request.number)).append("-");
+    body.tail = "\"";
+    const auto wanted = static_cast<std::size_t>(options_.payload);
+    const std::size_t framing = body.head.size() + body.tail.size();
+    if (pool_) body.filler = pool_->slice(wanted - std::min(wanted, framing));
+    if (options_.payload_kind == PayloadKind::random) {
+      request.content_type = "application/octet-stream";
     }
-    body.push_back('"');
   }
 }
 
-Verdict Calls::judge(const Request& request, int status, const std::string& answer) {
+Verdict Calls::judge(const Request& request, const Answer& answer) {
   const bool sent = options_.scenario == Scenario::send;
-  if (status != (sent ? 202 : 200)) return Verdict::failed;
-  const bool right = sent ? answer.find("invocationId") != answer.npos : answer == request.body;
+  if (answer.status != (sent ? 202 : 200)) return Verdict::failed;
+  const bool right =
+      sent ? answer.start.find("invocationId") != std::string::npos : answer.echoes(request.body);
   answered_ |= right;
   return right ? Verdict::right : Verdict::wrong;
 }
@@ -81,14 +123,15 @@ Adds::Adds(const Options& options)
 
 void Adds::fill(Request& request) {
   request.key = random_() % keys_.size();
-  request.path = "/BenchObject/" + name(request.key) + "/add";
-  request.body = "1";
+  request.path.assign("/BenchObject/").append(options_.run_id).append("-");
+  request.path.append(std::to_string(request.key)).append("/add");
+  request.body.head = "1";
   ++keys_[request.key].asked;
 }
 
-Verdict Adds::judge(const Request& request, int status, const std::string& answer) {
-  if (status != 200) return Verdict::failed;
-  const std::optional<long long> value = number_in(answer);
+Verdict Adds::judge(const Request& request, const Answer& answer) {
+  if (answer.status != 200) return Verdict::failed;
+  const std::optional<long long> value = number_in(answer.start);
   if (!value || *value < 1) return Verdict::wrong;
   Key& key = keys_[request.key];
   const auto now = static_cast<std::uint64_t>(*value);
@@ -153,9 +196,9 @@ bool Readback::next(Request& request) {
   return true;
 }
 
-Verdict Readback::judge(const Request& request, int status, const std::string& answer) {
-  if (status != 200) return Verdict::failed;
-  const long long value = number_in(answer).value_or(0);  // null: there is none
+Verdict Readback::judge(const Request& request, const Answer& answer) {
+  if (answer.status != 200) return Verdict::failed;
+  const long long value = number_in(answer.start).value_or(0);  // null: there is none
   const long long wanted = expected_.values[request.key];
   ++found_.read;
   if (value != wanted) ++found_.other;

@@ -7,21 +7,48 @@
 //     Readback   reads keys, and compares
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "options.h"
+#include "payload.h"
 
 namespace bench {
+
+// A request's body is `head`, `filler` and `tail` in a row.
+struct Body {
+  std::string head;
+  std::string_view filler, tail;  // These outlive the connections.
+
+  std::size_t size() const { return head.size() + filler.size() + tail.size(); }
+  // The parts of the `bytes` bytes at `offset`, or of as many as there are.
+  std::array<std::string_view, 3> range(std::size_t offset, std::size_t bytes) const;
+};
 
 struct Request {
   std::uint64_t number = 0;
   std::size_t key = 0;
-  std::string path = {}, body = {}, idempotency_key = {};
+  std::string path = {}, idempotency_key = {};
+  std::string_view content_type = "application/json";
+  Body body = {};
+};
+
+// A response. Its body is compared with the request's as it arrives, and only its start is kept.
+struct Answer {
+  int status = 0;
+  std::string start;
+  std::size_t size = 0;
+  bool differs = false;
+
+  void clear();
+  void append(std::string_view bytes, const Body& asked);
+  bool echoes(const Body& asked) const { return !differs && size == asked.size(); }
 };
 
 enum class Verdict { right, wrong, failed };
@@ -31,7 +58,7 @@ class Workload {
   virtual ~Workload() = default;
   // False: there is none any more.
   virtual bool next(Request& request) = 0;
-  virtual Verdict judge(const Request& request, int status, const std::string& answer) = 0;
+  virtual Verdict judge(const Request& request, const Answer& answer) = 0;
   virtual void given_up(const Request&) {}  // whether it has happened is not known
   virtual void stop() {}                    // nothing new is asked for
   virtual bool over() const = 0;            // nothing will be
@@ -41,9 +68,9 @@ class Workload {
 // As many as are asked for, or until stop().
 class Calls : public Workload {
  public:
-  explicit Calls(const Options& options) : options_(options) {}
+  explicit Calls(const Options& options);
   bool next(Request& request) override;
-  Verdict judge(const Request& request, int status, const std::string& answer) override;
+  Verdict judge(const Request& request, const Answer& answer) override;
   void stop() override { stopped_ = true; }
   bool over() const override;
 
@@ -54,6 +81,7 @@ class Calls : public Workload {
   virtual void fill(Request& request);
   std::string_view path() const;
 
+  std::optional<PayloadPool> pool_;
   std::uint64_t asked_ = 0;
   bool stopped_ = false, answered_ = false;
 };
@@ -68,7 +96,7 @@ struct Expected {
 class Adds final : public Calls {
  public:
   explicit Adds(const Options& options);
-  Verdict judge(const Request& request, int status, const std::string& answer) override;
+  Verdict judge(const Request& request, const Answer& answer) override;
   void given_up(const Request& request) override { keys_[request.key].in_doubt = true; }
 
   std::uint64_t acknowledged() const;
@@ -92,7 +120,7 @@ class Readback final : public Workload {
  public:
   explicit Readback(Expected expected) : expected_(std::move(expected)) {}
   bool next(Request& request) override;
-  Verdict judge(const Request& request, int status, const std::string& answer) override;
+  Verdict judge(const Request& request, const Answer& answer) override;
   bool over() const override { return next_ >= expected_.keys.size(); }
   bool is_measured() const override { return false; }
 
