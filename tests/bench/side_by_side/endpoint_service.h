@@ -14,132 +14,25 @@
 #include <unordered_map>
 #include <vector>
 
-#include "send_queue.h"
-
-using std::string;
-using std::string_view;
-
-// ---------------------------------------------------------------- protobuf
-namespace pb {
-inline void varint(string& o, uint64_t v) {
-  while (v >= 0x80) {
-    o.push_back(char(v | 0x80));
-    v >>= 7;
-  }
-  o.push_back(char(v));
-}
-inline void tag(string& o, unsigned f, unsigned wt) { varint(o, (uint64_t(f) << 3) | wt); }
-inline void u(string& o, unsigned f, uint64_t v) {
-  tag(o, f, 0);
-  varint(o, v);
-}
-inline void s(string& o, unsigned f, string_view v) {
-  tag(o, f, 2);
-  varint(o, v.size());
-  o.append(v);
-}
-
-struct Reader {
-  const uint8_t* p;
-  const uint8_t* e;
-  bool bad = false;
-  explicit Reader(string_view v) : p((const uint8_t*)v.data()), e(p + v.size()) {}
-  uint64_t vi() {
-    uint64_t r = 0;
-    int sh = 0;
-    while (p < e && sh < 64) {
-      uint8_t b = *p++;
-      r |= uint64_t(b & 0x7f) << sh;
-      if (!(b & 0x80)) return r;
-      sh += 7;
-    }
-    bad = true;
-    return 0;
-  }
-  // Returns false at the end. wt 0 -> num; wt 2 -> bytes.
-  bool next(unsigned& f, uint64_t& num, string_view& bytes) {
-    if (p >= e || bad) return false;
-    uint64_t t = vi();
-    f = unsigned(t >> 3);
-    num = 0;
-    bytes = {};
-    switch (t & 7) {
-      case 0: num = vi(); break;
-      case 1:
-        if (e - p < 8)
-          bad = true;
-        else
-          p += 8;
-        break;
-      case 5:
-        if (e - p < 4)
-          bad = true;
-        else
-          p += 4;
-        break;
-      case 2: {
-        uint64_t n = vi();
-        if (n > uint64_t(e - p)) {
-          bad = true;
-          break;
-        }
-        bytes = string_view((const char*)p, n);
-        p += n;
-        break;
-      }
-      default: bad = true;
-    }
-    return !bad;
-  }
-};
-}  // namespace pb
-
-enum : uint16_t {
-  T_START = 0x0000,
-  T_SUSPENSION = 0x0001,
-  T_ERROR = 0x0002,
-  T_END = 0x0003,
-  T_CMD_ACK = 0x0004,
-  T_PROPOSE_RUN = 0x0005,
-  T_RUN_ACK = 0x0007,
-  T_INPUT = 0x0400,
-  T_OUTPUT = 0x0401,
-  T_GET_LAZY = 0x0402,
-  T_SET_STATE = 0x0403,
-  T_GET_EAGER = 0x0407,
-  T_SLEEP = 0x040C,
-  T_CALL = 0x040D,
-  T_RUN = 0x0411,
-};
-
-// Bytes of a received message. `owner` keeps them alive.
-struct Shared {
-  string_view bytes;
-  bench::SendQueue::Owner owner;
-};
-
-// The message is `body` followed by `rest`, which is not copied if it is large.
-static void frame(bench::SendQueue& out, uint16_t type, string_view body, const Shared& rest = {}) {
-  uint32_t n = uint32_t(body.size() + rest.bytes.size());
-  char h[8] = {char(type >> 8), char(type),   0,      0, char(n >> 24),
-               char(n >> 16),   char(n >> 8), char(n)};
-  out.copy({h, 8});
-  out.copy(body);
-  out.refer(rest.bytes, rest.owner);
-}
-
-// Appends all but the content of a Value message in field `field`.
-static void value_header(string& out, unsigned field, size_t content_bytes) {
-  string content;
-  pb::tag(content, 1, 2);
-  pb::varint(content, content_bytes);
-  pb::tag(out, field, 2);
-  pb::varint(out, content.size() + content_bytes);
-  out += content;
-}
+#include "endpoint_protocol.h"
 
 // ---------------------------------------------------------------- handlers
-enum class H { None, Discover, Raw, Count, Echo, Steps, Chain, Sleep, Add, Get };
+enum class H {
+  None,
+  Discover,
+  Raw,
+  Count,
+  Echo,
+  Steps,
+  Chain,
+  Sleep,
+  Add,
+  Get,
+  Fanout,
+  Fill,
+  Touch,
+  Rewrite
+};
 static uint64_t g_done[16];
 
 struct Completion {
@@ -164,15 +57,16 @@ struct Invocation {
   };
   std::vector<Cmd> replay;  // commands after the input command
   size_t cmd = 0;           // next command index to execute
-  std::vector<Completion> comp;
+  std::unordered_map<uint32_t, Completion> comp;
+  size_t entry_bytes = 0;  // Of the state entries that `fill` wrote.
+  Shared first_entry;
   std::shared_ptr<string> in;  // The start of a message that is still arriving.
   bench::SendQueue out;
   uint32_t n = 0, step = 0;  // steps handler
 
   const Completion* find(uint32_t id) const {
-    for (auto& c : comp)
-      if (c.id == id) return &c;
-    return nullptr;
+    const auto found = comp.find(id);
+    return found == comp.end() ? nullptr : &found->second;
   }
   // True when the command is already in the journal (then nothing is sent).
   bool command(uint16_t type, const string& body, const Shared& rest = {}) {
@@ -290,6 +184,60 @@ struct Invocation {
 
   long long input_number() const { return atoll(string(input.bytes).c_str()); }
 
+  // The call's result is completion `2 * number`.
+  void call_echo(uint32_t number, const Shared& parameter) {
+    string b, hd;
+    pb::s(b, 1, "Bench");
+    pb::s(b, 2, "echo");
+    pb::s(hd, 1, "content-type");
+    pb::s(hd, 2, "application/json");
+    pb::s(b, 4, hd);
+    pb::u(b, 10, 2 * number - 1);
+    pb::u(b, 11, 2 * number);
+    pb::tag(b, 3, 2);
+    pb::varint(b, parameter.bytes.size());
+    command(T_CALL, b, parameter);
+  }
+  void set_state(string_view key, const Shared& content) {
+    string b;
+    pb::s(b, 1, key);
+    value_header(b, 3, content.bytes.size());
+    command(T_SET_STATE, b, content);
+  }
+
+  void fanout() {
+    for (const auto calls = uint32_t(input_number()); n < calls && !finished;) {
+      ++n;
+      call_echo(n, keep(std::to_string(n), nullptr));
+    }
+    for (; step < n && !finished; ++step) {
+      const Completion* c = await(2 * (step + 1));
+      if (!c) return;
+      if (c->value.bytes != std::to_string(step + 1)) return fail(500, "wrong result of a call");
+    }
+    if (!finished) output(std::to_string(n));
+  }
+
+  // The input is a string that starts with the number of entries to divide it into.
+  void fill() {
+    const size_t size = input.bytes.size();
+    const size_t entries = size < 2 ? 0 : size_t(atoi(string(input.bytes.substr(1, 9)).c_str()));
+    for (size_t i = 0; i < entries && !finished; ++i) {
+      const size_t from = size * i / entries, to = size * (i + 1) / entries;
+      set_state("entry-" + std::to_string(i), {input.bytes.substr(from, to - from), input.owner});
+    }
+    if (!finished) output(std::to_string(entries));
+  }
+
+  // Reads and writes the first entry, with the commands that an SDK sends for that.
+  void rewrite_entry() {
+    string b;
+    pb::s(b, 1, "entry-0");
+    value_header(b, 14, first_entry.bytes.size());
+    command(T_GET_EAGER, b, first_entry);
+    set_state("entry-0", first_entry);
+  }
+
   void advance() {
     if (finished || !started || seen < known || !got_input) return;
     switch (h) {
@@ -298,7 +246,6 @@ struct Invocation {
         if (n == 0) {
           n = uint32_t(input_number());
           if (n < 1) n = 1;
-          if (n > 1000) n = 1000;
         }
         while (step / 2 < n) {
           uint32_t id = step / 2 + 1;
@@ -320,7 +267,12 @@ struct Invocation {
           }
           // Proposals that never got stored are proposed again on replay, so
           // suspending here is always safe.
-          if (!await(id)) return;
+          const Completion* c = await(id);
+          if (!c) return;
+          // Version 7 acknowledges a step without its result.
+          if (version < 7 && c->value.bytes != "\"step-" + std::to_string(id) + "\"") {
+            return fail(500, "wrong result of a step");
+          }
           step++;
         }
         char v[16];
@@ -330,18 +282,7 @@ struct Invocation {
       }
       case H::Chain: {
         if (step == 0) {
-          string b;
-          pb::s(b, 1, "Bench");
-          pb::s(b, 2, "echo");
-          string hd;
-          pb::s(hd, 1, "content-type");
-          pb::s(hd, 2, "application/json");
-          pb::s(b, 4, hd);
-          pb::u(b, 10, 1);
-          pb::u(b, 11, 2);
-          pb::tag(b, 3, 2);
-          pb::varint(b, input.bytes.size());
-          command(T_CALL, b, input);
+          call_echo(1, input);
           step = 1;
           if (finished) return;
         }
@@ -370,6 +311,13 @@ struct Invocation {
         output(input);
         break;
       }
+      case H::Fanout: fanout(); break;
+      case H::Fill: fill(); break;
+      case H::Touch:
+      case H::Rewrite:
+        if (entry_bytes != size_t(input_number())) return fail(500, "wrong size of the state");
+        if (h == H::Rewrite && cmd == 0) rewrite_entry();
+        [[fallthrough]];
       case H::Add:
       case H::Get: {
         bool have = false;
@@ -378,16 +326,11 @@ struct Invocation {
         if (finished) return;
         long long cur = have ? atoll(v.c_str()) : 0;
         if (h == H::Add) cur += input.bytes.empty() ? 1 : input_number();
+        if (h == H::Touch || h == H::Rewrite) ++cur;
         char nv[32];
         int l = snprintf(nv, sizeof nv, "%lld", cur);
-        if (h == H::Add) {
-          string val, b;
-          pb::s(val, 1, string_view(nv, l));
-          pb::s(b, 1, "counter");
-          pb::s(b, 3, val);
-          command(T_SET_STATE, b);
-          if (finished) return;
-        }
+        if (h != H::Get) set_state("counter", {string_view(nv, l), nullptr});
+        if (finished) return;
         output(string_view(nv, l));
         break;
       }
@@ -424,6 +367,8 @@ struct Invocation {
             else if (g == 2)
               v = t;
           }
+          if (k.starts_with("entry-")) entry_bytes += v.size();
+          if (h == H::Rewrite && k == "entry-0") first_entry = keep(v, owner);
           if (k == "counter") {
             have_value = true;
             value.assign(v);
@@ -454,7 +399,7 @@ struct Invocation {
       Completion c{0, false, {}, false};
       while (r.next(f, num, s))
         if (f == 1) c.id = uint32_t(num);
-      comp.push_back(std::move(c));
+      comp.emplace(c.id, c);
       return;
     }
     if (type & 0x8000) {  // notification
@@ -476,7 +421,7 @@ struct Invocation {
         } else if (f == 6)
           c.failure = true;
       }
-      comp.push_back(std::move(c));
+      comp.emplace(c.id, c);
       return;
     }
     if (type >= 0x0400 && type < 0x0800) {

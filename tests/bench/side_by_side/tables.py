@@ -20,7 +20,7 @@ def problems(cell):
 
 def progress(server: str, cell: dict) -> str:
     """One line about a cell that has just been measured."""
-    return (f"  {server:9} {cell['work']:18} {cell['concurrency']:>4} {cell['rps']:9.1f}/s  p50 {cell['p50']:.2f}  "
+    return (f"  {server:9} {cell['work']:18} {cell['concurrency']:>4} {cell['rps']:9.2f}/s  p50 {cell['p50']:.2f}  "
             f"p99 {cell['p99']:.2f}  p99.9 {cell['p999']:.2f} ms  CPU {cell['cpu_s_per_1k'] * 1000:.1f} µs "
             f"(harness {cell['harness_cpu_s_per_1k'] * 1000:.1f})  disk {cell['written_per_byte']:.2f} B/B  "
             f"peak {cell['peak_mb']:.0f} MB  other cores {cell['other_cores']:.1f}  errors {problems(cell)} {cell['first_error']}")
@@ -52,7 +52,7 @@ def of_cells(rounds):
             quiet = [cell for cell in own if cell["other_cores"] <= DISTURBED] or own
             rate = statistics.median(cell["rps"] for cell in quiet)
             base = base or rate
-            columns = (("rps", 0 if rate >= 100 else 1), ("p50", 2), ("p99", 2), ("p999", 2), ("cpu_s_per_1k", 3), ("peak_mb", 0),
+            columns = (("rps", 0 if rate >= 100 else 2), ("p50", 2), ("p99", 2), ("p999", 2), ("cpu_s_per_1k", 3), ("peak_mb", 0),
                        ("written_per_byte", 2), ("flushes_each", 2))
             rps, *others = (spread([cell.get(name, math.nan) for cell in quiet], digits) for name, digits in columns)
             yield (f"| {work[0]} | {work[1]} | {server} | {rps} ×{rate / base if base else math.nan:.1f} | {' | '.join(others)} | "

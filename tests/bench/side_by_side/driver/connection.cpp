@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <charconv>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "../http2_tuning.h"
@@ -102,6 +103,7 @@ struct Callbacks {
 
 bool Connection::dial(const Target& target) {
   socket_ = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  target_ = target;
   authority_ = target.authority();
   switch_on(socket_, TCP_NODELAY);
   sockaddr_in address{};
@@ -126,8 +128,10 @@ bool Connection::establish(std::uint32_t events) {
   if (error != 0 || (events & (EPOLLERR | EPOLLHUP)) != 0) return false;
   if ((events & EPOLLOUT) == 0) return true;
   up_ = true;
-  nghttp2_session_client_new2(&session_, Callbacks::all(), this, session_options());
-  announce_settings(session_, {NGHTTP2_SETTINGS_ENABLE_PUSH, 0});
+  if (protocol_ == Protocol::http2) {
+    nghttp2_session_client_new2(&session_, Callbacks::all(), this, session_options());
+    announce_settings(session_, {NGHTTP2_SETTINGS_ENABLE_PUSH, 0});
+  }
   owner_.connected(*this);
   return flush();
 }
@@ -136,6 +140,7 @@ bool Connection::send(Exchange& exchange) {
   const Request& request = exchange.request;
   exchange.answer.clear();
   exchange.body_sent = 0;
+  if (protocol_ != Protocol::http2) return send_http1(exchange);
   std::array<nghttp2_nv, 6> headers;
   std::size_t n = 0;
   headers[n++] = header(":method", "POST");
@@ -151,11 +156,43 @@ bool Connection::send(Exchange& exchange) {
                                 request.body.size() == 0 ? nullptr : &body, &exchange) >= 0;
 }
 
+bool Connection::send_http1(Exchange& exchange) {
+  const bool closes = protocol_ == Protocol::http1_close;
+  if (closes && has_answered_) {
+    close();
+    if (!dial(target_)) return false;
+    up_ = true;  // Writing blocks until the connection is established.
+  }
+  const Request& request = exchange.request;
+  const auto write = [this](const auto&... parts) { (unsent_.copy(parts), ...); };
+  write("POST ", request.path, " HTTP/1.1\r\nhost: ", authority_,
+        "\r\ncontent-length: ", std::to_string(request.body.size()),
+        closes ? "\r\nconnection: close" : "");
+  if (request.body.size() != 0) write("\r\ncontent-type: ", request.content_type);
+  if (!request.idempotency_key.empty()) write("\r\nidempotency-key: ", request.idempotency_key);
+  write("\r\n\r\n", request.body.head);
+  unsent_.refer(request.body.filler);
+  write(request.body.tail);
+  exchange_ = &exchange;
+  return true;
+}
+
+bool Connection::receive_http1(std::string_view bytes) {
+  if (exchange_ == nullptr) return false;
+  const auto progress = response_.read(bytes, exchange_->request.body, exchange_->answer);
+  if (progress == Http1Response::Progress::complete) {
+    has_answered_ = true;
+    owner_.answered(*std::exchange(exchange_, nullptr), true);
+  }
+  return progress != Http1Response::Progress::malformed;
+}
+
 bool Connection::took(std::uint32_t events) {
   if (!up_) return establish(events);
   if ((events & (EPOLLIN | EPOLLERR | EPOLLHUP)) != 0 && !receive()) return false;
   if (!flush()) return false;
-  return nghttp2_session_want_read(session_) != 0 || nghttp2_session_want_write(session_) != 0;
+  return session_ == nullptr || nghttp2_session_want_read(session_) != 0 ||
+         nghttp2_session_want_write(session_) != 0;
 }
 
 bool Connection::receive() {
@@ -163,13 +200,17 @@ bool Connection::receive() {
   const ssize_t n = recv(socket_, bytes.data(), bytes.size(), 0);
   if (n == 0 || (n < 0 && errno != EAGAIN)) return false;
   if (quickack_) switch_on(socket_, TCP_QUICKACK);
+  if (n > 0 && session_ == nullptr) {
+    return receive_http1(
+        {reinterpret_cast<const char*>(bytes.data()), static_cast<std::size_t>(n)});
+  }
   return n < 0 ||
          nghttp2_session_mem_recv(session_, bytes.data(), static_cast<std::size_t>(n)) >= 0;
 }
 
 bool Connection::flush() {
   while (true) {
-    bool more = true;
+    bool more = session_ != nullptr;
     while (more && unsent_.size() < unsent_bytes_max) {
       const std::uint8_t* bytes = nullptr;
       const ssize_t n = nghttp2_session_mem_send(session_, &bytes);
@@ -200,7 +241,9 @@ void Connection::close() {
     ::close(socket_);
   }
   socket_ = -1;
-  up_ = waits_for_room_ = false;
+  up_ = waits_for_room_ = has_answered_ = false;
+  exchange_ = nullptr;
+  response_ = {};
   unsent_.clear();
   if (session_ != nullptr) nghttp2_session_del(session_);
   session_ = nullptr;

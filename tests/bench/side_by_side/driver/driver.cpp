@@ -24,7 +24,7 @@ Driver::Driver(const Options& options) : options_(options), epoll_(epoll_create1
   // Who sends again begins with one node, so that it is known which is to be lost.
   const bool all_to_the_first = options.retry || options.scenario == Scenario::probe;
   for (int i = 0; i < options.connections; ++i) {
-    Line& line = lines_.emplace_back(*this, epoll_, options.quickack);
+    Line& line = lines_.emplace_back(*this, epoll_, options);
     if (!all_to_the_first) line.target = static_cast<std::size_t>(i) % options.targets.size();
   }
   for (int i = 0; i < options.concurrency; ++i) {

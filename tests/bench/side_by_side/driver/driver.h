@@ -35,7 +35,7 @@ class Driver final : private Connection::Owner {
     std::uint64_t first_asked_at = 0, again_at = 0;
   };
   struct Line : Connection {
-    Line(Driver& driver, int epoll, bool quickack) : Connection(driver, epoll, quickack) {}
+    Line(Driver& driver, int epoll, const Options& options) : Connection(driver, epoll, options) {}
     std::size_t target = 0;
     std::uint64_t dial_at = 0;
     std::vector<Slot*> slots;

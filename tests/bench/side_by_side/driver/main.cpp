@@ -1,4 +1,4 @@
-// bench-driver: a closed loop of HTTP/2 requests (prior knowledge) that checks every answer.  One
+// bench-driver: a closed loop of HTTP requests that checks every answer.  One
 // thread.  Prints one JSON object; --help tells the rest.
 #include <sys/resource.h>
 
@@ -64,6 +64,7 @@ Json errors_of(const Tally& tally) {
 int run(const Options& options) {
   const std::unique_ptr<Workload> workload = workload_of(options);
   const auto* const adds = dynamic_cast<const Adds*>(workload.get());
+  const double setup_cpu_seconds = cpu_seconds();
   const std::uint64_t begun = now_us();
   const double begun_wall = wall_seconds();
   const std::uint64_t from = begun + us_of(options.requests != 0 ? 0 : options.warmup);
@@ -106,6 +107,7 @@ int run(const Options& options) {
        tally.longest_gap_at != 0 ? begun_wall + ms_of(tally.longest_gap_at - begun) / 1000 : 0},
       {"start_wall", begun_wall},
       {"first_ok_ms", tally.first_right != 0 ? ms_of(tally.first_right - begun) : -1},
+      {"driver_setup_cpu_s", setup_cpu_seconds},
       {"driver_cpu_s", cpu_seconds()}};
   report.update(latencies_of(tally, took));
   report.update(errors_of(tally));

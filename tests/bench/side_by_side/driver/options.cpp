@@ -10,7 +10,11 @@ namespace {
 const std::map<std::string, Scenario> scenarios = {
     {"echo", Scenario::echo},   {"add", Scenario::add},           {"steps", Scenario::steps},
     {"chain", Scenario::chain}, {"sleep", Scenario::sleep},       {"send", Scenario::send},
-    {"raw", Scenario::raw},     {"readback", Scenario::readback}, {"probe", Scenario::probe}};
+    {"raw", Scenario::raw},     {"readback", Scenario::readback}, {"probe", Scenario::probe},
+    {"fill", Scenario::fill},   {"schedule", Scenario::schedule}};
+
+const std::map<std::string, Protocol> protocols = {
+    {"http2", Protocol::http2}, {"http1", Protocol::http1}, {"http1-close", Protocol::http1_close}};
 
 const std::map<std::string, PayloadKind> payload_kinds = {
     {"text", PayloadKind::text}, {"random", PayloadKind::random}, {"repeat", PayloadKind::repeat}};
@@ -27,7 +31,7 @@ Target target_of(const std::string& text) {
 Options parse(int argc, char** argv) {
   Options told;
   std::vector<std::string> targets;
-  std::string payload_kind = "text";
+  std::string payload_kind = "text", protocol = "http2";
   CLI::App app("Sends load to a server and checks every response.");
   app.add_option("--targets", targets, "Comma-separated host:port pairs")
       ->required()
@@ -36,6 +40,12 @@ Options parse(int argc, char** argv) {
       ->required()
       ->check(CLI::IsMember(scenarios));
   app.add_option("--concurrency", told.concurrency, "Requests in flight");
+  app.add_option("--protocol", protocol, "http1-close opens a connection for each request")
+      ->check(CLI::IsMember(protocols));
+  app.add_option("--path", told.path, "Call this handler instead; {} stands for the key");
+  app.add_option("--input", told.input, "add: the body of each request");
+  app.add_option("--entries", told.entries, "fill: state entries to divide the payload into")
+      ->check(CLI::PositiveNumber);
   app.add_option("--conns", told.connections, "Connections");
   app.add_option("--seconds", told.seconds, "Seconds to measure, after the warm-up");
   app.add_option("--warmup", told.warmup, "Seconds of warm-up");
@@ -68,11 +78,14 @@ Options parse(int argc, char** argv) {
   }
   told.scenario = scenarios.at(told.scenario_name);
   told.payload_kind = payload_kinds.at(payload_kind);
+  told.protocol = protocols.at(protocol);
+  if (told.scenario == Scenario::fill) told.requests = static_cast<std::uint64_t>(told.keys);
   told.idempotency |= told.retry;
   if (told.scenario == Scenario::probe) {
     told.concurrency = 1;
     told.warmup = 0;
   }
+  if (told.protocol != Protocol::http2) told.connections = told.concurrency;
   if (told.connections == 0) told.connections = std::clamp(told.concurrency / 16, 1, 16);
   told.connections = std::min(told.connections, told.concurrency);
   return told;

@@ -13,7 +13,10 @@ struct Target {
   std::string authority() const { return host + ":" + std::to_string(port); }
 };
 
-enum class Scenario { echo, add, steps, chain, sleep, send, raw, readback, probe };
+enum class Scenario { echo, add, steps, chain, sleep, send, raw, readback, probe, fill, schedule };
+
+// `http1_close` opens a connection for each request.
+enum class Protocol { http2, http1, http1_close };
 
 // `text` compresses about as prose does, `random` not at all, and `repeat` to almost nothing.
 enum class PayloadKind { text, random, repeat };
@@ -25,6 +28,10 @@ struct Options {
   int concurrency = 1;
   int connections = 0;  // 0: one for each 16 in flight, 16 at most
   int keys = 10000, payload = 64, steps = 3, sleep_ms = 1;
+  int entries = 1;
+  Protocol protocol = Protocol::http2;
+  std::string path;  // Empty: that of the scenario.
+  std::string input = "1";
   PayloadKind payload_kind = PayloadKind::text;
   double seconds = 10, warmup = 2, drain = 15;
   std::uint64_t requests = 0;  // 0: as many as fit into the seconds

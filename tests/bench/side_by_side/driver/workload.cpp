@@ -54,7 +54,7 @@ void Answer::append(std::string_view bytes, const Body& asked) {
 Calls::Calls(const Options& options) : options_(options) {
   const Scenario scenario = options.scenario;
   if (scenario == Scenario::echo || scenario == Scenario::chain || scenario == Scenario::send ||
-      scenario == Scenario::raw) {
+      scenario == Scenario::raw || scenario == Scenario::fill || scenario == Scenario::schedule) {
     pool_.emplace(options.payload_kind, static_cast<std::size_t>(options.payload));
   }
 }
@@ -75,25 +75,40 @@ bool Calls::next(Request& request) {
 }
 
 std::string_view Calls::path() const {
+  if (!options_.path.empty()) return options_.path;
   switch (options_.scenario) {
+    case Scenario::add: return "/BenchObject/{}/add";
+    case Scenario::fill: return "/BenchObject/{}/fill";
     case Scenario::steps: return "/BenchSteps/run";
     case Scenario::chain: return "/BenchCall/chain";
     case Scenario::sleep: return "/BenchSleep/sleep";
     case Scenario::send: return "/Bench/echo/send";
+    case Scenario::schedule: return "/Bench/echo/send?delay=24h";
     case Scenario::raw: return "/raw/echo";
     default: return "/Bench/echo";
   }
 }
 
+void Calls::set_path(Request& request, std::size_t key) const {
+  const std::string_view pattern = path();
+  const std::size_t hole = pattern.find("{}");
+  request.path = pattern.substr(0, hole);
+  if (hole == std::string_view::npos) return;
+  request.path.append(options_.run_id).append("-").append(std::to_string(key));
+  request.path.append(pattern.substr(hole + 2));
+}
+
 void Calls::fill(Request& request) {
-  request.path = path();
+  set_path(request, request.number - 1);
   if (options_.scenario == Scenario::steps) {
     request.body.head = std::to_string(options_.steps);
   } else if (options_.scenario == Scenario::sleep) {
     request.body.head = std::to_string(options_.sleep_ms);
   } else {
     Body& body = request.body;
-    body.head.assign("\"").append(options_.run_id).append("-");
+    body.head = "\"";
+    if (options_.scenario == Scenario::fill) body.head += std::to_string(options_.entries) + " ";
+    body.head.append(options_.run_id).append("-");
     body.head.append(std::to_string(request.number)).append("-");
     body.tail = "\"";
     const auto wanted = static_cast<std::size_t>(options_.payload);
@@ -106,10 +121,11 @@ void Calls::fill(Request& request) {
 }
 
 Verdict Calls::judge(const Request& request, const Answer& answer) {
-  const bool sent = options_.scenario == Scenario::send;
+  const bool sent = options_.scenario == Scenario::send || options_.scenario == Scenario::schedule;
   if (answer.status != (sent ? 202 : 200)) return Verdict::failed;
-  const bool right =
-      sent ? answer.start.find("invocationId") != std::string::npos : answer.echoes(request.body);
+  bool right = answer.echoes(request.body);
+  if (sent) right = answer.start.find("invocationId") != std::string::npos;
+  if (options_.scenario == Scenario::fill) right = number_in(answer.start) == options_.entries;
   answered_ |= right;
   return right ? Verdict::right : Verdict::wrong;
 }
@@ -123,9 +139,8 @@ Adds::Adds(const Options& options)
 
 void Adds::fill(Request& request) {
   request.key = random_() % keys_.size();
-  request.path.assign("/BenchObject/").append(options_.run_id).append("-");
-  request.path.append(std::to_string(request.key)).append("/add");
-  request.body.head = "1";
+  set_path(request, request.key);
+  request.body.head = options_.input;
   ++keys_[request.key].asked;
 }
 

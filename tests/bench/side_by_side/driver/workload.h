@@ -1,6 +1,7 @@
 // What is asked for, and whether an answer is right.
 //
 //     Calls      one request like another: the answer is the body again
+//                (`fill` gives each object its state, and is answered with the number of entries)
 //     Adds       one to an object of many: what comes back for a key must be a permutation of
 //                1..n, which a lost or doubled update is not, nor an acknowledged write that is
 //                gone
@@ -75,6 +76,8 @@ class Calls : public Workload {
   bool over() const override;
 
  protected:
+  void set_path(Request& request, std::size_t key) const;
+
   const Options& options_;
 
  private:
