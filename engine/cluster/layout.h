@@ -1,8 +1,8 @@
 // engine/cluster/layout.h
 //
-// Where everything of a node is, fixed when its data directory was made: how many
-// partitions the cluster has and how many WAL streams the node.  A partition keeps its
-// stream for life, and a stream is opened by one shard, whatever their number today:
+// Which shard of this node runs a partition and stores its log. The number of partitions is fixed
+// for the cluster. A start makes the number of WAL streams equal to that of shards
+// (engine/reshard). If it cannot, a shard opens several streams, or none:
 //
 //     partition ──► stream  = partition mod streams ──► shard = stream mod shards
 #pragma once

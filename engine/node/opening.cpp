@@ -19,6 +19,7 @@
 #include "engine/node/backups.h"
 #include "engine/node/departure.h"
 #include "engine/node/rooms.h"
+#include "engine/reshard/reshard.h"
 #include "engine/wal/storage_marker.h"
 
 namespace perdure::node {
@@ -41,18 +42,49 @@ static_assert(watched_loglet != kept_by_the_group.snapshots);
 
 // --- storage -----------------------------------------------------------------------------
 
+wal::Options wal_options(Rooms& r, std::uint32_t number) {
+  return {.folder = wal::stream_folder(number),
+          .stream_id = r.layout.storage_id + number,
+          .segment_bytes = static_cast<std::uint32_t>(r.options.segment_bytes),
+          .bytes_max = r.options.log_bytes_max,
+          .rest_after_open = start_in_peace,
+          .became_full = [&r] {
+            if (r.checkpointer) r.checkpointer->look();
+          }};
+}
+
+bool is_known_to_be_alone(const Rooms& r) {
+  // The list is empty in a directory that `perdure recover` has made, or if its file is unreadable.
+  if (r.known.nodes.empty()) return r.layout.incarnation == 1;
+  return std::ranges::all_of(r.known.nodes, [&r](const membership::NodeEntry& node) {
+    return node.id == r.layout.node || node.state == membership::NodeState::gone;
+  });
+}
+
+// Other nodes learn the outcome from this node's entry in the node list.
+Result<void> give_each_shard_a_stream(Rooms& r) {
+  TRY(streams, reshard::change_streams(
+                   {.disk = r.world.disk,
+                    .fibers = r.world.fibers,
+                    .trace = r.world.trace,
+                    .options_of = [&r](std::uint32_t number) { return wal_options(r, number); }},
+                   {.wanted = r.layout.shards,
+                    .reserve_bytes = r.options.segment_bytes,
+                    .features_of_build = r.options.features,
+                    .features_of_cluster = r.known.features,
+                    .is_alone = is_known_to_be_alone(r)}));
+  r.layout.streams = streams.count;
+  return {};
+}
+
 Result<void> open_wals(Rooms& r) {
+  TRY(marker, wal::find_marker(r.world.disk));
+  if (!marker || marker->streams != r.layout.streams) {
+    return fail(Code::corrupt, "the storage marker was removed or replaced during the start");
+  }
   for (const std::uint32_t stream : r.layout.streams_of_shard(r.world.peers.self().shard)) {
-    TRY(opened,
-        wal::Wal::open(r.world.disk, r.world.fibers, r.world.trace,
-                       {.folder = wal::stream_folder(stream),
-                        .stream_id = r.layout.storage_id + stream,
-                        .segment_bytes = static_cast<std::uint32_t>(r.options.segment_bytes),
-                        .bytes_max = r.options.log_bytes_max,
-                        .rest_after_open = start_in_peace,
-                        .became_full = [&r] {
-                          if (r.checkpointer) r.checkpointer->look();
-                        }}));
+    TRY(opened, wal::Wal::open(r.world.disk, r.world.fibers, r.world.trace,
+                               wal_options(r, marker->first_stream + stream)));
     opened->listen(watched_loglet, r.failure_watch);
     r.loglets[stream] = std::make_unique<log::LogletStore>(*opened, r.world.fibers, r.world.trace);
     r.wals[stream] = std::move(opened);
@@ -134,6 +166,7 @@ Result<void> open_metadata(Rooms& r) {
 
 Result<void> open_first(Rooms& r) {
   TRY_VOID(find_identity(r));
+  TRY_VOID(give_each_shard_a_stream(r));
   TRY_VOID(open_wals(r));
   identify(r);
   cluster::tell_addresses(r.world.peers, r.known);

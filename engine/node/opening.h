@@ -3,6 +3,7 @@
 // How a shard comes up, step by step; shard.cpp calls these in order.
 //
 //     identity   storage marker, or joining a cluster, or making one     shard 0
+//     streams    one for each shard, if their number has changed         shard 0
 //     storage    WAL streams
 //     metadata   member of the group, or a client of it                  shard 0
 //     cluster    its configuration; this node in it, in its new life     shard 0

@@ -151,7 +151,7 @@ std::vector<std::string> warnings_about(const Serve& serve, const StoredSettings
   if (serve.origins.contains("shards") && serve.settings.process.shards > stored.shards) {
     warnings.push_back(serve.origins.at("shards") + " has only a partial effect: at most " +
                        std::to_string(stored.shards) +
-                       " shards run partitions, as many as the node had at its first start");
+                       " shards run partitions in this start; the event reshard.skipped says why");
   }
   if (serve.origins.contains("replication") &&
       log::to_text(node.replication) != log::to_text(stored.replication)) {

@@ -57,7 +57,8 @@ void LogDirectory::close() {
 Result<void> LogDirectory::open_streams(io::Disk& disk) {
   TRY(marker, read_marker(disk));
   marker_ = marker;
-  for (std::uint32_t number = 0; number < marker_.streams; ++number) {
+  for (std::uint32_t index = 0; index < marker_.streams; ++index) {
+    const std::uint32_t number = marker_.first_stream + index;
     TRY(stream, wal::Wal::open(disk, fibers_, trace_,
                                {.folder = wal::stream_folder(number),
                                 .stream_id = marker_.id + number,
@@ -104,7 +105,7 @@ Result<void> LogDirectory::read_chain(PartitionId partition) {
 std::string LogDirectory::describe(std::optional<PartitionId> only) const {
   ops::Json streams = ops::Json::array();
   for (std::size_t i = 0; i < streams_.size(); ++i) {
-    streams.push_back({{"stream", i},
+    streams.push_back({{"stream", marker_.first_stream + i},
                        {"disk_bytes", streams_[i]->disk_bytes()},
                        {"frames", streams_[i]->recovered().frames},
                        {"torn_bytes", streams_[i]->recovered().zeroed_bytes}});

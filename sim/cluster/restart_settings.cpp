@@ -2,11 +2,15 @@
 
 #include <algorithm>
 
+#include "sim/cluster/reshard_rules.h"
+
 namespace perdure::sim {
 
 bool draw_restarts_change_settings(Experiment& experiment) {
   const std::uint64_t drawn = experiment.dice("node.restarts").below(2);
-  return experiment.extra("limit.restarts_change_settings", drawn) != 0;
+  const bool changes = experiment.extra("limit.restarts_change_settings", drawn) != 0;
+  if (changes) check_resharding(experiment.universe());
+  return changes;
 }
 
 void change_settings(Universe& universe, Host& host, node::Options& options) {

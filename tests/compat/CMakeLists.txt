@@ -15,7 +15,10 @@ foreach(folder ${releases})
   add_test(NAME compat/${release}/single COMMAND ${open} ${folder}/single.tar.xz)
   add_test(NAME compat/${release}/snapshots COMMAND ${open} ${folder}/single.tar.xz --without-tables)
   add_test(NAME compat/${release}/cluster COMMAND ${open} ${folder}/cluster.tar.xz)
+  add_test(NAME compat/${release}/single_grows COMMAND ${open} ${folder}/single.tar.xz --shards 3)
+  add_test(NAME compat/${release}/cluster_grows COMMAND ${open} ${folder}/cluster.tar.xz --shards 2)
   set_tests_properties(compat/${release}/single compat/${release}/snapshots compat/${release}/cluster
+                       compat/${release}/single_grows compat/${release}/cluster_grows
                        PROPERTIES ${real_processes} TIMEOUT 300
                        ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster)
 

@@ -1,8 +1,9 @@
 """Opens data directories that an earlier release wrote, and finishes the work in them.
 
-    PYTHONPATH=tests/cluster python3 tests/compat/open_data.py BINARY ARCHIVE [--without-tables]
+    PYTHONPATH=tests/cluster python3 tests/compat/open_data.py BINARY ARCHIVE [--without-tables] [--shards N]
 
 --without-tables deletes the tables first, so that the servers must restore the old snapshots.
+--shards starts the servers with another number of shards than the archive was written with.
 
 The servers and the deployment listen on new ports. The clock must not be set before the day on
 which the archive was written, or more than a century after it, when the kept results expire.
@@ -19,7 +20,7 @@ import tempfile
 import workload
 from handlers import Endpoint
 from processes import log_says, start_all, stop_all, wait_until
-from servers import Client, configure, killed_afterwards, nodes_in, reserve
+from servers import Client, configure, killed_afterwards, nodes_in, reserve, shards_of_partitions, spread_over
 
 
 def history_checks(client, contents):
@@ -42,11 +43,20 @@ def history_checks(client, contents):
     wait_until(new_journal_has_times, 60, "a new journal has times")
 
 
+def shard_checks(nodes):
+    for node in nodes:
+        wait_until(lambda: shards_of_partitions(node), 30, "the node has replicas")  # noqa: B023
+        placed = shards_of_partitions(node)
+        yield f"shards of the partitions of n{node.number}", placed, spread_over(node, placed)
+
+
 def checks(nodes, contents, endpoint):
     """Yields (what, actual, expected)."""
     client = Client(nodes)
     configure(nodes)
     start_all(nodes)
+    if len(nodes) == 1:  # The nodes of a cluster keep their shards until all have been upgraded.
+        yield from shard_checks(nodes)
     client.succeed("admin", "PATCH", f"/deployments/{contents['deployment']}",
                    {"uri": endpoint.url, "use_http_11": True})
     for batch, ids in contents["batches"].items():
@@ -60,6 +70,7 @@ def checks(nodes, contents, endpoint):
     # Old and new files together must open too.
     yield "exit codes", stop_all(nodes), [0] * len(nodes)
     start_all(nodes)
+    yield from shard_checks(nodes)
     yield "state after a restart", client.call("/List/shared/read", "items"), items
     for batch, ids in contents["batches"].items():
         yield f"{batch}: kept result after a restart", client.attach(ids["kept"]), [batch, "old"]
@@ -73,6 +84,7 @@ def main():
     parser.add_argument("binary")
     parser.add_argument("archive")
     parser.add_argument("--without-tables", action="store_true")
+    parser.add_argument("--shards", type=int)
     arguments = parser.parse_args()
     passed = failed = 0
     with contextlib.ExitStack() as stack:
@@ -89,6 +101,8 @@ def main():
             stack.enter_context(holder)
         endpoint = stack.enter_context(Endpoint("new"))
         nodes = nodes_in(folder, arguments.binary, contents["nodes"])
+        for node in nodes:
+            node.shards = arguments.shards or node.shards
         if arguments.without_tables:
             for node in nodes:
                 shutil.rmtree(pathlib.Path(node.folder) / "tables")

@@ -57,6 +57,18 @@ def reserve(port):
     return holder
 
 
+def shards_of_partitions(node):
+    """The shard that runs each of the node's replicas, as the shards themselves report it."""
+    status = Client([node]).succeed("node", "GET", "/cluster/status")
+    [own] = [each["id"] for each in status["nodes"] if each["name"] == f"n{node.number}"]
+    return {replica["id"]: replica["shard"] for replica in status["partitions"] if replica["node"] == own}
+
+
+def spread_over(node, partitions=None):
+    """What `shards_of_partitions` returns when all of the node's shards run partitions."""
+    return {partition: partition % node.shards for partition in partitions or range(node.partitions)}
+
+
 class Client:
     """Sends each request to the next node in turn."""
 

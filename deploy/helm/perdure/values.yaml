@@ -27,7 +27,8 @@ roles: [metadata, log, worker, ingress, admin]
 
 # Settings of `perdure serve`, by their names in docs/user/configuration.md. null removes one.
 settings:
-  # Threads. The value at a pod's first start fixes how many can run partitions.
+  # Threads that run partitions. A change takes effect as each pod restarts. With null, the number
+  # follows resources.limits.cpu, or without a limit the machine's cores, up to 8.
   shards: 2
   # A pod that has lost its volume never creates a cluster while another pod is silent.
   provision-timeout: unlimited
