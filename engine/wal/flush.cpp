@@ -1,11 +1,23 @@
 // The flusher: takes the oldest batch, writes and syncs it, tells who waits.
+#include <algorithm>
 #include <span>
 #include <utility>
+#include <vector>
 
 #include "engine/base/check.h"
 #include "engine/wal/wal.h"
 
 namespace perdure::wal {
+namespace {
+
+constexpr std::uint32_t zeroed_page_bytes = 4096;
+// A batch of this size costs more than the update of the file's metadata that zeros would save.
+constexpr std::uint32_t unzeroed_batch_bytes = 16 << 10;
+// One write of zeros serves at least this many batches, and the next batch waits for it.
+constexpr std::uint32_t batches_per_zeroing = 32;
+constexpr std::uint32_t zeroed_bytes_min = 64 << 10;
+
+}  // namespace
 
 void Wal::flush_forever() {
   while (true) {
@@ -54,6 +66,28 @@ Result<void> Wal::flush_one() {
   touched_unused_ = std::move(touched);
   if (waiting_ > 0) durable_grew_.notify_all();
   if (crossed) house_.notify_all();  // what was the current segment may be retired now
+  if (live_bytes() >= options_.segment_bytes) want_whole_segments();
+  segment->written = std::max(segment->written, from + size);
+  return zero_ahead(size);
+}
+
+// The first write to an allocated block also changes the file's metadata, which makes the sync of
+// a small batch much slower. Zeros ahead of the log pay that cost once for many batches. Only the
+// flusher writes to a segment in use, so the zeros cannot overtake a batch.
+Result<void> Wal::zero_ahead(std::uint32_t batch_bytes) {
+  if (batch_bytes >= unzeroed_batch_bytes || stopping_) return {};
+  if (segment_of(durable_) != segment_of(head_)) return {};
+  Segment& segment = segments_.current();
+  if (segment.written >= byte_of(durable_) + 2 * batch_bytes) return {};
+  // A torn write must not reach a page that holds an acknowledged frame.
+  const std::uint32_t from = round_up(segment.written, zeroed_page_bytes);
+  if (from >= segment.capacity) return {};
+  CHECK(from >= byte_of(durable_));
+  const std::uint32_t wanted = std::max(batches_per_zeroing * batch_bytes, zeroed_bytes_min);
+  const std::uint32_t length = std::min(wanted, segment.capacity - from);
+  const std::vector<Sector> zeros(round_up(length, sector_bytes) / sector_bytes);
+  TRY_VOID(segment.file->write_and_sync(from, std::as_bytes(std::span(zeros)).first(length)));
+  segment.written = from + length;
   return {};
 }
 

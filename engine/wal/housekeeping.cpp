@@ -6,12 +6,18 @@
 #include "engine/wal/wal.h"
 
 namespace perdure::wal {
+namespace {
+
+// Retired files are kept for reuse only while the disk has space for this many whole segments.
+constexpr std::uint64_t free_segments_for_surplus = 4;
+
+}  // namespace
 
 void Wal::rest_after_opening() {
   constexpr Duration look_again = std::chrono::milliseconds(20);
   const Instant rested = fibers_.now() + options_.rest_after_open;
   const auto roomy = [this] { return bytes_left(0) > segments_.current().capacity / 2; };
-  while (!stopping_ && fibers_.now() < rested && roomy()) {
+  while (!stopping_ && fibers_.now() < rested && roomy() && whole_until_ <= fibers_.now()) {
     if (!fibers_.sleep_until(std::min(rested, fibers_.now() + look_again))) return;
   }
 }
@@ -20,8 +26,8 @@ void Wal::keep_house_forever() {
   rest_after_opening();
   prepare_pause_ = options_.retry_prepare;
   while (!stopping_ && !failure_) {
-    Instant again = io::never;
     auto kept = keep_house();
+    Instant again = next_spare_expiry();
     if (!kept) {
       again = fibers_.now() + prepare_pause_;
       prepare_pause_ = std::min(2 * prepare_pause_, options_.retry_prepare_max);
@@ -34,34 +40,42 @@ void Wal::keep_house_forever() {
 
 // Nothing parks between this look and the wait that follows, so no wake is lost.
 bool Wal::house_has_work(bool went_well) const {
-  return went_well && (oldest_is_dead() || worth_moving() || !full_one_is_ready());
+  return went_well && (oldest_is_dead() || worth_moving() || !next_is_ready());
+}
+
+// A spare that is larger than new segments expires only when the burst is over.
+Instant Wal::next_spare_expiry() const {
+  const Instant expiry = segments_.next_expiry(next_capacity()).value_or(io::never);
+  return whole_until_ > fibers_.now() ? std::min(expiry, whole_until_) : expiry;
 }
 
 Result<void> Wal::keep_house() {
-  while (may_retire_oldest()) TRY_VOID(retire_oldest());
+  // One retirement provides a file to recycle. Appends may be waiting for it, so the others follow.
+  while (may_retire_oldest()) {
+    TRY_VOID(retire_oldest());
+    if (!no_next_ && !next_is_ready()) break;
+  }
   const Result<void> prepared = prepare_next();
   if (!prepared && !is_full()) return prepared;
   if (worth_rolling()) begin_next();
   // Without room above all: a few frames may keep the file that is wanted.
   if (worth_moving()) TRY_VOID(move_survivors());
-  while (may_retire_oldest()) TRY_VOID(retire_oldest());
+  while (may_retire_oldest() && (no_next_ || next_is_ready())) TRY_VOID(retire_oldest());
+  if (next_spare_expiry() <= fibers_.now()) TRY_VOID(segments_.remove_expired(next_capacity()));
   return prepared;
 }
 
 // --- a segment stands ready ---
 
-bool Wal::full_one_is_ready() const {
-  for (std::size_t i = segments_.in_use(); i < segments_.all(); ++i) {
-    if (segments_.at(i).capacity == options_.segment_bytes) return true;
-  }
-  return false;
-}
-
 Result<void> Wal::prepare_next() {
-  if (full_one_is_ready()) return {};
-  auto prepared = segments_.prepare(options_.segment_bytes);
+  if (next_is_ready()) return {};
+  // The log counts as full while no whole segment fits, so that checkpoints start in time.
+  if (!wants_whole_segments() && !segments_.check_space(options_.segment_bytes)) {
+    want_whole_segments();
+  }
+  auto prepared = segments_.prepare(next_capacity());
   if (prepared) {
-    if (!full_one_is_ready()) return {};  // a smaller one that stood by
+    if (!next_is_ready()) return {};  // a smaller one that stood by
     if (no_next_) trace_.event(io::Level::info, "wal.room_again", {{"folder", options_.folder}});
     no_next_.reset();
     prepare_pause_ = options_.retry_prepare;
@@ -103,10 +117,16 @@ bool Wal::oldest_is_dead() const {
 
 // What made it dead (a trim, a copy elsewhere) must be durable before it is gone.
 Result<void> Wal::retire_oldest() {
+  // Trims come in bursts. A file that is deleted now would have to be allocated again soon.
+  std::optional<Instant> surplus_until;
+  if (!no_next_ && segments_.check_space(free_segments_for_surplus * options_.segment_bytes)) {
+    surplus_until = fibers_.now() + options_.burst_memory;
+  }
+  if (!may_retire_oldest()) return {};  // the check above parks
   if (has_put_off_) tell_what_was_put_off();
   TRY_VOID(wait_durable(freed_at_));
   const std::uint32_t number = segments_.at(0).number;
-  TRY_VOID(segments_.retire_oldest());
+  TRY_VOID(segments_.retire_oldest(surplus_until));
   trace_.event(io::Level::debug, "wal.segment.retired", {{"number", number}});
   return {};
 }
@@ -131,7 +151,22 @@ bool Wal::worth_moving() const {
   if (loglets_.live_in(segments_.at(0).number).frames == 0) return false;
   std::uint64_t capacity = 0;
   for (std::size_t i = 0; i < segments_.in_use(); ++i) capacity += segments_.at(i).capacity;
-  return loglets_.live().bytes * 4 <= capacity * (is_full() ? 2 : 1);
+  return loglets_.live().bytes * 4 <= capacity * (is_full() ? 2 : 1) || oldest_are_nearly_dead();
+}
+
+// A start reads every file in use. A few frames of an idle partition or of the metadata must not
+// keep many files, however much is live in later ones.
+bool Wal::oldest_are_nearly_dead() const {
+  constexpr std::size_t segments_max = 16, newest_left_out = 2;
+  constexpr std::uint64_t freed_per_moved_byte = 16;
+  std::uint64_t live = 0, capacity = 0;
+  for (std::size_t i = 0; i < segments_max && i + newest_left_out < segments_.in_use(); ++i) {
+    live += loglets_.live_in(segments_.at(i).number).bytes;
+    capacity += segments_.at(i).capacity;
+    // The oldest file alone is nearly dead whenever trims are about to reach its end.
+    if (i > 0 && live * freed_per_moved_byte <= capacity) return true;
+  }
+  return false;
 }
 
 // On a full disk all that is left of a file must find a place, or moving a part only takes room.

@@ -116,7 +116,7 @@ Result<void> Wal::evacuate(std::uint32_t number, const Evacuation& evacuation) {
   const auto end_segment = [&]() -> Result<void> {
     while (segment_of(head_) <= number) {
       TRY_VOID(admit(0, Admission::ordinary));
-      if (no_next_ || !full_one_is_ready()) return no_room();
+      if (no_next_ || !next_is_ready()) return no_room();
       begin_next();
     }
     return {};

@@ -11,7 +11,6 @@
 namespace perdure::wal {
 namespace {
 
-constexpr std::uint32_t zeros_at_once = 128 << 10;  // bytes: commits wait behind each write
 constexpr std::size_t number_digits = 8;
 
 std::string digits_of(std::uint32_t number) {
@@ -45,7 +44,8 @@ Result<void> Segments::load() {
     } else if (const std::uint32_t spare = number_in(name, ".spare"); spare != 0) {
       TRY(file, disk_.open(options_.folder + "/" + name, io::Open::existing));
       TRY(size, file->size());
-      spares_.push_back({.number = spare, .capacity = static_cast<std::uint32_t>(size)});
+      const auto capacity = static_cast<std::uint32_t>(size);
+      spares_.push_back({.number = spare, .capacity = capacity, .written = capacity});
       next_number_ = std::max(next_number_, spare + 1);
     } else if (const std::uint32_t half = number_in(name, ".new"); half != 0) {
       TRY_VOID(disk_.remove(options_.folder + "/" + name));
@@ -127,9 +127,11 @@ Segment& Segments::take_ready() {
 // A spare of another size is better than none on a full disk, and else is not used.
 Result<void> Segments::prepare(std::uint32_t capacity) {
   TRY_VOID(sweep());
-  const auto fitting = std::ranges::find(spares_, capacity, &Spare::capacity);
-  const bool fits = fitting != spares_.end();
-  if (fits) std::iter_swap(fitting, std::prev(spares_.end()));  // the last is recycled
+  // The newest that fits is moved to the end and recycled, so that a surplus grows old and expires.
+  const auto fitting =
+      std::ranges::find(spares_.rbegin(), spares_.rend(), capacity, &Spare::capacity);
+  const bool fits = fitting != spares_.rend();
+  if (fits) std::rotate(std::prev(fitting.base()), fitting.base(), spares_.end());
   auto made = fits ? recycle() : make_new(capacity);
   if (!made && made.error().code == Code::full && !spares_.empty()) {
     TRY_VOID(sweep());
@@ -138,7 +140,7 @@ Result<void> Segments::prepare(std::uint32_t capacity) {
   return made;
 }
 
-Result<void> Segments::make_new(std::uint32_t capacity) {
+Result<void> Segments::check_space(std::uint64_t capacity) {
   if (bytes() + capacity > options_.bytes_max) {
     return fail(Code::full, options_.folder + " holds " + std::to_string(bytes()) +
                                 " bytes; another segment would exceed its limit of " +
@@ -147,26 +149,25 @@ Result<void> Segments::make_new(std::uint32_t capacity) {
   // A disk that is full is not filled to the brim with each try.  What is left to others lets
   // the tables be laid down, which is what frees the log.
   if (const auto free = disk_.bytes_free();
-      free && *free < std::uint64_t{capacity} + options_.left_to_others_bytes) {
+      free && *free < capacity + options_.left_to_others_bytes) {
     return fail(Code::full, "the disk has " + std::to_string(*free) +
                                 " bytes free, too few for a new segment of " +
                                 std::to_string(capacity) + " bytes plus a reserve of " +
                                 std::to_string(options_.left_to_others_bytes));
   }
+  return {};
+}
+
+Result<void> Segments::make_new(std::uint32_t capacity) {
+  TRY_VOID(check_space(capacity));
   const std::uint32_t number = next_number_++;
   const std::string raw = path(number, ".new");
-  const auto write_zeros = [&]() -> Result<void> {
+  const auto allocate = [&]() -> Result<void> {
     TRY(file, disk_.open(raw, io::Open::create));
-    const std::vector<Sector> zeros(round_up(std::min(capacity, zeros_at_once), sector_bytes) /
-                                    sector_bytes);
-    for (std::uint32_t at = 0; at < capacity;) {
-      const std::uint32_t length = std::min(capacity - at, zeros_at_once);
-      TRY_VOID(file->write_and_sync(at, std::as_bytes(std::span(zeros)).first(length)));
-      at += length;
-    }
-    return finish(std::move(file), raw, number, capacity);
+    TRY_VOID(file->truncate(capacity));
+    return finish(std::move(file), raw, number, capacity, 0);
   };
-  return or_litter(write_zeros(), raw, number);
+  return or_litter(allocate(), raw, number);
 }
 
 Result<void> Segments::recycle() {
@@ -176,7 +177,7 @@ Result<void> Segments::recycle() {
   const std::string raw = path(spare.number, ".spare");
   const auto write_head = [&]() -> Result<void> {
     TRY(file, disk_.open(raw, io::Open::existing));
-    return finish(std::move(file), raw, number, spare.capacity);
+    return finish(std::move(file), raw, number, spare.capacity, spare.written);
   };
   return or_litter(write_head(), raw, number);
 }
@@ -204,28 +205,31 @@ Result<void> Segments::sweep() {
 // The head is durable before the file has the name of a segment, and the name is durable
 // before anything is appended.
 Result<void> Segments::finish(std::unique_ptr<io::File> file, const std::string& raw,
-                              std::uint32_t number, std::uint32_t capacity) {
+                              std::uint32_t number, std::uint32_t capacity, std::uint32_t written) {
   const SegmentHead head{.number = number, .capacity = capacity, .stream_id = options_.stream_id};
   TRY_VOID(file->write_and_sync(0, as_bytes(encode_head(head))));
   TRY_VOID(disk_.rename(raw, path(number, ".segment")));
   TRY_VOID(disk_.sync_folder(options_.folder));
-  segments_.push_back(std::make_unique<Segment>(
-      Segment{.number = number, .capacity = capacity, .file = std::move(file)}));
+  segments_.push_back(std::make_unique<Segment>(Segment{
+      .number = number, .capacity = capacity, .file = std::move(file), .written = written}));
   return {};
 }
 
 // Oldest first, and durably: were the name of a later one to go before it, recovery would
 // miss that one.
-Result<void> Segments::retire_oldest() {
+Result<void> Segments::retire_oldest(std::optional<Instant> surplus_until) {
   CHECK(in_use_ > 1);
   const Segment& oldest = *segments_.front();
   CHECK(oldest.readers == 0);
   const std::uint32_t number = oldest.number;
   const std::string name = path(number, ".segment");
-  const Spare spare{.number = number, .capacity = oldest.capacity};
+  const Spare spare{.number = number,
+                    .capacity = oldest.capacity,
+                    .written = oldest.written,
+                    .expires = surplus_until.value_or(Instant())};
   // One of each size: the first segments are smaller, and fit nobody who wants a whole one.
-  const bool worth_keeping =
-      std::ranges::find(spares_, spare.capacity, &Spare::capacity) == spares_.end();
+  const bool worth_keeping = surplus_until || std::ranges::find(spares_, spare.capacity,
+                                                                &Spare::capacity) == spares_.end();
   auto gone = worth_keeping ? disk_.rename(name, path(number, ".spare")) : disk_.remove(name);
   // Not there: a call before this one failed after it had its effect.
   if (!gone && gone.error().code != Code::not_found) return gone;
@@ -234,6 +238,35 @@ Result<void> Segments::retire_oldest() {
   --in_use_;
   if (gone && worth_keeping) spares_.push_back(spare);
   return {};
+}
+
+auto Segments::first_to_expire(std::uint32_t kept_capacity) const
+    -> std::vector<Spare>::const_iterator {
+  for (auto spare = spares_.begin(); spare != spares_.end(); ++spare) {
+    if (spare->capacity > kept_capacity) return spare;
+    const auto later =
+        std::ranges::find(std::next(spare), spares_.end(), spare->capacity, &Spare::capacity);
+    if (later != spares_.end()) return spare;
+  }
+  return spares_.end();
+}
+
+std::optional<Instant> Segments::next_expiry(std::uint32_t kept_capacity) const {
+  const auto spare = first_to_expire(kept_capacity);
+  return spare == spares_.end() ? std::nullopt : std::optional(spare->expires);
+}
+
+// The removal need not be durable: a spare that returns after a crash is a spare again.
+Result<void> Segments::remove_expired(std::uint32_t kept_capacity) {
+  const auto spare = first_to_expire(kept_capacity);
+  CHECK(spare != spares_.end());
+  const std::string name = path(spare->number, ".spare");
+  // A removal that fails may have had its effect, so the file is not offered for recycling again.
+  spares_.erase(spare);
+  auto removed = disk_.remove(name);
+  if (removed || removed.error().code == Code::not_found) return {};
+  litter_.push_back(name);
+  return removed;
 }
 
 std::string Segments::path(std::uint32_t number, std::string_view ending) const {

@@ -11,8 +11,9 @@
 //     in use               have frames, or the one before names them as its next
 //     ready                head written, file and name synced, nothing appended yet
 //
-// What is appended goes only where a file stands ready, zeroed or recycled, so a disk that
-// is full is met here, in the background, and never by a frame that was taken.
+// What is appended goes only where a file stands ready, allocated or recycled, so a disk that
+// is full is met here, in the background, and never by a frame that was taken. A new file is
+// allocated but not filled, which would write every byte of a growing log twice.
 //
 // One fiber at a time prepares and retires; taking a ready segment never parks.
 #pragma once
@@ -20,10 +21,12 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "engine/base/result.h"
+#include "engine/base/time.h"
 #include "engine/io/disk.h"
 #include "engine/wal/frame.h"
 
@@ -34,6 +37,9 @@ struct Segment {
   std::uint32_t capacity = 0;  // bytes of the file
   std::unique_ptr<io::File> file;
   std::uint32_t readers = 0;  // fibers that read it now: not to be retired
+  // The file is known to have been written up to here, by this segment or an earlier one. It is a
+  // hint: behind it, a sync may also have to update the file system's metadata.
+  std::uint32_t written = 0;
 };
 
 struct SegmentsOptions {
@@ -67,22 +73,32 @@ class Segments {
 
   // Makes one more ready.  Error: full, when the disk is or bytes_max is reached.
   Result<void> prepare(std::uint32_t capacity);
-  // The oldest in use, not the current one, is wanted no more.
-  Result<void> retire_oldest();
+  // Checks whether a new file of this size could be made. Parks. Error: full.
+  Result<void> check_space(std::uint64_t capacity);
+  // The oldest in use, not the current one, is wanted no more. Its file is kept as a spare if it is
+  // the only spare of its size. With `surplus_until` it is kept in any case, until then.
+  Result<void> retire_oldest(std::optional<Instant> surplus_until = std::nullopt);
+  // When the first spare expires. The last spare of the size `kept_capacity` or less never does.
+  std::optional<Instant> next_expiry(std::uint32_t kept_capacity) const;
+  // Deletes that spare. Precondition: there is one.
+  Result<void> remove_expired(std::uint32_t kept_capacity);
   std::string path_of(std::uint32_t number) const { return path(number, ".segment"); }
 
  private:
   struct Spare {
     std::uint32_t number = 0;  // in its name
     std::uint32_t capacity = 0;
+    std::uint32_t written = 0;  // see Segment
+    Instant expires = {};
   };
 
+  std::vector<Spare>::const_iterator first_to_expire(std::uint32_t kept_capacity) const;
   Result<void> make_folders();
   Result<void> load_segment(const std::string& name, std::uint32_t number);
   Result<void> make_new(std::uint32_t capacity);
   Result<void> recycle();
   Result<void> finish(std::unique_ptr<io::File> file, const std::string& raw, std::uint32_t number,
-                      std::uint32_t capacity);
+                      std::uint32_t capacity, std::uint32_t written);
   Result<void> or_litter(Result<void> made, const std::string& raw, std::uint32_t number);
   Result<void> sweep();
   std::string path(std::uint32_t number, std::string_view ending) const;
@@ -91,7 +107,7 @@ class Segments {
   const SegmentsOptions options_;
   std::deque<std::unique_ptr<Segment>> segments_;
   std::size_t in_use_ = 0;
-  std::vector<Spare> spares_;
+  std::vector<Spare> spares_;        // oldest first
   std::vector<std::string> litter_;  // what a failed prepare() may have left
   std::uint32_t next_number_ = 1;
 };

@@ -26,6 +26,9 @@ Options in_whole_sectors(Options options) {
   options.segment_bytes = round_up(options.segment_bytes, sector_bytes);
   options.first_segment_bytes =
       std::min(round_up(options.first_segment_bytes, sector_bytes), options.segment_bytes);
+  // Memory is allocated and evicted in blocks of one batch.
+  options.batch_bytes_max = static_cast<std::uint32_t>(std::min<std::uint64_t>(
+      options.batch_bytes_max, std::max<std::uint64_t>(options.memory_bytes / 4, 1 << 20)));
   return options;
 }
 
@@ -68,6 +71,7 @@ Result<void> Wal::start() {
     recovered_ = recovered;
   }
   head_ = durable_ = recovered_.head;
+  segment_begun_ = whole_until_ = fibers_.now();
   if (!segments_.has_ready() && bytes_left(0) < 2 * held_back(Admission::ordinary)) {
     // Who opens us seals and announces at once, and should not have to wait for it.
     auto prepared = segments_.prepare(options_.first_segment_bytes);
@@ -136,12 +140,14 @@ Result<void> Wal::admit(std::size_t bytes, Admission admission) const {
     return fail(Code::retry_later,
                 std::to_string(unsynced_bytes_) + " bytes are already waiting for a disk sync");
   }
+  if (wanted > options_.first_segment_bytes / 4) want_whole_segments();
   if (!fits_here(wanted) && !fits_in_a_ready_one(wanted)) return no_room();
   if (bytes_left(wanted) < std::uint64_t{wanted} + held_back(admission)) return no_room();
   return {};
 }
 
 std::unexpected<Error> Wal::no_room() const {
+  want_whole_segments();
   if (!no_next_) return fail(Code::retry_later, "the next segment is still being created");
   if (no_next_->code == Code::full) return fail(Code::full, no_next_->detail);
   return fail(Code::retry_later, "cannot create the next segment: " + no_next_->detail);
@@ -178,7 +184,9 @@ std::uint64_t Wal::bytes_left(std::uint32_t wanted) const {
 }
 
 std::uint32_t Wal::held_back(Admission admission) const {
-  const std::uint32_t eighth = segments_.at(segments_.in_use() - 1).capacity / 8;
+  // A reserve that the next segment cannot hold would keep the current one from ever ending.
+  const std::uint32_t eighth =
+      std::min(segments_.at(segments_.in_use() - 1).capacity, next_capacity()) / 8;
   const std::uint32_t last = std::min(options_.last_reserve_bytes, eighth);
   // What stands ready has room for that, as it begins with it.
   const std::uint32_t to_tell = segments_.has_ready() ? 0 : bytes_to_tell();
@@ -285,6 +293,7 @@ void Wal::roll() {
   const std::uint32_t next = segments_.next_ready().number;
   put_here({.kind = Kind::end, .offset = Offset(next)});
   close_batch(batches_.back());
+  note_segment_ended();
   segments_.take_ready();
   head_ = position_of(next, segment_head_bytes);
   house_.notify_all();

@@ -32,7 +32,7 @@
 //
 // Read   frame.h     bytes on disk, and why an old frame never verifies
 //        recovery.h  torn tail or rot
-//        segments.h  files, recycled
+//        segments.h  files, recycled; sizing.cpp chooses their size
 //        loglets.h   the index
 #pragma once
 
@@ -67,11 +67,13 @@ struct Options {
   std::uint64_t stream_id = 0;  // random, from the storage marker: seeds every check
 
   std::uint32_t segment_bytes = 64 << 20;
-  // Of a new stream, which should start at once, and of a disk with no room for a whole one.  As
-  // much of the disk is left to others.
+  // Of a stream that is written slowly, and of a disk with no room for a whole one.  As much of the
+  // disk is left to others.
   std::uint32_t first_segment_bytes = 4 << 20;
   std::uint64_t bytes_max = std::uint64_t{256} << 30;  // on disk
-  std::uint32_t batch_bytes_max = 1 << 20;             // a larger record makes a batch of its own
+  // A larger record makes a batch of its own. Above 1 MiB, a quarter of `memory_bytes` is the
+  // limit.
+  std::uint32_t batch_bytes_max = 4 << 20;
   // Gathered and in flight; or half of it and one record that is larger than that.
   std::uint32_t unsynced_bytes_max = 16 << 20;
   std::uint64_t memory_bytes = 16 << 20;        // of the newest frames
@@ -88,6 +90,10 @@ struct Options {
   Duration retry_prepare = std::chrono::milliseconds(250);
   Duration retry_prepare_max = std::chrono::seconds(2);
   std::function<void()> became_full;  // called in the turn in which is_full() begins; may be empty
+  // From this many bytes a second on, segments are whole instead of small. With 0 they always are.
+  std::uint64_t whole_segments_from_rate = 16 << 20;
+  // For this long after a burst, new segments are whole and all retired files are kept for reuse.
+  Duration burst_memory = std::chrono::seconds(5);
 };
 
 // A segment has room for the largest record and for what is held back from it.
@@ -174,6 +180,8 @@ class Wal {
   bool holds(LogletId loglet, Offset offset) const {
     return loglets_.place_of(loglet, offset).segment != 0;
   }
+  // Where the record's frame is. Segment 0 means that it is not here.
+  Place place_of(LogletId loglet, Offset offset) const { return loglets_.place_of(loglet, offset); }
   // The offsets of [first, last] that are here, durably.
   IntervalSet held(LogletId loglet, Offset first, Offset last) const;
   std::uint32_t record_bytes_max() const { return record_bytes_max_of(options_.segment_bytes); }
@@ -245,6 +253,7 @@ class Wal {
   // --- flushing (flush.cpp) ---
   void flush_forever();
   Result<void> flush_one();
+  Result<void> zero_ahead(std::uint32_t batch_bytes);
   void tell(const std::vector<Touched>& touched);
   void fail_safe(const Error& why);
 
@@ -257,12 +266,19 @@ class Wal {
   void tell_all();
   Result<void> tell_if_dropped(LogletId loglet);
 
+  // --- the size of the next segment (sizing.cpp) ---
+  bool wants_whole_segments() const;
+  void want_whole_segments() const;
+  std::uint32_t next_capacity() const;
+  bool next_is_ready() const;
+  void note_segment_ended();
+
   // --- keeping house (housekeeping.cpp) ---
   void keep_house_forever();
   void rest_after_opening();
   Result<void> keep_house();
   bool house_has_work(bool went_well) const;
-  bool full_one_is_ready() const;
+  Instant next_spare_expiry() const;
   bool may_retire_oldest() const { return oldest_is_dead() && (!has_put_off_ || can_tell()); }
   Result<void> retire_oldest();
   Result<void> move_survivors();
@@ -279,6 +295,7 @@ class Wal {
   bool worth_rolling() const;
   void begin_next();
   bool worth_moving() const;
+  bool oldest_are_nearly_dead() const;
 
   io::Disk& disk_;
   io::Fibers& fibers_;
@@ -303,12 +320,15 @@ class Wal {
   std::optional<Error> failure_;
   std::optional<Error> no_next_;  // why the next segment could not be made
   Duration prepare_pause_{};      // before that is tried again
+  Instant segment_begun_;
+  // admit() changes nothing that is stored, but a record that it sees may call for a whole segment.
+  mutable Instant whole_until_;
   bool stopping_ = false;
 
   std::map<LogletId, Listener*> listeners_;
-  io::Event work_;          // for the flusher
-  io::Event house_;         // for the housekeeper
-  io::Event durable_grew_;  // or failed
+  io::Event work_;           // for the flusher
+  mutable io::Event house_;  // for the housekeeper
+  io::Event durable_grew_;   // or failed
   std::uint32_t waiting_ = 0;
   io::Group group_;
 };

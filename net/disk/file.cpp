@@ -58,6 +58,17 @@ bool is_of_whole_lines(std::uint64_t at, std::span<const std::byte> bytes) {
 
 int errno_of(int result) { return result == 0 ? 0 : errno; }
 
+// A file that grows gets its blocks now, so that no later write within it meets a full disk.
+int resize(int file, ::off_t size) {
+  struct stat facts = {};
+  if (::fstat(file, &facts) != 0) return errno;
+  if (size <= facts.st_size) return errno_of(::ftruncate(file, size));
+  int error = EINTR;
+  while (error == EINTR) error = ::posix_fallocate(file, facts.st_size, size - facts.st_size);
+  // ZFS and some C libraries cannot reserve blocks.
+  return error == EOPNOTSUPP || error == EINVAL ? errno_of(::ftruncate(file, size)) : error;
+}
+
 }  // namespace
 
 // Closing the last handle of a removed file frees its blocks, which takes a while.
@@ -128,7 +139,7 @@ Result<std::uint64_t> FolderFile::size() {
 
 Result<void> FolderFile::truncate(std::uint64_t size) {
   int error = 0;
-  others_.run([&] { error = errno_of(::ftruncate(file_.get(), static_cast<::off_t>(size))); });
+  others_.run([&] { error = resize(file_.get(), static_cast<::off_t>(size)); });
   if (error != 0) return failed("truncating", error);
   return {};
 }

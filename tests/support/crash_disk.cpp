@@ -50,6 +50,7 @@ class CrashFile final : public io::File {
   Result<std::uint64_t> size() override { return content_->now.size(); }
   Result<void> truncate(std::uint64_t size) override {
     disk_.pause();
+    if (size > content_->now.size()) TRY_VOID(disk_.room_for(size - content_->now.size()));
     if (!disk_.effect()) disk_.never_return();
     CrashDisk::Write write{.truncate_to = size};
     CrashDisk::apply(write, content_->now);

@@ -1,0 +1,45 @@
+// Chooses the size of the next segment.
+//
+// Small segments keep an idle node small and a start short, because a start reads every segment in
+// use to its end. The next segment is whole instead when
+//
+//     the last one filled quickly        preparing a segment takes several syncs
+//     a record is large or found no space
+//     much of the log is live            each segment holds file descriptors
+//     the disk is nearly full            is_full() means that no whole segment fits
+#include <chrono>
+
+#include "engine/wal/wal.h"
+
+namespace perdure::wal {
+
+bool Wal::wants_whole_segments() const {
+  return fibers_.now() < whole_until_ || no_next_ || options_.whole_segments_from_rate == 0;
+}
+
+void Wal::want_whole_segments() const {
+  if (!wants_whole_segments()) house_.notify_all();
+  whole_until_ = fibers_.now() + options_.burst_memory;
+}
+
+std::uint32_t Wal::next_capacity() const {
+  return wants_whole_segments() ? options_.segment_bytes : options_.first_segment_bytes;
+}
+
+bool Wal::next_is_ready() const {
+  for (std::size_t i = segments_.in_use(); i < segments_.all(); ++i) {
+    if (segments_.at(i).capacity >= next_capacity()) return true;
+  }
+  return false;
+}
+
+void Wal::note_segment_ended() {
+  const auto lasted =
+      std::chrono::duration_cast<std::chrono::milliseconds>(fibers_.now() - segment_begun_);
+  segment_begun_ = fibers_.now();
+  const std::uint64_t rate =
+      std::uint64_t{byte_of(head_)} * 1000 / static_cast<std::uint64_t>(lasted.count() + 1);
+  if (rate >= options_.whole_segments_from_rate) want_whole_segments();
+}
+
+}  // namespace perdure::wal
