@@ -1,5 +1,7 @@
 #include "engine/processor/leader.h"
 
+#include <utility>
+
 #include "engine/base/match.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
@@ -25,7 +27,8 @@ Leader::Leader(const Parts& parts, const tables::PartitionRow& row, Failed faile
       outbox_(parts.world, parts.store, parts.proposer, parts.outbound, parts.partition,
               row.outbox_head, row.outbox_next, bounds_),
       expiry_(parts.world, parts.store, parts.proposer, bounds_),
-      indexer_(parts.world, parts.store, parts.proposer, bounds_, row) {}
+      indexer_(parts.world, parts.store, parts.proposer, bounds_, row),
+      likely_running_(parts.likely_running) {}
 
 Leader::~Leader() { CHECK(fibers_.size() == 0); }
 
@@ -51,6 +54,7 @@ void Leader::guard(std::string_view name, std::function<Result<void>()> service)
 // What is running by the rows; what changes meanwhile is told by follow(), and being
 // started twice does not matter.
 Result<void> Leader::derive() {
+  TRY_VOID(start_likely_running());
   const tables::KeyRange all = tables::all_of(tables::Kind::live);
   std::string from = all.from;
   while (true) {
@@ -67,6 +71,15 @@ Result<void> Leader::derive() {
     }
     TRY_VOID(world_.fibers.sleep_until(world_.fibers.now() + busy_pause));
   }
+}
+
+Result<void> Leader::start_likely_running() {
+  for (const wire::InvocationId& id : std::exchange(likely_running_, {})) {
+    const Result<bool> runs = reader_.runs(id);
+    if (!runs && runs.error().code != Code::retry_later) return std::unexpected(runs.error());
+    if (runs.value_or(false)) handlers_.start(partition_, id);
+  }
+  return {};
 }
 
 // One trip for the locks of all of them; rows that changed since the scan are looked at anew.

@@ -44,6 +44,9 @@ class Leader {
     Proposer& proposer;
     Reader& reader;
     Bounds bounds = {};
+    // Started before the scan of `live`, which is long if many invocations are scheduled or
+    // suspended. It is only a hint: each is checked against its row, and the scan finds the others.
+    std::set<wire::InvocationId> likely_running = {};
   };
   using Failed = std::function<void(const Error&)>;
   Leader(const Parts& parts, const tables::PartitionRow& row, Failed failed);
@@ -62,6 +65,7 @@ class Leader {
   void tell(const Change& change);
   void completed(const Completed& change);
   Result<void> derive();  // starts what the rows say is running
+  Result<void> start_likely_running();
   Result<void> start_running(const tables::Scan::Rows& rows);
   void guard(std::string_view name, std::function<Result<void>()> service);
 
@@ -78,6 +82,7 @@ class Leader {
   Expiry expiry_;
   Indexer indexer_;
   std::multimap<wire::InvocationId, Waiting*> waiting_;
+  std::set<wire::InvocationId> likely_running_;
   std::optional<std::set<wire::InvocationId>> touched_;  // while deriving: rows not as scanned
 };
 
