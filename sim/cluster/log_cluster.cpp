@@ -34,6 +34,9 @@ wal::Options draw_wal(Dice dice) {
   options.read_window_bytes = 4 << 10;
   options.read_windows = 2;
   options.retry_prepare = milliseconds(50);
+  // Within the workload's range of rates, so that small and whole segments alternate.
+  options.whole_segments_from_rate = dice.below(4) == 0 ? 0 : (2u << 10) << dice.below(8);
+  options.burst_memory = milliseconds(50 << dice.below(8));
   return options;
 }
 

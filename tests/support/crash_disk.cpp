@@ -66,6 +66,7 @@ class CrashFile final : public io::File {
     }
     const bool goes_on = disk_.effect();
     std::string copy(reinterpret_cast<const char*>(bytes.data()), bytes.size());
+    disk_.bytes_written_ += bytes.size();
     if (!goes_on) copy.resize(disk_.below(copy.size() + 1));
     CrashDisk::Write write{.at = at, .bytes = std::move(copy)};
     CrashDisk::apply(write, content_->now);

@@ -59,6 +59,7 @@ class CrashDisk final : public perdure::io::Disk {
   std::uint64_t effects() const { return effects_; }
   std::uint64_t syncs() const { return syncs_; }
   std::uint64_t files_made() const { return files_made_; }
+  std::uint64_t bytes_written() const { return bytes_written_; }
   std::vector<std::string> paths() const;
   std::string bytes(const std::string& path) const;
   std::uint64_t used() const;
@@ -91,6 +92,7 @@ class CrashDisk final : public perdure::io::Disk {
   std::vector<Names> unsynced_;  // after each change since the last sync_folder()
   Names durable_names_;
   std::uint64_t effects_ = 0, crash_at_ = UINT64_MAX, syncs_ = 0, files_made_ = 0;
+  std::uint64_t bytes_written_ = 0;
   bool crashed_ = false;
   std::uint32_t syncs_to_fail_ = 0, reads_to_fail_ = 0;
   std::optional<std::uint64_t> limit_;

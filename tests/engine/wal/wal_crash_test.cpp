@@ -52,6 +52,9 @@ class Story {
     options.batch_bytes_max = 1 << 10 << random() % 4;
     options.memory_bytes = 4 << 10 << random() % 4;
     options.read_window_bytes = 512u << random() % 4;
+    // Small and whole segments alternate, and spares expire, within one life.
+    options.whole_segments_from_rate = random() % 3 * (4 << 20);
+    options.burst_memory = microseconds(200 << random() % 6);
     return options;
   }
   std::uint64_t below(std::uint64_t n) { return random_() % n; }

@@ -29,7 +29,8 @@ inline Options tiny_options() {
           .unsynced_bytes_max = 16 << 10,
           .memory_bytes = 16 << 10,
           .read_window_bytes = 4 << 10,
-          .read_windows = 2};
+          .read_windows = 2,
+          .whole_segments_from_rate = 0};
 }
 
 class Heard final : public Listener {
