@@ -39,6 +39,16 @@ struct EraseRange {
 struct Run {
   std::vector<EraseRange> erase_ranges;
   std::vector<Change> changes;
+  // A hint that changes no result; empty: none. The rows from this key on are large, are written
+  // once, and their keys ascend from run to run.
+  std::string appended_from = {};
+};
+
+// The checksum is hash64() of each piece of `piece_bytes`, seeded with that of the piece before.
+struct FileDigest {
+  static constexpr std::size_t piece_bytes = 1 << 20;
+  std::uint64_t size = 0;
+  std::uint64_t checksum = 0;
 };
 
 enum class Peek { value, absent, unknown };  // unknown: only the disk can tell
@@ -69,6 +79,10 @@ class Family {
   virtual bool is_final(std::string_view exported_file) const {
     (void)exported_file;
     return false;
+  }
+  // Of such a file, if the family computed it while it wrote the file. Never parks.
+  virtual std::optional<FileDigest> digest_of(std::string_view /*exported_file*/) const {
+    return std::nullopt;
   }
   // The files that hold the family now. A family that is kept in memory has none.
   virtual Result<std::vector<std::string>> files() { return std::vector<std::string>(); }

@@ -74,10 +74,13 @@ class RocksFamily : public io::Family {
     });
   }
   Result<void> ingest(io::Run run) override {
-    return may_pass(away(offload_, [&]() -> Result<void> {
+    Core::Digests digests;
+    Result<void> done = away(offload_, [&]() -> Result<void> {
       TRY(handle, made());
-      return core_.ingest(handle, run);
-    }));
+      return core_.ingest(handle, run, &digests);
+    });
+    digests_ = std::move(digests);
+    return may_pass(std::move(done));
   }
   Result<void> export_to(std::string_view folder) override {
     return may_pass(away(offload_, [&]() -> Result<void> {
@@ -88,6 +91,10 @@ class RocksFamily : public io::Family {
   // They are numbered, all families together, and the numbers only grow.
   bool is_final(std::string_view exported_file) const override {
     return exported_file.ends_with(".sst");
+  }
+  std::optional<io::FileDigest> digest_of(std::string_view exported_file) const override {
+    const auto found = digests_.find(std::string(exported_file));
+    return found == digests_.end() ? std::nullopt : std::optional(found->second);
   }
   Result<std::vector<std::string>> files() override {
     const Core::Handle handle = this->handle();
@@ -134,6 +141,7 @@ class RocksFamily : public io::Family {
   Core& core_;
   const std::string name_;
   Cursors cursors_{offload_, core_};
+  Core::Digests digests_;          // of the last run
   SpinLock lock_;                  // handle_: set elsewhere, while the loop peeks
   Core::Handle handle_ = nullptr;  // null: it has never held anything
 };

@@ -3,7 +3,6 @@
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 #include <rocksdb/file_system.h>
-#include <rocksdb/sst_file_writer.h>
 #include <rocksdb/utilities/checkpoint.h>
 
 #include <algorithm>
@@ -11,6 +10,7 @@
 
 #include "engine/rocks/core.h"
 #include "engine/rocks/manifest.h"
+#include "engine/rocks/run_writer.h"
 
 namespace perdure::rocks {
 
@@ -31,13 +31,14 @@ std::string Core::run_path() {
   return runs_folder_ + "/" + std::to_string(runs_++);
 }
 
-Result<void> Core::ingest(Handle family, const io::Run& run) {
+Result<void> Core::ingest(Handle family, const io::Run& run, Digests* digests) {
   if (run.changes.empty() && run.erase_ranges.empty()) return {};
   TRY_VOID(resume_if_broken());
   TRY_VOID(tell_of_rot(family));
-  const std::string name = run_path();
-  std::vector<std::string> files;
-  Result<void> done = write_run(name, run, files);
+  RunWriter writer(*db_, family, run, options_.file_bytes);
+  Result<void> done = writer.write({*database_options_, *family_options_}, run_path());
+  const std::vector<std::string>& files = writer.paths();
+  if (files.empty()) return done;  // the run only erases appended keys that were never stored
   const bool much = done && erases_much(family, run);
   // Compaction rests until the files are gone: drop_files() relies on the run's range
   // tombstones lying in a file that it does not drop.
@@ -47,48 +48,14 @@ Result<void> Core::ingest(Handle family, const io::Run& run) {
   if (much) db_->ContinueBackgroundWork().PermitUncheckedError();
   if (!done) {
     for (const std::string& file : files) env_->DeleteFile(file).PermitUncheckedError();
+    return done;
   }
-  return done;
+  if (digests != nullptr) *digests = writer.digests();
+  writer.tidy_up();
+  return {};
 }
 
-// Sorted files, synced: the ranges in one, which spans no more than they do, the rows in
-// another.  They are linked in by one record, and the later has the higher sequence
-// number: so the ranges count first.
-Result<void> Core::write_run(const std::string& name, const io::Run& run,
-                             std::vector<std::string>& files) {
-  const rocksdb::Options options(*database_options_, *family_options_);
-  const auto write = [&](std::string path, auto fill) -> Result<void> {
-    files.push_back(std::move(path));
-    rocksdb::SstFileWriter writer(rocksdb::EnvOptions(options), options, nullptr,
-                                  /*invalidate_page_cache=*/false);
-    Status status = writer.Open(files.back());
-    if (status.ok()) status = fill(writer);
-    if (status.ok()) status = writer.Finish();
-    if (!status.ok()) return std::unexpected(error_of(status, "cannot write an SST file"));
-    return {};
-  };
-  if (!run.erase_ranges.empty()) {
-    TRY_VOID(write(name + "-ranges.sst", [&](rocksdb::SstFileWriter& writer) {
-      Status status;
-      for (const io::EraseRange& range : run.erase_ranges) {
-        if (status.ok()) status = writer.Delete(slice_of(range.from));  // no file without a row
-        if (status.ok()) status = writer.DeleteRange(slice_of(range.from), slice_of(range.to));
-      }
-      return status;
-    }));
-  }
-  if (run.changes.empty()) return {};
-  return write(name + "-rows.sst", [&](rocksdb::SstFileWriter& writer) {
-    Status status;
-    for (const io::Change& change : run.changes) {
-      if (!status.ok()) break;
-      status = change.value ? writer.Put(slice_of(change.key), slice_of(*change.value))
-                            : writer.Delete(slice_of(change.key));
-    }
-    return status;
-  });
-}
-
+// One MANIFEST record adds all files. Where two overlap, the later has the higher sequence number.
 Result<void> Core::link_run(Handle family, const std::vector<std::string>& files) {
   rocksdb::IngestExternalFileOptions options;
   options.move_files = true;
@@ -154,7 +121,10 @@ Result<void> Core::settle_tombstones(Handle family) {
     for (const auto& [first, last] : spans) {
       rocksdb::CompactRangeOptions options;
       options.exclusive_manual_compaction = false;
-      options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
+      // The first attempt spares the files that it has just written a second rewrite.
+      options.bottommost_level_compaction =
+          attempt == 0 ? rocksdb::BottommostLevelCompaction::kForceOptimized
+                       : rocksdb::BottommostLevelCompaction::kForce;
       const rocksdb::Slice from(first), to(last);
       const Status status = db_->CompactRange(options, family, &from, &to);
       if (!status.ok()) return std::unexpected(error_of(status, "cannot compact deleted ranges"));

@@ -11,7 +11,7 @@ namespace perdure::tables {
 
 namespace {
 
-constexpr std::size_t piece_bytes = 1 << 20;
+constexpr std::size_t piece_bytes = io::FileDigest::piece_bytes;
 constexpr std::size_t checksum_bytes = sizeof(std::uint64_t);
 
 std::string padded(std::uint64_t number) {
@@ -166,6 +166,9 @@ Result<std::vector<SnapshotFile>> Snapshots::look_at_new(const io::Family& famil
   for (std::string& name : names) {
     if (const auto known = final_.find(name); known != final_.end()) {
       files.push_back(known->second);
+    } else if (const std::optional<io::FileDigest> digest = family.digest_of(name)) {
+      files.push_back(
+          {.name = std::move(name), .size = digest->size, .checksum = digest->checksum});
     } else {
       TRY(file, look_at(rows, std::move(name)));
       files.push_back(std::move(file));

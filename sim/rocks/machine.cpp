@@ -85,6 +85,9 @@ class RocksMachine::TimedFamily final : public io::Family {
   bool is_final(std::string_view exported_file) const override {
     return family_->is_final(exported_file);
   }
+  std::optional<io::FileDigest> digest_of(std::string_view exported_file) const override {
+    return family_->digest_of(exported_file);
+  }
   Result<std::vector<std::string>> files() override { return family_->files(); }
   Result<std::uint64_t> verify_file(std::string_view name) override {
     return family_->verify_file(name);
