@@ -21,6 +21,9 @@ struct Bounds {
   std::size_t index_tail_bytes = 24u << 10;  // then it is sealed: about 256 invocations
   std::size_t index_fill_sorted = 65'536;    // rows that the back-fill sorts by time together
   std::size_t index_fill_batch = 256;        // ids, by one record
+  // From this size on, a journal entry's payload gets a row of its own (tables/payloads.h). The
+  // leader announces it, so that all replicas use the same.
+  std::size_t payload_bytes_min = 2u << 10;
 };
 
 }  // namespace perdure::processor

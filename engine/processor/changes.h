@@ -21,7 +21,7 @@ struct Run {  // an attempt is due: it has just begun, or goes on
 struct Stored {  // its journal grew by these frames, commands and notifications alike
   wire::InvocationId id;
   std::uint32_t first = 0;  // number of the first; the input is 0
-  std::string frames;
+  std::string frames;       // of a large Output, only a reference (tables/payloads.h)
 };
 struct Stopped {  // no attempt may go on: it ended, suspended, or was paused
   wire::InvocationId id;

@@ -6,7 +6,9 @@
 #include "engine/processor/future.h"
 #include "engine/processor/history.h"
 #include "engine/processor/indexing.h"
+#include "engine/processor/payloads.h"
 #include "engine/processor/state_version.h"
+#include "engine/tables/payloads.h"
 
 namespace perdure::processor {
 namespace {
@@ -153,6 +155,7 @@ wire::Outcome Context::outcome_of(const wire::InvocationId& id, const tables::En
   const std::string* bytes =
       store.get(tables::completed_key(tables::bucket_of(ended.kept_until), id));
   if (!bytes) return not_found();
+  if (ended.output_payload != 0) return read_output_payload(*this, ended.output_payload);
   return row_of<tables::CompletedRow>(*bytes).invocation.output;
 }
 
@@ -169,16 +172,30 @@ void Context::put_rows() {
 
 // --- journal --------------------------------------------------------------------------
 
-void Context::append_frame(Live& live, wire::MessageType type, std::string_view payload) {
+void Context::append_frame(Live& live, wire::MessageType type, std::string_view payload,
+                           std::string* buffer) {
   tables::JournalRow& journal = change(live).journal;
-  const tables::Key tail_key = tables::journal_tail_key(live.id);
-  std::string& tail = store.edit(tail_key);
-  wire::put_frame(tail, type, payload);
   if (!live.stored) {
     live.stored = changes.list.size();
     changes.list.push_back(Stored{.id = live.id, .first = journal.entries});
   }
-  wire::put_frame(std::get<Stored>(changes.list[*live.stored]).frames, type, payload);
+  std::string& stored = std::get<Stored>(changes.list[*live.stored]).frames;
+  const bool is_large = is_large_payload(*this, payload.size());
+  const bool is_large_output = is_large && type == wire::MessageType::output_command;
+  if (!is_large_output) wire::put_frame(stored, type, payload);
+  std::string reference;
+  if (is_large) {
+    put_large_frame(*this, live, reference, type,
+                    buffer != nullptr ? std::move(*buffer) : std::string(payload));
+  }
+  if (is_large_output) stored += reference;
+  const tables::Key tail_key = tables::journal_tail_key(live.id);
+  std::string& tail = store.edit(tail_key);
+  if (is_large) {
+    tail += reference;
+  } else {
+    wire::put_frame(tail, type, payload);
+  }
   journal.entries++;
   record_entry_time(*this, live);
   if (tail.size() < chunk_bytes) return;
@@ -195,7 +212,8 @@ void Context::append_command(Live& live, wire::MessageType type, std::string_vie
 
 void Context::notify(Live& live, wire::MessageType type, const wire::Notification& notification) {
   if (!note_presence(live.row.journal, notification, uses(wire::fresh_signals))) return;
-  append_frame(live, type, wire::encode(notification));
+  std::string payload = wire::encode(notification);
+  append_frame(live, type, payload, &payload);
   const auto* suspended = std::get_if<tables::Suspended>(&live.row.status);
   if (!suspended) return;
   if (settle(suspended->awaiting, live.row.journal) != Settled::open) resume(live);
@@ -217,8 +235,14 @@ void Context::drop_journal(const wire::InvocationId& id, std::uint32_t chunks) {
 // Its commands had their effects when they were first carried out: here they only count.
 void Context::take_journal(Live& live, const std::string& frames) {
   tables::InvocationRow& row = change(live);
+  std::string stored;
   std::string_view rest = frames;
   while (const auto frame = wire::next_frame(rest)) {
+    if (is_large_payload(*this, frame->payload.size())) {
+      put_large_frame(*this, live, stored, frame->header.type, std::string(frame->payload));
+    } else {
+      wire::put_frame(stored, frame->header.type, frame->payload);
+    }
     row.journal.entries++;
     record_entry_time(*this, live);
     if (wire::is_notification(frame->header.type)) {
@@ -228,12 +252,13 @@ void Context::take_journal(Live& live, const std::string& frames) {
     }
     row.journal.commands++;
     if (frame->header.type == wire::MessageType::output_command) {
-      row.output = row_of<wire::OutputCommand>(std::string(frame->payload)).result;
+      set_output(*this, live, row_of<wire::OutputCommand>(std::string(frame->payload)).result,
+                 frame->payload.size());
     }
   }
-  const bool is_long = frames.size() >= chunk_bytes;
-  if (is_long) store.put(tables::journal_chunk_key(live.id, row.journal.chunks++), frames);
-  store.put(tables::journal_tail_key(live.id), is_long ? std::string() : frames);
+  const bool is_long = stored.size() >= chunk_bytes;
+  if (is_long) store.put(tables::journal_chunk_key(live.id, row.journal.chunks++), stored);
+  store.put(tables::journal_tail_key(live.id), is_long ? std::string() : stored);
   if (is_long) move_times_to_chunk(*this, live);
 }
 
@@ -314,6 +339,7 @@ void Context::let_next_in(const tables::ObjectName& object) {
 
 void Context::finish(Live& live, wire::Outcome outcome, Keep wish) {
   tables::InvocationRow& row = change(live);
+  if (!std::holds_alternative<wire::Value>(outcome)) row.output_payload = 0;
   for (const auto& sleep : row.open_sleeps) {
     remove_timer({.due = sleep.due, .id = live.id, .completion_id = sleep.completion_id});
   }
@@ -331,6 +357,7 @@ void Context::finish(Live& live, wire::Outcome outcome, Keep wish) {
     keep(live, outcome, kept_until);
   } else {
     drop_journal(live.id, row.journal.chunks);
+    drop_payloads(*this, row);
     if (is_workflow_run(row.target)) clear_state(tables::object_of(live.id, row.target));
   }
   if (kept_until <= at) drop_events(*this, live.id, row.journal.events);
@@ -372,6 +399,7 @@ void Context::keep(Live& live, wire::Outcome& outcome, WallTime kept_until) {
   if (uses(wire::release_4)) {
     ended.index_block = add_to_index(*this, live.id, row, outcome, kept_until);
   }
+  retain_payloads(*this, row, ended);
   store.put(tables::ended_key(live.id), wire::encode(ended));
 
   tables::CompletedRow completed{
@@ -380,10 +408,11 @@ void Context::keep(Live& live, wire::Outcome& outcome, WallTime kept_until) {
   completed.invocation.waiters.clear();
   completed.invocation.open_calls.clear();
   completed.invocation.open_sleeps.clear();
-  completed.invocation.output = std::move(outcome);
+  const bool is_inline = ended.output_payload == 0;
+  completed.invocation.output = is_inline ? std::move(outcome) : wire::Value{};
   const tables::Bucket bucket = tables::bucket_of(kept_until);
   store.put(tables::completed_key(bucket, live.id), wire::encode(completed));
-  outcome = std::move(completed.invocation.output);
+  if (is_inline) outcome = std::move(completed.invocation.output);
   row = std::move(completed.invocation);
   changes.list.push_back(WillExpire{.bucket = bucket});
 }
@@ -401,6 +430,8 @@ void Context::forget(const wire::InvocationId& id, const tables::EndedRow& row) 
     remove_from_index(*this, id, row);
   }
   drop_events(*this, id, row.events);
+  purge_journal_payloads(*this, row);
+  purge_output_payload(*this, row);
   if (row.journal_until) {
     const tables::Bucket bucket = tables::bucket_of(*row.journal_until);
     if (at < tables::end_of(bucket)) {

@@ -35,6 +35,7 @@ struct Live {
   bool changed = false;
   tables::InvocationRow row;
   std::optional<std::size_t> stored;  // index in Changes::list of its Stored, once there is one
+  wire::Outcome large_output = {};    // the value in `row.output_payload`, if this record stored it
 };
 
 enum class Keep { as_retained, nothing };
@@ -105,7 +106,9 @@ class Context {
   std::optional<wire::Command> take_pending();
 
  private:
-  void append_frame(Live&, wire::MessageType, std::string_view payload);
+  // `buffer`, if it is not null, holds the payload and may be moved from.
+  void append_frame(Live&, wire::MessageType, std::string_view payload,
+                    std::string* buffer = nullptr);
   void leave_lock(Live&);
   void let_next_in(const tables::ObjectName&);
   void keep(Live&, wire::Outcome&, WallTime kept_until);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/io/clock.h"
+#include "engine/tables/payloads.h"
 #include "engine/tables/scan.h"
 
 namespace perdure::processor {
@@ -24,12 +25,16 @@ void Expiry::will_expire(tables::Bucket bucket) {
 
 // The earliest hour of each kind: those after it are found when it is swept.
 Result<void> Expiry::find_first() {
-  for (const auto kind : {tables::Kind::completed, tables::Kind::kept, tables::Kind::long_kept}) {
+  for (const auto kind : {tables::Kind::completed, tables::Kind::kept, tables::Kind::long_kept,
+                          tables::payload_expiry_kind}) {
     const tables::KeyRange all = tables::all_of(kind);
     TRY(scan, store_.scan(all.from, all.to));
     auto rows = scan->next(1);
     if (!rows) return std::unexpected(rows.error());
-    if (!rows->empty()) buckets_.insert(tables::in_bucket(rows->front().first).bucket);
+    if (rows->empty()) continue;
+    const std::string& key = rows->front().first;
+    buckets_.insert(kind == tables::payload_expiry_kind ? tables::bucket_in_payload_expiry(key)
+                                                        : tables::in_bucket(key).bucket);
   }
   return {};
 }
@@ -63,10 +68,32 @@ Result<void> Expiry::purge_all(tables::Kind kind, tables::Bucket bucket, bool jo
   return purge(std::move(next));
 }
 
+// Where all invocations have the same retention, an hour's payloads are a few long intervals.
+Result<void> Expiry::purge_payloads(tables::Bucket bucket) {
+  const tables::KeyRange range = tables::bucket_range(tables::payload_expiry_kind, bucket);
+  TRY(scan, store_.scan(range.from, range.to));
+  wire::Purge next{.payload_hour = bucket};
+  while (true) {
+    TRY(rows, scan->next(bounds_.scan_bytes));
+    if (rows.empty()) break;
+    for (const auto& [key, row] : rows) {
+      const std::uint64_t number = tables::payload_number_in(key);
+      const bool is_full = next.payloads.intervals().size() >= bounds_.purged;
+      if (is_full && !next.payloads.contains(number - 1)) {
+        TRY_VOID(purge(std::exchange(next, {.payload_hour = bucket})));
+      }
+      next.payloads.insert(number);
+    }
+  }
+  if (next.payloads.empty()) return {};
+  return purge(std::move(next));
+}
+
 Result<void> Expiry::sweep(tables::Bucket bucket) {
   TRY_VOID(purge_all(tables::Kind::completed, bucket, false));
   TRY_VOID(purge_all(tables::Kind::long_kept, bucket, true));
-  return purge({.hours_through = bucket});
+  TRY_VOID(purge({.hours_through = bucket}));
+  return purge_payloads(bucket);
 }
 
 Instant Expiry::next_wake() const {

@@ -2,7 +2,8 @@
 //
 // A leader's sweep of what is kept of completed invocations, an hour at a time: when an
 // hour of expiry is over, it names those of it whose small rows go one by one, and then
-// has the hour dropped whole (on_purge.cpp, docs/design/storage.md).
+// has the hour dropped whole (on_purge.cpp, docs/design/storage.md). The hour's large payloads
+// go last, as ranges of their numbers (payloads.h).
 //
 // Wakes when an hour ends that holds something; otherwise nothing runs.
 #pragma once
@@ -30,6 +31,7 @@ class Expiry {
   Result<void> find_first();
   Result<void> sweep(tables::Bucket);
   Result<void> purge_all(tables::Kind, tables::Bucket, bool journal_only);
+  Result<void> purge_payloads(tables::Bucket);
   Result<void> purge(wire::Purge);
   Instant next_wake() const;
 

@@ -13,6 +13,9 @@ void on(Context& context, const wire::AnnounceLeader& announce) {
   context.partition.incarnation = announce.incarnation;
   context.partition.self_mark = 0;
   context.partition.features = std::max(context.partition.features, announce.features);
+  if (context.uses(wire::release_5)) {
+    context.partition.payload_bytes_min = announce.payload_bytes_min;
+  }
   // Nothing has completed before the first record, so the index needs no back-fill.
   if (context.uses(wire::release_4) && context.partition.applied == Lsn(1)) {
     context.partition.is_indexed = true;

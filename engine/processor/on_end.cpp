@@ -1,5 +1,6 @@
 // End and Fail: the handler is done.
 #include "engine/processor/commands.h"
+#include "engine/processor/payloads.h"
 
 namespace perdure::processor {
 
@@ -7,7 +8,7 @@ namespace perdure::processor {
 void on(Context& context, const wire::End& end) {
   Live* live = context.attempted(end.id);
   if (!live) return;
-  wire::Outcome outcome = std::move(live->row.output);
+  wire::Outcome outcome = release_output(context, *live);
   if (outcome.index() == 0) {
     outcome = wire::Failure{.code = 500, .message = "the handler ended without an output"};
   }

@@ -3,6 +3,7 @@
 // not decode all the same changes nothing.
 #include "engine/processor/commands.h"
 #include "engine/processor/entries.h"
+#include "engine/processor/payloads.h"
 
 namespace perdure::processor {
 namespace {
@@ -24,9 +25,10 @@ void keep(Context& context, Live& live, const wire::Entry& entry) {
 }
 
 void take_output(Context& context, Live& live, const wire::Entry& entry) {
-  take<wire::OutputCommand>(context, live, entry, [&](const wire::OutputCommand& output) {
-    context.change(live).output = output.result;
-  });
+  Result<wire::OutputCommand> output = wire::decode<wire::OutputCommand>(entry.payload);
+  if (!output) return;
+  context.append_command(live, entry.type, entry.payload);
+  set_output(context, live, std::move(output->result), entry.payload.size());
 }
 
 void take_call(Context& context, Live& live, const wire::Entry& entry) {

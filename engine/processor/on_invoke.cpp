@@ -2,9 +2,11 @@
 // same name starts nothing, and its waiter is told what the first one brings, except that
 // a workflow runs once and says so.
 #include <algorithm>
+#include <array>
 
 #include "engine/processor/commands.h"
 #include "engine/processor/history.h"
+#include "engine/processor/payloads.h"
 
 namespace perdure::processor {
 namespace {
@@ -28,11 +30,29 @@ void answer(Context& context, const tables::EndedRow& ended, const wire::Invoke&
   context.respond(*invoke.waiter, as_result(context.outcome_of(invoke.id, ended)));
 }
 
-std::string input_frame(const wire::Invoke& invoke) {
+// The encoding of an InputCommand, with one copy of the input instead of two.
+std::string input_payload(const wire::Invoke& invoke) {
+  constexpr std::uint32_t value_field = 14, content_field = 1;
+  std::string payload = wire::encode(wire::InputCommand{.headers = invoke.headers});
+  const std::size_t size = invoke.input.size();
+  if (size == 0) return payload;
+  std::array<char, 24> prefix{};
+  const std::size_t value_size = 1 + wire::detail::varint_size(size) + size;
+  char* end = wire::detail::put_length(prefix.data(), value_field, value_size);
+  end = wire::detail::put_length(end, content_field, size);
+  payload.reserve(payload.size() + prefix.size() + size);
+  payload.append(prefix.data(), end).append(invoke.input);
+  return payload;
+}
+
+std::string input_frame(Context& context, Live& live, const wire::Invoke& invoke) {
+  std::string payload = input_payload(invoke);
   std::string frame;
-  wire::put_message(
-      frame, wire::MessageType::input_command,
-      wire::InputCommand{.headers = invoke.headers, .value = {.content = invoke.input}});
+  if (is_large_payload(context, payload.size())) {
+    put_large_frame(context, live, frame, wire::MessageType::input_command, std::move(payload));
+  } else {
+    wire::put_frame(frame, wire::MessageType::input_command, payload);
+  }
   return frame;
 }
 
@@ -61,7 +81,7 @@ void begin(Context& context, const wire::Invoke& invoke) {
   } else {
     row.journal.entries = 1;
     row.journal.commands = 1;
-    context.store.put(tables::journal_tail_key(invoke.id), input_frame(invoke));
+    context.store.put(tables::journal_tail_key(invoke.id), input_frame(context, live, invoke));
     record_entry_time(context, live);
   }
   context.changes.began = true;

@@ -9,6 +9,7 @@
 #include "engine/processor/commands.h"
 #include "engine/processor/history.h"
 #include "engine/processor/indexing.h"
+#include "engine/processor/payloads.h"
 
 namespace perdure::processor {
 namespace {
@@ -23,6 +24,8 @@ void purge_journal(Context& context, const wire::InvocationId& id, tables::Ended
   }
   if (ended.events > 0) context.store.erase(tables::long_kept_key(bucket, id));
   drop_events(context, id, std::exchange(ended.events, 0));
+  purge_journal_payloads(context, ended);
+  ended.payloads.clear();
   ended.journal_until.reset();
   ended.chunks = 0;
   context.store.put(tables::ended_key(id), wire::encode(ended));
@@ -57,6 +60,7 @@ void on(Context& context, const wire::Purge& purge) {
     }
   }
   if (purge.hours_through > 0) drop_hours(context, purge.hours_through);
+  if (!purge.payloads.empty()) purge_expired_payloads(context, purge.payload_hour, purge.payloads);
 }
 
 }  // namespace perdure::processor

@@ -113,12 +113,15 @@ Result<void> Partition::lead(Epoch epoch, std::uint32_t features) {
     return fail(Code::fenced,
                 "the partition already has a leader with epoch " + std::to_string(epoch_.raw()));
   announcing_ = epoch;
+  wire::AnnounceLeader announce{.epoch = epoch,
+                                .node = options_.node,
+                                .incarnation = options_.incarnation,
+                                .features = std::max(features, features_)};
+  if (announce.features >= wire::release_5) {
+    announce.payload_bytes_min = options_.bounds.payload_bytes_min;
+  }
   wire::Record record{.at = world_.clock.wall()};
-  record.commands.push_back(
-      {.body = wire::AnnounceLeader{.epoch = epoch,
-                                    .node = options_.node,
-                                    .incarnation = options_.incarnation,
-                                    .features = std::max(features, features_)}});
+  record.commands.push_back({.body = announce});
   std::string bytes = wire::encode(record);
   const std::size_t size = bytes.size();
   TRY(lsn, log_->append(std::move(bytes), wal::Admission::reserved));

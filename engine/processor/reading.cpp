@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 
 #include "engine/base/match.h"
 #include "engine/tables/lock.h"
@@ -121,6 +122,16 @@ Result<InvocationStatus> Reader::status(const wire::InvocationId& id, WallTime n
   TRY(bytes, store_.read(tables::completed_key(tables::bucket_of(ended.kept_until), id)));
   if (!bytes) return InvocationStatus();
   TRY(row, wire::decode<tables::CompletedRow>(*bytes));
+  if (row.invocation.output_payload != 0) {
+    Result<wire::Outcome> outcome;
+    const auto decode = [&](std::string_view payload) {
+      outcome = tables::outcome_in_payload(payload);
+    };
+    TRY(found, read_payload(tables::payload_key(row.invocation.output_payload), decode));
+    if (!found) return InvocationStatus();  // it was purged meanwhile
+    if (!outcome) return std::unexpected(outcome.error());
+    row.invocation.output = std::move(*outcome);
+  }
   return InvocationStatus{.state = State::completed,
                           .random_seed = row.invocation.random_seed,
                           .service = std::move(row.invocation.target.service),
@@ -129,6 +140,21 @@ Result<InvocationStatus> Reader::status(const wire::InvocationId& id, WallTime n
                           .kept_until = row.kept_until,
                           .output_type = std::move(row.invocation.output_type),
                           .stacktrace = std::move(row.invocation.stacktrace)};
+}
+
+// A payload is not pinned, because it is seldom read twice.
+Result<bool> Reader::read_payload(std::string_view key, const tables::UsePayload& use) {
+  if (const std::string* payload = store_.in_memory(key)) {
+    use(*payload);
+    return true;
+  }
+  TRY(payload, store_.read(key));
+  if (payload) use(*payload);
+  return payload.has_value();
+}
+
+Result<bool> Reader::resolve(std::string& frames) {
+  return tables::resolve_references(frames, std::bind_front(&Reader::read_payload, this));
 }
 
 Result<std::string> Reader::journal(const wire::InvocationId& id, const tables::JournalRow& row) {
@@ -177,6 +203,8 @@ Result<Past> Reader::past(const wire::InvocationId& id, WallTime now) {
   TRY(frames, kept_journal(id, ended, now));
   tables::InvocationRow& was = row.invocation;
   if (count_frames(frames) != was.journal.entries) frames.clear();  // it went while we looked
+  TRY(is_whole, resolve(frames));
+  if (!is_whole) frames.clear();
   return Past{.target = std::move(was.target),
               .retention = was.retention,
               .deployment = was.deployment,
@@ -246,6 +274,8 @@ Result<Replay> Reader::replay(const wire::InvocationId& id, const wire::SelectSt
   if (state != State::running) return fail(Code::not_found, "the invocation is not running");
   Replay replay;
   TRY(frames, journal(id, row.journal));
+  TRY(is_whole, resolve(frames));
+  if (!is_whole) return fail(Code::not_found, "the invocation is no longer running");
   replay.frames = std::move(frames);
   replay.entries = row.journal.chunks == 0 ? row.journal.entries : count_frames(replay.frames);
   replay.target = std::move(row.target);

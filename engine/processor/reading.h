@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/tables/payloads.h"
 #include "engine/tables/rows.h"
 #include "engine/tables/store.h"
 #include "engine/wire/replay.h"
@@ -75,6 +76,10 @@ class Reader {
   Result<std::string> chunks(const wire::InvocationId&);
   Result<std::string> kept_journal(const wire::InvocationId&, const tables::EndedRow&,
                                    WallTime now);
+
+  // See tables::ReadPayload and tables::resolve_references().
+  Result<bool> read_payload(std::string_view key, const tables::UsePayload& use);
+  Result<bool> resolve(std::string& frames);
 
   tables::Store& store_;
   const std::size_t bytes_max_;

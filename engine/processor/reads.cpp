@@ -14,6 +14,7 @@
 #include "engine/processor/entries.h"
 #include "engine/processor/promise_expiry.h"
 #include "engine/tables/index.h"
+#include "engine/tables/payloads.h"
 
 namespace perdure::processor {
 namespace {
@@ -22,8 +23,10 @@ namespace {
 struct Glance {
   wire::Target target;
   std::vector<wire::Waiter> waiters;
-  static constexpr auto fields = wire::list(wire::field(5, "target", &Glance::target),
-                                            wire::field(11, "waiters", &Glance::waiters));
+  std::uint64_t output_payload = 0;
+  static constexpr auto fields = wire::list(
+      wire::field(5, "target", &Glance::target), wire::field(11, "waiters", &Glance::waiters),
+      wire::field(26, "output_payload", &Glance::output_payload));
 };
 
 template <wire::Message T>
@@ -99,6 +102,7 @@ class Gather {
     if (lives && others_ == 0) return;
     const auto ended = decoded<tables::EndedRow>(row(tables::ended_key(id)));
     if (ended) have(tables::completed_key(tables::bucket_of(ended->kept_until), id));
+    if (ended && ended->output_payload != 0) have(tables::payload_key(ended->output_payload));
     if (ended && !is_retained(id, *ended)) leaves_index(*ended);  // an Invoke forgets it
   }
   bool is_retained(const Id& id, const tables::EndedRow& ended) {
@@ -118,6 +122,7 @@ class Gather {
     const auto live = glance(id);
     if (!live) return;
     have(tables::journal_tail_key(id));
+    if (live->output_payload != 0) have(tables::payload_key(live->output_payload));
     lock(id, live->target, true);
     for (const auto& waiter : live->waiters) answered(waiter);
   }

@@ -4,6 +4,7 @@
 #include "engine/query/invocations.h"
 #include "engine/query/journal_json.h"
 #include "engine/tables/history.h"
+#include "engine/tables/payloads.h"
 
 namespace perdure::query {
 namespace {
@@ -17,7 +18,7 @@ struct Entry {
 };
 
 // Frames of live invocations, and of those completed whose journal is kept.
-Result<std::string> frames_of(const Reading& reading, const Invocation& of) {
+Result<std::string> stored_frames_of(const Reading& reading, const Invocation& of) {
   std::string frames;
   RawRows rows(reading, of.partition, tables::journal_range(of.id));
   while (true) {
@@ -33,6 +34,19 @@ Result<std::string> frames_of(const Reading& reading, const Invocation& of) {
   const tables::Key key = tables::kept_key(tables::bucket_of(*where.journal_until), of.id);
   TRY(tail, read_row(reading, of.partition, key));
   return frames + tail.value_or("");
+}
+
+// Empty if the journal is deleted while it is read.
+Result<std::string> frames_of(const Reading& reading, const Invocation& of) {
+  const auto read = [&](std::string_view key, const tables::UsePayload& use) -> Result<bool> {
+    TRY(payload, read_row(reading, of.partition, key));
+    if (payload) use(*payload);
+    return payload.has_value();
+  };
+  TRY(frames, stored_frames_of(reading, of));
+  TRY(is_whole, tables::resolve_references(frames, read));
+  if (!is_whole) return std::string();
+  return std::move(frames);
 }
 
 // By entry index, up to the last entry that the invocation's row knows. Empty if none has a time.

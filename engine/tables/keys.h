@@ -24,6 +24,7 @@
 //   31    kept       bucket u32, invocation id                   frames (the tail)
 //   32    long_kept  bucket u32, invocation id                   empty
 //   33-36 see index.h
+//   37, 40 see payloads.h
 //
 // `live` holds what is pending, and nothing else: a new leader reads that range, however
 // much has ended.  The 30s are the bulk of what is stored, and go by time: a *bucket* is

@@ -4,6 +4,13 @@
 #include <iterator>
 
 namespace perdure::tables {
+namespace {
+
+std::size_t bytes_of_range(std::string_view from, std::string_view to) {
+  return from.size() + to.size() + 96;
+}
+
+}  // namespace
 
 KeyRange range_of_prefix(std::string_view prefix) {
   KeyRange range{.from = std::string(prefix), .to = std::string(prefix)};
@@ -28,9 +35,11 @@ void RangeSet::insert(std::string_view from, std::string_view to) {
   while (end != ranges_.end() && end->first <= to) {
     low = std::min(low, end->first);
     high = std::max(high, end->second);
+    bytes_ -= bytes_of_range(end->first, end->second);
     ++end;
   }
   ranges_.erase(first, end);
+  bytes_ += bytes_of_range(low, high);
   ranges_.emplace(std::move(low), std::move(high));
 }
 
@@ -44,12 +53,6 @@ bool RangeSet::covers(std::string_view from, std::string_view to) const {
   if (from >= to) return true;
   const auto after = ranges_.upper_bound(from);
   return after != ranges_.begin() && std::prev(after)->second >= to;
-}
-
-std::size_t RangeSet::bytes() const {
-  std::size_t bytes = 0;
-  for (const auto& [from, to] : ranges_) bytes += from.size() + to.size() + 96;
-  return bytes;
 }
 
 }  // namespace perdure::tables

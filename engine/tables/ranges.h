@@ -25,17 +25,18 @@ KeyRange range_of_prefix(std::string_view prefix);
 class RangeSet {
  public:
   void insert(std::string_view from, std::string_view to);  // nothing when empty
-  void clear() { ranges_.clear(); }
+  void clear() { *this = {}; }
 
   bool empty() const { return ranges_.empty(); }
   bool contains(std::string_view key) const;
   bool covers(std::string_view from, std::string_view to) const;  // true when empty
-  std::size_t bytes() const;
+  std::size_t bytes() const { return bytes_; }                    // in memory, about
 
   const std::map<std::string, std::string, std::less<>>& ranges() const { return ranges_; }
 
  private:
   std::map<std::string, std::string, std::less<>> ranges_;  // from -> to
+  std::size_t bytes_ = 0;
 };
 
 }  // namespace perdure::tables

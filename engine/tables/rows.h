@@ -49,6 +49,9 @@ struct PartitionRow {
   std::uint64_t index_blocks = 0;  // the number of the last sealed block
   bool is_indexed = false;         // the index has all completed invocations
   std::string indexed_through;     // until then: the last `completed` key that was back-filled
+  // Of large payloads (payloads.h).
+  std::uint64_t payload_bytes_min = 0;  // as the leader announced it; 0: none is large
+  std::uint64_t last_payload = 0;       // the highest number that was used
   // 8 was the version of a schema.
   static constexpr auto fields =
       wire::list(wire::field(1, "applied", &PartitionRow::applied),
@@ -66,7 +69,9 @@ struct PartitionRow {
                  wire::field(14, "features", &PartitionRow::features),
                  wire::field(15, "index_blocks", &PartitionRow::index_blocks),
                  wire::field(16, "is_indexed", &PartitionRow::is_indexed),
-                 wire::field(17, "indexed_through", &PartitionRow::indexed_through));
+                 wire::field(17, "indexed_through", &PartitionRow::indexed_through),
+                 wire::field(18, "payload_bytes_min", &PartitionRow::payload_bytes_min),
+                 wire::field(19, "last_payload", &PartitionRow::last_payload));
 };
 
 struct Scheduled {
@@ -119,8 +124,9 @@ struct JournalRow {
   IntervalSet signals;         // by number; the cancel signal only since the last start
   IntervalSet failed_signals;
   std::vector<NamedSignal> named_signals;  // the last of each name
-  std::string times = {};    // of the last entries, back to the last chunk (history.h)
-  std::uint64_t events = 0;  // recorded so far; only some are kept (history.h)
+  std::string times = {};     // of the last entries, back to the last chunk (history.h)
+  std::uint64_t events = 0;   // recorded so far; only some are kept (history.h)
+  std::string payloads = {};  // the numbers of its payload rows (payloads.h), until it ends
   static constexpr auto fields = wire::list(
       wire::field(1, "entries", &JournalRow::entries),
       wire::field(2, "commands", &JournalRow::commands),
@@ -130,7 +136,8 @@ struct JournalRow {
       wire::field(6, "signals", &JournalRow::signals),
       wire::field(7, "failed_signals", &JournalRow::failed_signals),
       wire::field(8, "named_signals", &JournalRow::named_signals),
-      wire::field(9, "times", &JournalRow::times), wire::field(10, "events", &JournalRow::events));
+      wire::field(9, "times", &JournalRow::times), wire::field(10, "events", &JournalRow::events),
+      wire::field(11, "payloads", &JournalRow::payloads));
 };
 
 // All times are of records.
@@ -166,6 +173,8 @@ struct InvocationRow {
   std::optional<wire::InvocationId> restarted_from;
   std::optional<wire::OutputType> output_type;  // set when the handler ends with a value
   std::string stacktrace;                       // set when the last attempt fails for good
+  // The payload row that has the value of `output`, which is then empty here; 0: there is none.
+  std::uint64_t output_payload = 0;
   static constexpr auto fields =
       wire::list(wire::one_of("status", &InvocationRow::status, 1, 2, 3, 4),
                  wire::field(5, "target", &InvocationRow::target),
@@ -187,7 +196,8 @@ struct InvocationRow {
                  wire::field(22, "resumed", &InvocationRow::resumed),
                  wire::field(23, "restarted_from", &InvocationRow::restarted_from),
                  wire::field(24, "output_type", &InvocationRow::output_type),
-                 wire::field(25, "stacktrace", &InvocationRow::stacktrace));
+                 wire::field(25, "stacktrace", &InvocationRow::stacktrace),
+                 wire::field(26, "output_payload", &InvocationRow::output_payload));
 };
 
 // Of a completed invocation, by id: where the rest is, and until when it counts.
@@ -198,12 +208,16 @@ struct EndedRow {
   std::optional<wire::Target> workflow;   // whose state and promises go with it
   std::uint64_t events = 0;               // as in JournalRow; 0 once the journal is gone
   std::uint64_t index_block = 0;          // that has its entry (index.h); 0: it has none yet
+  std::string payloads = {};              // as in JournalRow; empty once the journal is gone
+  std::uint64_t output_payload = 0;       // as in InvocationRow
   static constexpr auto fields = wire::list(
       wire::field(1, "kept_until", &EndedRow::kept_until),
       wire::field(2, "journal_until", &EndedRow::journal_until),
       wire::field(3, "chunks", &EndedRow::chunks), wire::field(4, "workflow", &EndedRow::workflow),
       wire::field(5, "events", &EndedRow::events),
-      wire::field(6, "index_block", &EndedRow::index_block));
+      wire::field(6, "index_block", &EndedRow::index_block),
+      wire::field(7, "payloads", &EndedRow::payloads),
+      wire::field(8, "output_payload", &EndedRow::output_payload));
 };
 
 struct CompletedRow {

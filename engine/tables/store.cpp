@@ -8,6 +8,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/check.h"
 #include "engine/tables/merge.h"
+#include "engine/tables/payloads.h"
 #include "engine/tables/scan.h"
 
 namespace perdure::tables {
@@ -277,6 +278,12 @@ Result<std::optional<std::string>> Store::read(std::string_view key) {
   return family_.get(key);
 }
 
+const std::string* Store::in_memory(std::string_view key) const {
+  bool erased = false;
+  const Row* row = row_above_base(key, erased);
+  return row != nullptr && row->present ? &row->value : nullptr;
+}
+
 Result<std::unique_ptr<Scan>> Store::scan(std::string_view from, std::string_view to) {
   settle();
   std::unique_ptr<Scan> scan(new Scan(*this, from, to));
@@ -335,6 +342,7 @@ Result<void> Store::write_frozen() {
 // Views of the frozen layer, which nobody changes.
 io::Run Store::run_of_frozen() {
   io::Run run;
+  run.appended_from = all_of(payload_kind).from;
   for (const auto& [from, to] : frozen_->erased().ranges()) run.erase_ranges.push_back({from, to});
   run.changes.reserve(frozen_->rows());
   std::size_t seen = 0;

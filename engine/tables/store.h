@@ -101,6 +101,8 @@ class Store {
   // --- queries and leaders: as of now, parks -----------------------------------------
 
   Result<std::optional<std::string>> read(std::string_view key);
+  // The row's value if a layer has it, without a copy. Never parks; valid as long as that of get().
+  const std::string* in_memory(std::string_view key) const;
   // See scan.h.  Error: the family's; retry_later when checkpoints overtake it.
   Result<std::unique_ptr<Scan>> scan(std::string_view from, std::string_view to);
   // Over every row; the same for equal contents, however they came about.

@@ -229,9 +229,13 @@ struct Purge {
   bool journal_only = false;
   // What expired in this hour since 1970 or before it is dropped whole; 0: nothing is.
   std::uint32_t hours_through = 0;
+  // Numbers of payload rows that expired in `payload_hour` (tables/payloads.h). Needs `release_5`.
+  IntervalSet payloads = {};
+  std::uint32_t payload_hour = 0;
   static constexpr auto fields =
       list(field(1, "ids", &Purge::ids), field(2, "journal_only", &Purge::journal_only),
-           field(3, "hours_through", &Purge::hours_through));
+           field(3, "hours_through", &Purge::hours_through), field(4, "payloads", &Purge::payloads),
+           field(5, "payload_hour", &Purge::payload_hour));
 };
 
 // Replaces the whole state of one object; queued behind its running invocation.
@@ -286,10 +290,14 @@ struct AnnounceLeader {
   NodeId node;
   std::uint64_t incarnation = 0;
   std::uint32_t features = 0;  // wire/features.h
+  // From this size on, a journal entry's payload gets a row of its own; 0: none does. Needs
+  // `release_5`.
+  std::uint64_t payload_bytes_min = 0;
   static constexpr auto fields =
       list(field(1, "epoch", &AnnounceLeader::epoch), field(2, "node", &AnnounceLeader::node),
            field(3, "incarnation", &AnnounceLeader::incarnation),
-           field(4, "features", &AnnounceLeader::features));
+           field(4, "features", &AnnounceLeader::features),
+           field(5, "payload_bytes_min", &AnnounceLeader::payload_bytes_min));
 };
 
 struct Command {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "engine/tables/keys.h"
+#include "engine/tables/payloads.h"
 
 namespace perdure::sim {
 
@@ -53,6 +54,10 @@ void Debt::see(std::string_view family, std::string_view key) {
       remains_.emplace(key.substr(1 + sizeof(tables::Bucket), id_bytes));
       break;
     default: break;
+  }
+  if (kind == tables::payload_expiry_kind &&
+      tables::end_of(tables::bucket_in_payload_expiry(key)) + sweeping_at_most < now_) {
+    what = "expired payloads";
   }
   if (!what.empty()) ++counts_[fmt::format("{}: {}", family, what)];
 }

@@ -10,6 +10,7 @@
 #include "engine/tables/store.h"
 #include "sim/check/durable_records.h"
 #include "sim/check/index_rules.h"
+#include "sim/check/payload_rules.h"
 #include "sim/check/row_rules.h"
 #include "sim/world/universe.h"
 
@@ -97,6 +98,7 @@ struct Replicas::Shadow {
     for (const std::string& key : written.keys) rows.set(key, store.get(key));
     broken = rules.broken_after(record, written.keys, changes);
     if (broken.empty()) broken = index_rules.broken_after(record, written.keys);
+    if (broken.empty()) broken = payload_rules.broken_after(written);
     if (observer && broken.empty()) {
       observer({.partition = owner.partition,
                 .lsn = Lsn(applied() + 1),
@@ -118,6 +120,7 @@ struct Replicas::Shadow {
   MirrorRows rows;
   RowRules rules{owner, rows.rows()};
   IndexRules index_rules{rows.rows()};
+  PayloadRules payload_rules{rows.rows()};
   std::string broken;        // by the last record, if any is
   std::vector<After> after;  // of record 1, 2, ...
 };

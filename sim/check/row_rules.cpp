@@ -9,6 +9,7 @@
 #include "engine/processor/context.h"
 #include "engine/processor/entries.h"
 #include "engine/tables/lock.h"
+#include "engine/tables/payloads.h"
 
 namespace perdure::sim {
 
@@ -104,8 +105,12 @@ struct RowRules::Journal {
   IntervalSet completions, failures;
   std::vector<std::pair<wire::FrameView, std::uint32_t>> asking;  // with what answers them
 
-  void add(std::string_view frames) {
-    while (const auto frame = wire::next_frame(frames)) {
+  void add(std::string_view frames, const RowRules& rules) {
+    while (auto frame = wire::next_frame(frames)) {
+      if (const auto number = tables::referenced_payload(*frame)) {
+        const std::string* const payload = rules.row(tables::payload_key(*number));
+        if (payload != nullptr) frame->payload = *payload;  // PayloadRules reports a missing one
+      }
       ++entries;
       if (!wire::is_notification(frame->header.type)) {
         ++commands;
@@ -299,9 +304,9 @@ RowRules::Journal RowRules::read_journal(const Id& id, const std::string* tail) 
   for (auto chunk = rows_.lower_bound(std::string_view(tables::journal_chunk_key(id, 0)));
        chunk != rows_.end() && chunk->first < std::string_view(end); ++chunk) {
     ++journal.chunks;
-    journal.add(chunk->second);
+    journal.add(chunk->second, *this);
   }
-  if (tail != nullptr) journal.add(*tail);
+  if (tail != nullptr) journal.add(*tail, *this);
   return journal;
 }
 

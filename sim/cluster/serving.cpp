@@ -58,6 +58,11 @@ processor::Bounds draw_bounds(Experiment& experiment) {
   const auto few = [&](std::size_t least, std::size_t most) {
     return static_cast<std::size_t>(dice.log_between(least, most));
   };
+  // In half of the runs, the entries of ordinary workloads count as large payloads.
+  Dice sizes = experiment.dice("node.payloads");
+  if (experiment.setting("limit.small_payload_rows", sizes.below(2)) != 0) {
+    bounds.payload_bytes_min = static_cast<std::size_t>(sizes.log_between(1, 64));
+  }
   if (!tiny) return bounds;
   bounds.timers = few(2, 8);
   bounds.timers_fired = few(1, 16);

@@ -66,6 +66,13 @@ void Invocations::see_command(const wire::Command& command) {
     if (Invocation* const woken = find_unfinished(fire->id)) ++woken->timers_fired;
   }
   const auto* entry = std::get_if<wire::Entry>(&command.body);
+  if (entry != nullptr && entry->type == wire::MessageType::output_command) {
+    // The row has only a reference to a large output.
+    if (Invocation* const invocation = find_unfinished(entry->id)) {
+      invocation->outcome =
+          wire::decode<wire::OutputCommand>(entry->payload).value_or(wire::OutputCommand()).result;
+    }
+  }
   const Invocation* const caller = entry && entry->callee ? find(entry->id) : nullptr;
   if (caller == nullptr) return;
   const std::uint32_t step = wire::decode<CallStep>(entry->payload).value_or(CallStep()).step;
@@ -96,7 +103,7 @@ void Invocations::see_row(const wire::InvocationId& id, const std::string& bytes
   }
   invocation->status = std::move(row->status);
   invocation->waiters = std::move(row->waiters);
-  invocation->outcome = std::move(row->output);
+  if (row->output_payload == 0) invocation->outcome = std::move(row->output);
 }
 
 // The record that ends an invocation may also carry its output, which then was in no row.

@@ -200,7 +200,10 @@ std::string Script::kept_entries(const wire::InvocationId& of, std::uint32_t cou
     while (count-- > 0) {
       const auto frame = wire::next_frame(rest);
       CHECK(frame.has_value());
-      wire::put_frame(taken, frame->header.type, frame->payload);
+      const auto payload = tables::referenced_payload(*frame);
+      wire::put_frame(
+          taken, frame->header.type,
+          payload ? rows_.all().at(tables::payload_key(*payload).str()) : frame->payload);
     }
   }
   return taken;
@@ -306,6 +309,12 @@ Script::Body Script::housekeeping(const Command& c) {
     wire::Purge purge{.journal_only = has(c, "journal")};
     for (const auto& name : c.words) purge.ids.push_back(id(name));
     if (has(c, "hours")) purge.hours_through = number(c.fields.at("hours")) + 1'000'000;
+    if (has(c, "payloads")) {  // "2-5", with hour=
+      const std::string& numbers = c.fields.at("payloads");
+      purge.payloads = IntervalSet::from(
+          {{.first = number(numbers), .last = number(numbers.substr(numbers.find('-') + 1))}});
+      purge.payload_hour = number(c.fields.at("hour")) + 1'000'000;
+    }
     return purge;
   }
   epoch_ = Epoch(number(c.fields.at("epoch")));
@@ -313,6 +322,7 @@ Script::Body Script::housekeeping(const Command& c) {
   wire::AnnounceLeader announce{.epoch = epoch_, .node = NodeId(number(c.words[0].substr(1)))};
   if (has(c, "features"))
     announce.features = static_cast<std::uint32_t>(number(c.fields.at("features")));
+  announce.payload_bytes_min = number(field_or(c, "large", "0"));
   return announce;
 }
 

@@ -11,6 +11,7 @@
 #include "engine/base/match.h"
 #include "engine/processor/future.h"
 #include "engine/tables/lock.h"
+#include "engine/tables/payloads.h"
 #include "engine/tables/rows.h"
 #include "tests/engine/processor/names.h"
 #include "tests/engine/processor/partition_rows.h"
@@ -283,6 +284,61 @@ RC_GTEST_PROP(Apply, IsPureHoweverWarmTheRowsAre, ()) {
     RC_ASSERT(rows == warm.all());
     RC_ASSERT(rows == odd.all());
     check_rows(rows);
+  }
+}
+
+// The outbox, and the journal of each unfinished invocation as its handler would receive it.
+std::map<std::string, std::string> resolved_journals(const PartitionRows::All& rows) {
+  const auto read = [&](std::string_view key, const tables::UsePayload& use) -> Result<bool> {
+    const auto payload = rows.find(std::string(key));
+    if (payload != rows.end()) use(payload->second);
+    return payload != rows.end();
+  };
+  std::map<std::string, std::string> journals;
+  for (auto [key, frames] : rows) {
+    const auto kind = static_cast<tables::Kind>(key[0]);
+    if (kind == tables::Kind::outbox) journals[key] = frames;
+    if (kind != tables::Kind::journal) continue;
+    const InvocationId id = tables::id_in_live(key);
+    if (!rows.contains(tables::live_key(id).str())) continue;
+    RC_ASSERT(tables::resolve_references(frames, read).value());
+    journals[id.text()] += frames;
+  }
+  return journals;
+}
+
+std::string show_outcomes(const Changes& changes) {
+  std::string text;
+  for (const auto& change : changes.list) {
+    const auto* completed = std::get_if<Completed>(&change);
+    if (completed) text += wire::encode(wire::OutputCommand{.result = completed->outcome});
+  }
+  return text;
+}
+
+RC_GTEST_PROP(Apply, PayloadRowsChangeNoJournalAndNoOutcome, ()) {
+  const auto announcement = [](std::uint64_t payload_bytes_min) {
+    wire::Record record{.at = at_second(0)};
+    record.commands.push_back(
+        {.body = wire::AnnounceLeader{.epoch = Epoch(1),
+                                      .features = wire::release_5,
+                                      .payload_bytes_min = payload_bytes_min}});
+    return record;
+  };
+  PartitionRows without(owner, tests::Warmth::warm), cold(owner), warm(owner, tests::Warmth::warm);
+  const auto bytes_min = *rc::gen::element<std::uint64_t>(1, 8, 2048);
+  Lsn lsn(1);
+  RC_ASSERT(without.apply(lsn, announcement(0)).has_value());
+  RC_ASSERT(cold.apply(lsn, announcement(bytes_min)).has_value());
+  RC_ASSERT(warm.apply(lsn, announcement(bytes_min)).has_value());
+  for (const auto& record : records_from(any_draws())) {
+    lsn = lsn.next();
+    const Changes expected = without.apply(lsn, record).value();
+    RC_ASSERT(show_outcomes(cold.apply(lsn, record).value()) == show_outcomes(expected));
+    RC_ASSERT(show_outcomes(warm.apply(lsn, record).value()) == show_outcomes(expected));
+    const auto rows = cold.all();
+    RC_ASSERT(rows == warm.all());
+    RC_ASSERT(resolved_journals(rows) == resolved_journals(without.all()));
   }
 }
 

@@ -8,6 +8,7 @@
 #include "engine/base/match.h"
 #include "engine/processor/changes.h"
 #include "engine/tables/lock.h"
+#include "engine/tables/payloads.h"
 #include "engine/tables/rows.h"
 #include "tests/engine/processor/names.h"
 #include "tests/engine/processor/partition_rows.h"
@@ -35,6 +36,9 @@ T must_decode(std::string_view bytes) {
 inline std::string show_frame(const wire::FrameView& frame) {
   using enum wire::MessageType;
   const std::string name(name_of(frame.header.type));
+  if (const auto number = tables::referenced_payload(frame)) {
+    return name + " in payload " + std::to_string(*number);
+  }
   if (wire::is_notification(frame.header.type)) {
     return name + wire::show(must_decode<wire::Notification>(frame.payload));
   }
@@ -89,6 +93,12 @@ class RowText {
       case Kind::completed: return "completed " + bucketed(key);
       case Kind::kept: return "kept " + bucketed(key);
       case Kind::long_kept: return "long-kept " + bucketed(key);
+    }
+    if (kind == tables::payload_kind)
+      return "payload " + std::to_string(tables::payload_number_in(key));
+    if (kind == tables::payload_expiry_kind) {
+      return "payload " + std::to_string(tables::payload_number_in(key)) + " expires in hour " +
+             std::to_string(tables::bucket_in_payload_expiry(key) - 1'000'000);
     }
     return "?";
   }
@@ -176,6 +186,7 @@ class RowText {
     }
     if (row.deployment) text += " pinned=v" + std::to_string(row.protocol_version);
     if (row.output.index() != 0) text += " output=" + show(row.output);
+    if (row.output_payload != 0) text += " in payload " + std::to_string(row.output_payload);
     for (const auto& c : row.open_calls) text += " calls=" + names_.name(c.callee);
     for (const auto& s : row.open_sleeps) text += " sleeps=" + second_of(s.due);
     if (!row.waiters.empty()) text += " waiters:" + waiters(row.waiters);
@@ -195,6 +206,7 @@ class RowText {
     if (row.journal_until) text += " journal until " + second_of(*row.journal_until);
     if (row.chunks > 0) text += " chunks=" + std::to_string(row.chunks);
     if (row.workflow) text += " workflow";
+    if (row.output_payload != 0) text += " result in payload " + std::to_string(row.output_payload);
     return text;
   }
 
