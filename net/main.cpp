@@ -27,6 +27,8 @@
 #include "net/config/review.h"
 #include "net/crash.h"
 #include "net/disk/private_files.h"
+#include "net/memory/guard.h"
+#include "net/memory/setting.h"
 #include "net/objects/open.h"
 #include "net/options.h"
 #include "net/orchestration/lifecycle.h"
@@ -236,7 +238,12 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
   if (const Result<void> listed = complete_join_list(settings); !listed) {
     return refuse(listed.error(), listed.error().code == Code::invalid ? 64 : 74);
   }
+  CHECK(settings.memory);
+  MemoryGuard memory_guard(settings.memory->total_bytes, MemoryGuard::this_process());
+  settings.node.memory = &memory_guard;
   Parts parts(signer, *proxies);
+  parts.follow(*settings.memory);
+  settings.node.on_features = std::bind_front(&Parts::enable_features, &parts);
   Result<std::unique_ptr<Process>> process = Process::make(settings.process, parts.factories());
   if (!process) return refuse(process.error(), exit_code(process.error().code));
 
@@ -244,13 +251,15 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
   const std::jthread reloading = (*access)->keep_reloading((*process)->log());
   const std::vector<std::string> warnings = warnings_about(command);
   (*process)->on_shard(0, [&](io::World& world) { log_warnings(world.trace, warnings); });
+  (*process)->on_shard(0,
+                       [&](io::World& world) { log_memory_plan(world.trace, *settings.memory); });
   const OtelSettings otel = otel_settings(environment, {.version = settings.node.version,
                                                         .cluster_name = settings.node.cluster_name,
                                                         .node_name = settings.node.node_name});
   (*process)->on_shard(0, [&](io::World& world) { log_warnings(world.trace, otel.warnings); });
   settings.node.tracing = otel.tracing;
-  settings.node.metrics = [&counted = **process] {
-    return documented_prometheus(counted.metrics()) + prometheus_of_process();
+  settings.node.metrics = [&counted = **process, plan = prometheus_of_memory(*settings.memory)] {
+    return documented_prometheus(counted.metrics()) + plan + prometheus_of_process();
   };
   settings.node.backup.open = [&host = **process](const io::World& world, std::string_view url) {
     return open_bucket(url, host.bucket_parts(world.peers.self().shard));

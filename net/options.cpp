@@ -7,6 +7,7 @@
 
 #include "engine/wire/values.h"
 #include "net/config/addresses.h"
+#include "net/memory/setting.h"
 #include "net/objects/open.h"
 #include "net/orchestration/settings.h"
 #include "net/units.h"
@@ -491,6 +492,7 @@ std::vector<Option> security_options() {
 
 std::vector<Option> limit_options() {
   return {
+      memory_setting(),
       bytes<std::size_t>({"request-bytes-max",
                           "Maximum size of a request body, and of one protocol message from a "
                           "handler. Larger requests get status 413."},
@@ -715,6 +717,7 @@ std::vector<Option> make_options() {
   append(all, "Invocations", invocation_options());
   for (Option& option : all) {
     if (option.name == "shards") option.default_text = "one per CPU core, at most 8";
+    if (follows_memory(option.name)) option.doc += " A small 'memory' lowers the default.";
   }
   return all;
 }

@@ -22,6 +22,7 @@
 #include "engine/base/result.h"
 #include "engine/node/options.h"
 #include "net/access/options.h"
+#include "net/memory/plan.h"
 #include "net/tls/credentials.h"
 #include "net/tools/snapshot_verbs.h"
 #include "net/world.h"
@@ -39,7 +40,9 @@ struct Settings {
   std::string http_proxy, https_proxy, no_proxy;  // for calls to deployments; "": the environment's
   AccessOptions access;
   bool leave_on_stop = false;
-  std::string stateful_set;  // the Kubernetes StatefulSet of this pod, or ""
+  std::string stateful_set;                   // the Kubernetes StatefulSet of this pod, or ""
+  std::optional<std::uint64_t> memory_bytes;  // absent: what is available
+  std::optional<MemoryPlan> memory;  // set by apply_memory(); absent: the engine's defaults apply
 };
 
 struct Option {

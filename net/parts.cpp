@@ -7,13 +7,13 @@
 
 #include "engine/http/http_over_streams.h"
 #include "engine/io/trace.h"
+#include "engine/wire/features.h"
 
 namespace perdure::net {
 namespace {
 
 // Where a process may have few descriptors, most are for connections.
-int table_files_max() {
-  const int usual = rocks::Options().open_files_max;
+int table_files_max(int usual) {
   rlimit limit = {};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return usual;
   return static_cast<int>(std::min(static_cast<rlim_t>(usual), limit.rlim_cur / 4));
@@ -34,6 +34,15 @@ class Parts::OnPool : public rocks::Offload {
 Parts::Parts(std::shared_ptr<const RequestSigner> signer, http::ProxyRules proxies)
     : signer_(std::move(signer)), proxies_(std::move(proxies)) {}
 Parts::~Parts() = default;
+
+void Parts::follow(const MemoryPlan& plan) {
+  table_options_.block_cache_bytes = plan.block_cache_bytes;
+  table_options_.open_files_max = static_cast<int>(plan.table_files_max);
+}
+
+void Parts::enable_features(std::uint32_t features) {
+  if (features >= wire::release_5) partitions_indexes_ = true;
+}
 
 Factories Parts::factories() {
   return {
@@ -56,11 +65,12 @@ Result<std::unique_ptr<io::Http>> Parts::http(const ShardParts& shard) {
 
 Result<std::unique_ptr<io::Tables>> Parts::tables(const ShardParts& shard) {
   if (database_ == nullptr) {
-    TRY(opened, rocks::Database::open_or_begin_anew(
-                    {.data_folder = shard.data_dir, .open_files_max = table_files_max()},
-                    [&shard](const Error& why) {
-                      shard.trace.event(io::Level::warn, "tables.dropped", {{"why", why.detail}});
-                    }));
+    table_options_.may_partition_indexes = [this] { return partitions_indexes_.load(); };
+    table_options_.data_folder = shard.data_dir;
+    table_options_.open_files_max = table_files_max(table_options_.open_files_max);
+    TRY(opened, rocks::Database::open_or_begin_anew(table_options_, [&shard](const Error& why) {
+          shard.trace.event(io::Level::warn, "tables.dropped", {{"why", why.detail}});
+        }));
     database_ = std::move(opened);
   }
   offloads_.push_back(std::make_unique<OnPool>(shard.offload));

@@ -7,12 +7,14 @@
 //     TRY(process, Process::make(options, parts.factories()));
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <vector>
 
 #include "engine/http/proxy.h"
 #include "engine/rocks/database.h"
+#include "net/memory/plan.h"
 #include "net/request_signer.h"
 #include "net/world.h"
 
@@ -25,6 +27,11 @@ class Parts {
   ~Parts();
   Parts(const Parts&) = delete;
   Parts& operator=(const Parts&) = delete;
+
+  // Sizes the caches of the tables. Call it before the factories are used.
+  void follow(const MemoryPlan& plan);
+  // Lets the tables use the formats of the cluster's features. Any thread may call it.
+  void enable_features(std::uint32_t features);
 
   // The database is opened by the first call of `tables`, when the data directory is
   // locked.  Its errors refuse the start.
@@ -41,6 +48,8 @@ class Parts {
 
   const std::shared_ptr<const RequestSigner> signer_;
   const http::ProxyRules proxies_;
+  std::atomic<bool> partitions_indexes_ = false;
+  rocks::Options table_options_;
   std::unique_ptr<rocks::Database> database_;
   std::vector<std::unique_ptr<OnPool>> offloads_;
 };

@@ -33,6 +33,9 @@
 #include "engine/wire/invocation.h"
 #include "engine/wire/schema.h"
 
+namespace perdure::io {
+class Memory;
+}
 namespace perdure::telemetry {
 class Telemetry;
 }
@@ -80,6 +83,14 @@ struct Admitted {
   // which its partition goes.  An id of that time would do.
   std::optional<WallTime> refused_at = {};
 };
+
+// The error of a leader that lacks the memory for a new invocation. The ingress answers 429 at
+// once. It knows the error by this text, so that an older release on another node simply retries.
+inline Error overloaded() {
+  return {Code::retry_later,
+          "too many invocations are waiting or running: the request was not accepted, it is safe "
+          "to retry it"};
+}
 
 enum class Distance { shard, node, beyond };  // this one; another of this node; neither
 
@@ -150,6 +161,7 @@ struct Needs {
   Schemas& schemas;
   Reads* reads = nullptr;                     // null: every call becomes an invocation
   telemetry::Telemetry* telemetry = nullptr;  // null: no spans, and no metrics by handler
+  io::Memory* memory = nullptr;               // null: only the options limit memory
 };
 
 class Ingress {

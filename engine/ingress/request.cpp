@@ -11,6 +11,7 @@
 #include "engine/io/admission.h"
 #include "engine/io/clock.h"
 #include "engine/io/fibers.h"
+#include "engine/io/memory.h"
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
 #include "engine/telemetry/telemetry.h"
@@ -25,6 +26,9 @@ namespace {
 
 constexpr std::string_view idempotency_key_header = "idempotency-key";
 constexpr std::size_t small_body_bytes = 64 << 10;
+// A large body is copied so many times on its way to the handler and back.
+constexpr std::uint64_t body_copies = 8;
+constexpr const char* memory_is_short = "the server is short of memory, retry later";
 constexpr std::size_t target_bytes_max = 1 << 20;  // JSON that we read takes many times its size
 
 Refusal bad(std::string message) { return {.status = 400, .message = std::move(message)}; }
@@ -79,6 +83,8 @@ bool is_worth_retrying(Code code) {
 bool is_surely_refused(Code code) {
   return code == Code::retry_later || code == Code::retry_elsewhere || code == Code::full;
 }
+
+bool is_overload(const Error& error) { return error.detail == overloaded().detail; }
 
 std::unexpected<Error> unknown_outcome() {
   return fail(Code::retry_later,
@@ -166,6 +172,7 @@ std::optional<Reply> Request::run() {
 
 std::optional<Reply> Request::call(const route::Call& found) {
   if (const auto refusal = check_head(found)) return refused(*refusal);
+  if (is_memory_short()) return shed(memory_is_short);
   auto read = read_body(options_.body_bytes_max);
   if (auto* instead = std::get_if<MaybeReply>(&read)) return std::move(*instead);
   std::string& body = std::get<Body>(read).bytes;
@@ -204,6 +211,7 @@ std::optional<Reply> Request::invoke(Invocation& invocation) {
       invocation.fleeting ? submit_once(invocation.submission, std::move(*invocation.fleeting))
                           : submit(invocation.submission);
   if (!admitted && admitted.error().code == Code::cancelled) return std::nullopt;
+  if (!admitted && is_overload(admitted.error())) return shed(admitted.error().detail);
   if (!admitted) return unavailable(admitted.error());
   std::string().swap(invocation.submission.record);  // as large as the body; we may wait for days
   body_is_gone();
@@ -407,6 +415,7 @@ void Request::prepare_submission(Invocation& invocation, wire::Record record) co
 // --- attach, output, lookup --------------------------------------------------------------
 
 std::optional<Reply> Request::retrieve(const wire::InvocationId& id, Ask ask) {
+  if (is_memory_short()) return shed(memory_is_short);
   switch (ask) {
     case Ask::attach: return attach(id);
     case Ask::output: return output(id);
@@ -527,12 +536,8 @@ std::variant<Request::Body, std::optional<Reply>> Request::read_body(std::size_t
     if (body.bytes.size() + piece->size() > bytes_max) {
       return MaybeReply(refused({.status = 413, .message = "length limit exceeded"}));
     }
-    body_bytes_ += piece->size();
-    bodies_bytes_ += piece->size();
-    if (bodies_bytes_ > options_.bodies_bytes_max && body_bytes_ > small_body_bytes) {
-      needs_.trace.count("ingress.requests.shed");
-      return MaybeReply(
-          refused({.status = 429, .message = "too many large requests are here, retry later"}));
+    if (!hold_body(piece->size())) {
+      return MaybeReply(shed("too many large requests are here, retry later"));
     }
     if (body.bytes.empty()) {
       body.bytes = std::move(*piece);
@@ -540,6 +545,31 @@ std::variant<Request::Body, std::optional<Reply>> Request::read_body(std::size_t
       body.bytes.append(*piece);
     }
   }
+}
+
+// Only bytes that have arrived count, so a client cannot take memory by announcing a length.
+bool Request::hold_body(std::size_t more_bytes) {
+  body_bytes_ += more_bytes;
+  bodies_bytes_ += more_bytes;
+  if (body_bytes_ <= small_body_bytes) return true;
+  if (bodies_bytes_ > options_.bodies_bytes_max) return false;
+  if (needs_.memory == nullptr) return true;
+  const std::uint64_t wanted = body_bytes_ * body_copies;
+  if (!needs_.memory->reserve(wanted - reserved_bytes_)) return false;
+  reserved_bytes_ = wanted;
+  return true;
+}
+
+void Request::body_is_gone() {
+  bodies_bytes_ -= std::exchange(body_bytes_, 0);
+  if (reserved_bytes_ > 0) needs_.memory->release(std::exchange(reserved_bytes_, 0));
+}
+
+bool Request::is_memory_short() const { return needs_.memory && needs_.memory->is_short(); }
+
+Reply Request::shed(std::string message) const {
+  needs_.trace.count("ingress.requests.shed");
+  return refused({.status = 429, .message = std::move(message)});
 }
 
 // Under an id of its own.  The clock of a partition's leader may have been far from ours
@@ -576,6 +606,7 @@ Result<Admitted> Request::submit(Submission& submission) {
     if (admitted && admitted->refused_at && !surely_refused) return unknown_outcome();
     if (admitted || !is_worth_retrying(admitted.error().code)) return admitted;
     surely_refused = surely_refused && is_surely_refused(admitted.error().code);
+    if (surely_refused && is_overload(admitted.error())) return admitted;
     const bool full = admitted.error().code == Code::full;
     if (full) give_up = std::min(give_up, give_up_when_full);
     if (now() + span >= give_up) {

@@ -78,7 +78,10 @@ class Request {
 
   // The whole body; or the answer to give instead, or nothing when the client is gone.
   std::variant<Body, MaybeReply> read_body(std::size_t bytes_max);
-  void body_is_gone() { bodies_bytes_ -= std::exchange(body_bytes_, 0); }
+  bool hold_body(std::size_t more_bytes);  // false: there is no memory for a body of this size
+  void body_is_gone();
+  bool is_memory_short() const;
+  Reply shed(std::string message) const;  // with status 429
   Result<Admitted> submit(Submission&);
   Result<Admitted> submit_once(Submission, wire::Record);
   Result<Answer> await(const wire::InvocationId&);
@@ -93,7 +96,8 @@ class Request {
   const io::Request& request_;
   const RequestTarget target_;
   std::size_t& bodies_bytes_;
-  std::size_t body_bytes_ = 0;  // ours, of these
+  std::size_t body_bytes_ = 0;        // ours, of these
+  std::uint64_t reserved_bytes_ = 0;  // in Needs::memory
   const Distance near_enough_;
   telemetry::RequestSpan span_{needs_.telemetry, request_};
 };

@@ -36,6 +36,7 @@ std::uint64_t bytes_in(const Replay& replay) {
 
 constexpr std::size_t server_name_bytes_max = 100;
 constexpr std::uint64_t some_state_bytes = 32;
+constexpr std::uint64_t small_message_bytes = 64 << 10;
 
 }  // namespace
 
@@ -59,6 +60,7 @@ Attempt::~Attempt() {
 
 AttemptEnd Attempt::run() {
   ConversationEnd outcome = journey();
+  hold_incoming(0);
   AttemptEnd end = GivenUp();
   if (live_ && !lost_leadership_) end = conclude(std::move(outcome));
   observer_.ended(!live_ || std::holds_alternative<GivenUp>(end) ? "interrupted"
@@ -242,6 +244,10 @@ ConversationEnd Attempt::converse() {
     if (!live_) return HandlerDone();
     if (!piece) return lost(piece.error());
     answer_ended_ = piece->empty();
+    hold_incoming(conversation_->bytes_held() + piece->size());
+    if (lacks_memory_for_incoming()) {
+      return uncounted("", "too many large messages arrive from handlers at once; raise --memory");
+    }
     const Surroundings around{.schema = shared_.schemas.current(),
                               .defaults = shared_.options.defaults,
                               .now = shared_.world.clock.wall(),
@@ -252,6 +258,7 @@ ConversationEnd Attempt::converse() {
     account();
     if (!effects.propose.empty() && !propose(std::move(effects.propose))) return HandlerDone();
     if (effects.end) return std::move(*effects.end);
+    hold_incoming(conversation_->bytes_held());
   }
 }
 
@@ -504,6 +511,17 @@ void Attempt::account() {
   shared_.bytes_held += held;
   shared_.bytes_held -= accounted_;
   accounted_ = held;
+}
+
+void Attempt::hold_incoming(std::uint64_t bytes) {
+  shared_.incoming_bytes += bytes;
+  shared_.incoming_bytes -= std::exchange(incoming_bytes_, bytes);
+}
+
+// Its own bytes do not count, so one attempt always gets through.
+bool Attempt::lacks_memory_for_incoming() const {
+  return incoming_bytes_ > small_message_bytes &&
+         shared_.incoming_bytes - incoming_bytes_ > shared_.options.incoming_bytes_max;
 }
 
 Instant Attempt::now() const { return shared_.world.clock.steady(); }

@@ -45,6 +45,7 @@ struct Shared {
   std::function<void()> was_read;  // its journal, by an attempt, once
   std::uint64_t bytes_held = 0;    // by all of them
   Shares shares{options};
+  std::uint64_t incoming_bytes = 0;  // received from handlers and not in the log yet
 };
 
 struct Ended {};      // End, Pause or Fail is proposed: no more attempts
@@ -96,6 +97,8 @@ class Attempt {
   void pump();
   void charge(wire::DeploymentId);
   void account();
+  void hold_incoming(std::uint64_t bytes);
+  bool lacks_memory_for_incoming() const;
   Instant now() const;
   bool journaling() const { return live_ && live_->outstanding > 0; }
 
@@ -129,6 +132,7 @@ class Attempt {
   bool lost_leadership_ = false;
   std::optional<AttemptFailure> interrupted_;
   std::uint64_t accounted_ = 0;
+  std::uint64_t incoming_bytes_ = 0;           // its part of Shared::incoming_bytes
   std::optional<wire::DeploymentId> charged_;  // the share that holds `accounted_`
 };
 

@@ -6,13 +6,12 @@
 #include "engine/invoker/revision.h"
 #include "engine/invoker/versions.h"
 #include "engine/io/clock.h"
+#include "engine/io/memory.h"
 #include "engine/io/trace.h"
 
 namespace perdure::invoker {
 namespace {
 
-// More would only wait for the tables, and then all hold what they read.
-constexpr std::size_t readers_max = 16;
 constexpr std::size_t sorted_between_yields = 64;
 
 std::uint32_t entries_in(std::string_view frames) {
@@ -159,7 +158,7 @@ void Invoker::enqueue(Live& live) {
 void Invoker::begin_queued() {
   if (queued() == 0) return;
   follow_schema();
-  while (queued() > 0 && reading_ < readers_max && begin_next()) {
+  while (queued() > 0 && reading_ < options_.readers_max && !waits_for_memory() && begin_next()) {
   }
   while (!queue_.empty() && !find_queued(queue_.front())) queue_.pop_front();
   const bool contended = !queue_.empty() && (!has_slot() || shared_.shares.waiting() > 0);
@@ -168,6 +167,10 @@ void Invoker::begin_queued() {
     fibers_.start("invoker.sort", [this] { sort_queue(); });
   }
   if (starved()) ensure_watch();
+}
+
+bool Invoker::waits_for_memory() const {
+  return options_.memory && !running_.empty() && options_.memory->is_short();
 }
 
 // Sorted invocations have waited longer than the others. False: none may begin.

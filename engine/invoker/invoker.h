@@ -131,7 +131,8 @@ class Invoker {
             .deployments = callable_deployments_};
   }
   bool has_slot() const { return shared_.shares.open_to_all(load()); }
-  bool starved() const { return queued() > 0 && !has_slot(); }
+  bool waits_for_memory() const;
+  bool starved() const { return queued() > 0 && (!has_slot() || waits_for_memory()); }
 
   void watch();
   void ask_idle_to_suspend();

@@ -10,6 +10,9 @@
 #include "engine/io/http.h"
 #include "engine/wire/schema.h"
 
+namespace perdure::io {
+class Memory;
+}
 namespace perdure::telemetry {
 class Telemetry;
 }
@@ -35,6 +38,14 @@ struct Options {
   io::Headers additional_headers;             // on every request: x-restate-cluster-name
   wire::EffectiveOptions defaults;            // for what neither service nor handler say
   telemetry::Telemetry* telemetry = nullptr;  // null: attempts are not recorded
+
+  // Journals that are read at a time. More would only wait for the tables, and then all hold what
+  // they read.
+  std::size_t readers_max = 16;
+  // An attempt that receives a large message while the others hold more than this of theirs ends
+  // and is retried. It cannot just stop reading: it shares a flow-control window with them.
+  std::uint64_t incoming_bytes_max = UINT64_MAX;
+  io::Memory* memory = nullptr;  // While it is short, an attempt begins only if none runs.
 };
 
 }  // namespace perdure::invoker

@@ -52,10 +52,12 @@ class InvokerHandlers final : public processor::Handlers {
 
   // While the cluster is paused, invocations wait here instead of starting.
   void set_paused(bool paused);
+  // The number of invocations that run, or wait for an attempt.
+  std::size_t backlog() const { return invoker_.backlog() + deferred_.size(); }
 
  private:
   void report_backlog() {
-    if (telemetry_) telemetry_->set_backlog(invoker_.backlog() + deferred_.size());
+    if (telemetry_) telemetry_->set_backlog(backlog());
   }
 
   invoker::Invoker& invoker_;

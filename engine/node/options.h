@@ -30,6 +30,9 @@
 namespace perdure::cluster {
 struct JoinOptions;
 }
+namespace perdure::io {
+class Memory;
+}
 namespace perdure::replica {
 struct ReplicaOptions;
 }
@@ -40,6 +43,16 @@ class Witness;
 namespace perdure::node {
 
 enum class Port { ingress, admin, node };
+
+// The memory of one shard, as the host divides it. An absent value leaves each module its default.
+struct Budgets {
+  std::uint64_t request_bodies_bytes = 1u << 30;   // that no partition has taken yet
+  std::uint64_t attempts_bytes = 512u << 20;       // journals and messages of running attempts
+  std::uint64_t queries_bytes = 512u << 20;        // SQLite's heap and the results
+  std::optional<std::uint64_t> log_bytes;          // the WAL's cache, and appends in flight
+  std::optional<std::uint64_t> pinned_rows_bytes;  // rows that were read from the tables
+  std::optional<std::uint64_t> backlog_max;        // invocations that run, or wait for an attempt
+};
 
 struct Options {
   std::string cluster_name = "perdure";
@@ -114,6 +127,11 @@ struct Options {
   // The host acts on these two. It calls the first when it is told to stop; empty means false.
   std::function<bool()> leaves_on_stop;
   bool rejoin = false;  // a node that Shard::was_removed() starts again on an empty disk
+
+  Budgets budgets;
+  io::Memory* memory = nullptr;  // outlives the node; null: only the budgets limit memory
+  // Called on any shard with the features that the cluster has enabled; may be empty.
+  std::function<void(std::uint32_t)> on_features;
 
   // Modules below engine/node each take only the settings that they use.
   operator cluster::JoinOptions() const;

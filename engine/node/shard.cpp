@@ -1,11 +1,13 @@
 #include "engine/node/shard.h"
 
+#include <algorithm>
 #include <optional>
 
 #include "engine/cluster/bootstrap.h"
 #include "engine/io/clock.h"
 #include "engine/io/disk.h"
 #include "engine/io/http.h"
+#include "engine/io/memory.h"
 #include "engine/io/names.h"
 #include "engine/io/peers.h"
 #include "engine/io/random.h"
@@ -13,6 +15,7 @@
 #include "engine/io/trace.h"
 #include "engine/node/admin_port.h"
 #include "engine/node/backups.h"
+#include "engine/node/budgets.h"
 #include "engine/node/monitoring.h"
 #include "engine/node/node_port.h"
 #include "engine/node/opening.h"
@@ -23,16 +26,23 @@ namespace perdure::node {
 namespace {
 
 invoker::Options invoker_options(const Options& options) {
+  // A journal's size is unknown until it is read, and may be that of the largest message.
+  const std::size_t readers = options.budgets.attempts_bytes / options.request_bytes_max;
   return {.attempts_max = options.concurrent_invocations_max,
+          .bytes_max = options.budgets.attempts_bytes,
           .message_bytes_max = static_cast<std::uint32_t>(options.request_bytes_max),
           .state_bytes_max = static_cast<std::uint32_t>(options.request_bytes_max),
           .protocol_version_cap = options.protocol_v7 ? 7u : 6u,
           .additional_headers = {{"x-restate-cluster-name", options.cluster_name}},
-          .defaults = options.invocation_defaults};
+          .defaults = options.invocation_defaults,
+          .readers_max = std::clamp<std::size_t>(readers, 2, invoker::Options().readers_max),
+          .incoming_bytes_max = options.budgets.attempts_bytes,
+          .memory = options.memory};
 }
 
 ingress::Options ingress_options(const Options& options) {
   return {.body_bytes_max = options.request_bytes_max,
+          .bodies_bytes_max = options.budgets.request_bodies_bytes,
           .requests_max = options.concurrent_requests_max,
           .retry_pause = std::chrono::milliseconds(20),
           .retry_pause_max = std::chrono::milliseconds(200),
@@ -73,7 +83,8 @@ void open_partitions(Shard::Rooms& r) {
                                   .partitions = r.partitions,
                                   .invoker = *r.invoker,
                                   .schema = *r.schema,
-                                  .count = r.layout.partitions});
+                                  .count = r.layout.partitions,
+                                  .options = query_options(r.options.budgets)});
   r.query_source->serve();
   r.reads =
       std::make_unique<reads::FollowerReads>(reads::FollowerReads::Parts{.world = r.world,
@@ -92,15 +103,24 @@ Result<void> open_replicas(Shard::Rooms& r) {
       [&r](const Error& why) { r.failure_watch.failed(why); },
       [&r] {
         return std::ranges::any_of(r.wals, [](const auto& w) { return w.second->is_full(); });
-      });
+      },
+      checkpointer_pause(r.options));
   r.handlers = std::make_unique<InvokerHandlers>(*r.invoker, *r.checkpointer, r.telemetry.get());
   r.handlers->set_paused(r.state->is_paused());
   r.state->on_change([&r] { r.handlers->set_paused(r.state->is_paused()); });
+  r.partitions.refuse_when([&r](bool is_send) {
+    return is_backlog_full(r.options.budgets, r.handlers->backlog(), is_send) ||
+           (r.options.memory && r.options.memory->is_short()) ||
+           r.world.trace.rarely("node.overloaded");
+  });
   TRY_VOID(open_archiver(r));
+  replica::ReplicaOptions options = r.options;
+  options.bounds = within_budget(options.bounds, r.options.budgets,
+                                 r.layout.partitions_of_shard(r.world.peers.self().shard).size());
   r.replicas =
       std::make_unique<replica::Replicas>(replica::ReplicaNeeds{.world = r.world,
                                                                 .rpc = r.rpc,
-                                                                .options = r.options,
+                                                                .options = options,
                                                                 .layout = r.layout,
                                                                 .state = *r.state,
                                                                 .metadata = *r.metadata,
@@ -136,10 +156,18 @@ void start_scrubber(Shard::Rooms& r) {
   r.scrubber->start();
 }
 
+void report_features(Shard::Rooms& r) {
+  if (!r.options.on_features) return;
+  const auto report = [&r] { r.options.on_features(r.state->nodes().features); };
+  report();
+  r.state->on_change(report);
+}
+
 Result<void> open_rooms(Shard::Rooms& r) {
   if (r.first()) TRY_VOID(open_node_port(r));
   TRY_VOID(open_storage(r));
   TRY_VOID(open_cluster(r));
+  report_features(r);
 
   r.schema = std::make_unique<SchemaView>(r.world, *r.metadata);
   TRY_VOID(r.schema->open(r.world.clock.steady() + cluster::open_patience));
@@ -160,7 +188,8 @@ Result<void> open_rooms(Shard::Rooms& r) {
                                                                 .partitions = r.partitions,
                                                                 .schemas = *r.schema,
                                                                 .reads = r.reads.get(),
-                                                                .telemetry = r.telemetry.get()},
+                                                                .telemetry = r.telemetry.get(),
+                                                                .memory = r.options.memory},
                                                  ingress_options(r.options));
   if (r.first()) open_administration(r);
   return {};

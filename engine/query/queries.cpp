@@ -15,10 +15,10 @@
 namespace perdure::query {
 namespace {
 
-constexpr int steps_of_a_look = 20;                 // of SQLite's machine: less than 1 µs
-constexpr std::int64_t heap_bytes_max = 256 << 20;  // SQLite's, of all queries together
-// What one may add to it before it runs, while nobody else does: some 100 ms.  A short text is
-// enough for any amount, since SQLite copies what is named twice, and what that names twice.
+constexpr int steps_of_a_look = 20;  // of SQLite's machine: less than 1 µs
+// What a query may add to SQLite's heap before it runs, while nobody else does: some 100 ms.  A
+// short text is enough for any amount, since SQLite copies what is named twice, and what that names
+// twice.
 constexpr std::int64_t prepare_bytes_max = 8 << 20;
 
 struct Close {
@@ -122,7 +122,8 @@ Result<Answer> rows_of(sqlite3_stmt* raw, const Translation& told, std::size_t b
 }
 
 Result<Answer> execute(std::string_view sql, Planning planning, const Reading& reading,
-                       std::size_t bytes_max) {
+                       const Options& options) {
+  const std::size_t bytes_max = options.answer_bytes_max;
   TRY(statement, translate(sql, reading.now, planning));
   Session session{.reading = reading, .fibers = *reading.fibers, .running = *reading.running};
   Result<Answer> found;
@@ -132,7 +133,7 @@ Result<Answer> execute(std::string_view sql, Planning planning, const Reading& r
     add_routines(connection.get(), session, statement.routines);
     add_planned_tables(connection.get(), session, statement.scans);
     const Result<Prepared> prepared = prepare(connection.get(), statement.sql);
-    limit_heap(heap_bytes_max);
+    limit_heap(static_cast<std::int64_t>(options.heap_bytes_max));
     if (!prepared) return std::unexpected(prepared.error());
     found = rows_of(prepared->get(), statement, bytes_max, session);
   }
@@ -151,10 +152,9 @@ Result<std::string> Queries::answer(std::string_view sql, Format format, Instant
                         .known = known,
                         .fibers = &fibers_,
                         .running = &running};
-  const std::size_t bytes_max = options_.answer_bytes_max;
-  Result<Answer> found = execute(sql, options_.plans_scans ? Planning::with_index : Planning::none,
-                                 reading, bytes_max);
-  if (!found && known.needs_scan) found = execute(sql, Planning::without_index, reading, bytes_max);
+  Result<Answer> found =
+      execute(sql, options_.plans_scans ? Planning::with_index : Planning::none, reading, options_);
+  if (!found && known.needs_scan) found = execute(sql, Planning::without_index, reading, options_);
   if (!found) return std::unexpected(found.error());
   try {
     return format == Format::json ? as_json(*found) : as_arrow(*found);

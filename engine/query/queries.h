@@ -29,6 +29,7 @@ struct Options {
   std::size_t answer_bytes_max = 64 << 20;  // of values
   std::size_t running_max = 8;              // at once
   bool plans_scans = true;  // false: every query reads all rows, as tests do for comparison
+  std::size_t heap_bytes_max = 256 << 20;  // SQLite's, of all queries together
 };
 
 class Queries {

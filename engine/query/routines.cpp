@@ -11,7 +11,10 @@
 namespace perdure::query {
 namespace {
 
-constexpr std::size_t accumulated_bytes_max = 128 << 20;  // by the aggregates of one query
+// The aggregates of one query may hold half as much as SQLite's heap.
+std::size_t accumulated_bytes_max() {
+  return static_cast<std::size_t>(::sqlite3_hard_heap_limit64(-1)) / 2;
+}
 
 struct Registered {
   Session& session;
@@ -72,8 +75,9 @@ void change_aggregate(sqlite3_context* context, int, sqlite3_value** values) {
     const std::size_t before = accumulator.bytes();
     (accumulator.*change)(arguments_of(session, routine, values));
     session.accumulated_bytes += accumulator.bytes() - before;
-    if (session.accumulated_bytes > accumulated_bytes_max) {
-      session.error = Error{Code::full, "the aggregates of the query hold more than 128 MiB"};
+    if (accumulator.bytes() > before && session.accumulated_bytes > accumulated_bytes_max()) {
+      session.error = Error{Code::full, "the aggregates of the query hold more than " +
+                                            std::to_string(accumulated_bytes_max() >> 20) + " MiB"};
       sql::refuse(session.error->detail);
     }
   });

@@ -51,7 +51,7 @@ void Checkpointer::run() {
     const Result<void> waited = looked_.wait(next_age());
     if (!waited && waited.error().code == Code::cancelled) return;
     // What gathers within a moment is looked at once; and what is due may have to rest.
-    if (!world_.fibers.sleep_until(world_.clock.steady() + dirty_rows_pause)) return;
+    if (!world_.fibers.sleep_until(world_.clock.steady() + pause_)) return;
   }
 }
 

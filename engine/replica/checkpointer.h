@@ -43,11 +43,12 @@ class Checkpointer {
   using LogIsFull = std::function<bool()>;  // some log of this shard; look() when it becomes so
 
   Checkpointer(io::World& world, tables::CheckpointOptions options, GiveUp give_up,
-               LogIsFull log_is_full)
+               LogIsFull log_is_full, Duration pause = std::chrono::milliseconds(200))
       : world_(world),
         options_(options),
         give_up_(std::move(give_up)),
         log_is_full_(std::move(log_is_full)),
+        pause_(pause),
         looked_(world.fibers),
         ran_(world.fibers),
         fibers_(world.fibers) {}
@@ -82,6 +83,7 @@ class Checkpointer {
   std::map<PartitionId, Subject> subjects_;
   const GiveUp give_up_;
   const LogIsFull log_is_full_;
+  const Duration pause_;                           // between two decisions
   std::set<PartitionId> running_, resting_;        // after an error, or one for a full log
   std::set<PartitionId> asked_;                    // for a copy
   std::map<PartitionId, std::uint32_t> failures_;  // since the last that was done

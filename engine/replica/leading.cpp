@@ -59,7 +59,8 @@ Result<void> Replica::open_log() {
                             .zone = self ? self->zone : std::string(),
                             .replication = wished.replication,
                             .nodeset_size = wished.size,
-                            .readers = std::move(wished.readers)},
+                            .readers = std::move(wished.readers),
+                            .window_bytes = needs_.options.bounds.append_bytes},
                            &needs_.cluster));
   standing_->log = std::move(logs.front());
   return {};

@@ -98,6 +98,7 @@ Result<void> Replica::make() {
                                   .outbound = needs_.partitions},
       processor::Options{.node = needs_.layout.node,
                          .incarnation = needs_.layout.incarnation,
+                         .pending_bytes_max = needs_.options.bounds.append_bytes / 4 * 3,
                          .bounds = needs_.options.bounds,
                          .became_dirty = [this] { needs_.checkpointer.look(); },
                          .witness = needs_.options.witness});

@@ -1,16 +1,14 @@
 #include "engine/rocks/core.h"
 
-#include <rocksdb/cache.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
-#include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
-#include <rocksdb/table.h>
 
 #include <algorithm>
 #include <mutex>
 
 #include "engine/rocks/adapted_env.h"
+#include "engine/rocks/table_format.h"
 
 namespace perdure::rocks {
 
@@ -19,9 +17,7 @@ namespace {
 using rocksdb::Status;
 
 // Every run spans all keys, so that merging them rewrites a small partition whole: seldom, then.
-// Meanwhile a new name is asked of each; the filters must not err often for all together.
 constexpr int runs_max = 12;
-constexpr double bloom_bits = 16;  // a key: wrong less than once in 1000 times
 
 class Silent : public rocksdb::Logger {
  public:
@@ -37,19 +33,13 @@ rocksdb::CompressionType compression(bool wanted) {
   return wanted && has_lz4 ? rocksdb::kLZ4Compression : rocksdb::kNoCompression;
 }
 
-// Filters and indexes stay with the open table, outside of the block cache, so that a
-// peek is answered without it.
 rocksdb::ColumnFamilyOptions family_options_of(const Options& options) {
-  rocksdb::BlockBasedTableOptions table;
-  table.block_cache = rocksdb::NewLRUCache(options.block_cache_bytes, 4);
-  table.block_size = 8 << 10;
-  table.checksum = rocksdb::kXXH3;  // Debian's CRC32C is the slow one
-  table.format_version = 5;
-  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(bloom_bits));
   rocksdb::ColumnFamilyOptions family;
-  family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  family.table_factory = table_factory_of(options);
   family.compression = compression(options.compress);
-  family.write_buffer_size = 64 << 10;  // never written to
+  // No memtable is written. Files at level 0 of up to 1.5 times this size have their filters
+  // pinned.
+  family.write_buffer_size = 2 << 20;
   family.arena_block_size = 4 << 10;
   family.level_compaction_dynamic_level_bytes = true;
   family.level0_file_num_compaction_trigger = runs_max;
@@ -70,6 +60,7 @@ rocksdb::Options database_options_of(const Options& options, rocksdb::Env* env) 
   database.max_background_jobs = options.background_jobs_max;
   database.max_subcompactions = 1;
   database.max_open_files = options.open_files_max;
+  database.table_cache_numshardbits = 2;  // Each part of that cache has its own limit of files.
   database.max_file_opening_threads = 1;
   database.allow_concurrent_memtable_write = false;
   database.avoid_flush_during_shutdown = true;

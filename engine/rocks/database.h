@@ -50,11 +50,14 @@ class Offload {
 struct Options {
   std::string data_folder;                                // folders of exports are relative to it
   std::string folder = "tables";                          // in it, all that is the database's
-  std::size_t block_cache_bytes = std::size_t{64} << 20;  // filled as blocks are read
-  int open_files_max = 2000;  // each with its filter in memory, 2 bytes a row; others cost a read
+  std::size_t block_cache_bytes = std::size_t{64} << 20;  // of rows, filters and indexes
+  int open_files_max = 2000;  // each costs about 8 KiB; others cost several reads
   int background_jobs_max = 2;
   std::size_t file_bytes = std::size_t{16} << 20;  // of one file below level 0
   bool compress = true;
+  // Asked on any thread before a file is written; empty means no. A release before feature 5 takes
+  // an index partition that is not cached for an empty row, so it must never get such a file.
+  std::function<bool()> may_partition_indexes = {};
 };
 
 class Core;

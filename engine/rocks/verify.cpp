@@ -4,6 +4,7 @@
 
 #include "engine/rocks/core.h"
 #include "engine/rocks/meta_blocks.h"
+#include "engine/rocks/table_format.h"
 
 namespace perdure::rocks {
 
@@ -17,11 +18,13 @@ std::map<std::string, std::uint64_t> Core::live_files(Handle family) {
   return sizes;
 }
 
-// A reader of its own reads the index and the filter, which the database keeps in memory.
-// VerifyChecksum() does not use the block cache.
+// The reader verifies the partitions of the index and the filter as it loads them into its cache,
+// so that cache must be new. VerifyChecksum() does not use the cache.
 Result<void> Core::verify_sst(const std::string& path) {
   TRY_VOID(verify_meta_blocks(*env_, path));
-  rocksdb::SstFileReader reader(rocksdb::Options(*database_options_, *family_options_));
+  rocksdb::Options options(*database_options_, *family_options_);
+  options.table_factory = table_factory_of({.data_folder = {}, .block_cache_bytes = 1 << 20});
+  rocksdb::SstFileReader reader(options);
   rocksdb::Status status = reader.Open(path);
   if (status.ok()) status = reader.VerifyChecksum();
   if (!status.ok()) return std::unexpected(error_of(status, "cannot verify " + path));

@@ -76,6 +76,9 @@ Result<std::shared_ptr<processor::Partition>> Partitions::here(PartitionId parti
 Result<Admitted> Partitions::submit_here(PartitionId id, const Submission& submission,
                                          Instant deadline, const rpc::Asker* asker) {
   TRY(partition, here(id));
+  if (submission.invocation && is_overloaded_ && is_overloaded_(submission.wait == Wait::applied)) {
+    return std::unexpected(ingress::overloaded());
+  }
   const auto* const unseen = submission.unseen ? &*submission.invocation : nullptr;
   TRY(submitted, partition->submit(submission.record, deadline, unseen));
   Admitted admitted{.fresh = submitted.began, .answer = {}, .refused_at = submitted.refused_at};

@@ -41,6 +41,9 @@ class Partitions final : public ingress::Partitions,
   void remove(PartitionId here) { here_.erase(here); }
   void clear() { here_.clear(); }  // none is here any more: all are asked to try again
   void serve();                    // answers other shards
+  // A leader on this shard refuses a new invocation with ingress::overloaded() if this is true.
+  using IsOverloaded = std::function<bool(bool is_send)>;
+  void refuse_when(IsOverloaded is_overloaded) { is_overloaded_ = std::move(is_overloaded); }
 
   // Held for as long as it is used: it may be taken away while its user parks.
   std::shared_ptr<processor::Partition> find(PartitionId);
@@ -90,6 +93,7 @@ class Partitions final : public ingress::Partitions,
   const cluster::ClusterState* state_ = nullptr;
   std::uint64_t plan_seen_ = 0;  // version
   std::map<PartitionId, std::shared_ptr<processor::Partition>> here_;
+  IsOverloaded is_overloaded_;
 };
 
 }  // namespace perdure::routing

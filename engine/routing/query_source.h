@@ -28,10 +28,11 @@ class QuerySource final : public query::Source, public admin::Queries {
     const invoker::Invoker& invoker;
     const ingress::Schemas& schema;
     std::uint64_t count;  // of partitions
+    query::Options options = {};
   };
   explicit QuerySource(const Parts& parts)
       : parts_(parts),
-        queries_(parts.world.clock, parts.world.fibers, *this),
+        queries_(parts.world.clock, parts.world.fibers, *this, parts.options),
         query_shard_(parts.world, parts.rpc, queries_) {}
 
   void serve();  // answers other shards

@@ -77,6 +77,10 @@ Result<std::unique_ptr<Access>> Access::load(const Settings& settings) {
   access->secret_ = settings.process.secret;
   access->idle_ = settings.access.idle;
   access->shards_ = settings.process.shards;
+  if (settings.memory) {
+    access->limits_.connections = settings.memory->connections_max;
+    access->limits_.body_buffer_bytes = settings.memory->stream_buffer_bytes;
+  }
   return access;
 }
 
@@ -107,7 +111,7 @@ io::HttpLimits Access::limits_of(node::Port port) const {
   const std::uint32_t affordable = port == node::Port::ingress
                                        ? std::max(budget.ingress_connections() / shards_, 1U)
                                        : budget.other_connections();
-  io::HttpLimits limits;
+  io::HttpLimits limits = limits_;
   limits.connections = std::min(limits.connections, affordable);
   limits.idle = idle_;
   return limits;

@@ -51,6 +51,7 @@ class Access {
   std::string secret_;
   Duration idle_{};
   std::uint32_t shards_ = 1;
+  io::HttpLimits limits_;  // that the memory allows
   std::mutex mutex_;
   std::map<std::string, node::Port> bound_;  // by address, under the mutex
 };

@@ -7,6 +7,7 @@
 #include "engine/wire/values.h"
 #include "net/config/restate.h"
 #include "net/config/toml_file.h"
+#include "net/memory/setting.h"
 
 namespace perdure::net {
 namespace {
@@ -160,6 +161,7 @@ Result<Serve> resolve_settings(const GivenValues& flags, std::span<const std::st
     serve.origins[option.name] = given->second.origin;
   }
   serve.warnings = restate_variable_warnings(environment);
+  TRY_VOID(apply_memory(serve, available_memory()));
   return serve;
 }
 

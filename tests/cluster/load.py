@@ -13,8 +13,8 @@ import urllib.request
 KEYS = 4
 
 
-def register(node, url):
-    body = json.dumps({"uri": url, "use_http_11": True}).encode()
+def register(node, url, use_http_11=True):
+    body = json.dumps({"uri": url, "use_http_11": use_http_11}).encode()
     request = urllib.request.Request(node.url("admin", "/deployments"), body,
                                      {"content-type": "application/json"})
     with urllib.request.urlopen(request, timeout=30) as answer:

@@ -47,7 +47,9 @@ class RocksHost : public TablesHost {
 
  private:
   void open() {
-    auto database = rocks::Database::open({.data_folder = folder_, .file_bytes = 64 << 10});
+    auto database = rocks::Database::open({.data_folder = folder_,
+                                           .file_bytes = 64 << 10,
+                                           .may_partition_indexes = [] { return true; }});
     ASSERT_TRUE(database) << database.error().detail;
     database_ = std::move(*database);
     front_ = database_->front(offload_);

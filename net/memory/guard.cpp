@@ -1,0 +1,92 @@
+#include "net/memory/guard.h"
+
+#include <fcntl.h>
+#include <mimalloc.h>
+#include <unistd.h>
+
+#include <array>
+#include <chrono>
+#include <memory>
+#include <string_view>
+
+#include "engine/base/check.h"
+#include "engine/base/number.h"
+#include "net/loop/fd.h"
+
+// Only the server links mimalloc, and only without sanitizers. Elsewhere these are null.
+#pragma weak mi_collect
+#pragma weak mi_option_get
+#pragma weak mi_option_set
+
+namespace perdure::net {
+namespace {
+
+constexpr std::uint64_t retention_ends_percent = 50, short_percent = 80, reservable_percent = 90;
+constexpr Duration resident_sample_every = std::chrono::milliseconds(1);
+constexpr Duration return_pages_every = std::chrono::milliseconds(100);
+
+// The second number of statm counts the resident pages. Returns 0 if /proc is not mounted.
+std::uint64_t resident_in_statm(const Fd& statm) {
+  std::array<char, 128> buffer;
+  const ssize_t size = ::pread(statm.get(), buffer.data(), buffer.size(), 0);
+  if (size <= 0) return 0;
+  std::string_view text(buffer.data(), static_cast<std::size_t>(size));
+  text.remove_prefix(text.find(' ') + 1);
+  return number_in(text.substr(0, text.find(' '))).value_or(0) *
+         static_cast<std::uint64_t>(::getpagesize());
+}
+
+}  // namespace
+
+MemoryGuard::System MemoryGuard::this_process() {
+  // The file stays open, because overload may use up the descriptors.
+  const auto statm = std::make_shared<Fd>(::open("/proc/self/statm", O_RDONLY | O_CLOEXEC));
+  System system{.now = [] { return Instant(std::chrono::steady_clock::now().time_since_epoch()); },
+                .resident_bytes = [statm] { return resident_in_statm(*statm); },
+                .keep_freed_pages = [](bool) {},
+                .return_freed_pages = [] {}};
+  if (&mi_collect == nullptr) return system;
+  static const long page_delay_ms = mi_option_get(mi_option_decommit_delay);
+  static const long segment_delay_ms = mi_option_get(mi_option_segment_decommit_delay);
+  system.keep_freed_pages = [](bool keeps) {
+    mi_option_set(mi_option_decommit_delay, keeps ? page_delay_ms : 0);
+    mi_option_set(mi_option_segment_decommit_delay, keeps ? segment_delay_ms : 0);
+  };
+  system.return_freed_pages = [] { mi_collect(/*force=*/true); };
+  return system;
+}
+
+MemoryGuard::MemoryGuard(std::uint64_t limit_bytes, System system)
+    : limit_bytes_(limit_bytes), system_(std::move(system)) {}
+
+bool MemoryGuard::is_short() { return resident() > percent(short_percent); }
+
+bool MemoryGuard::reserve(std::uint64_t bytes) {
+  const std::uint64_t used = resident();
+  if (used + (reserved_ += bytes) <= percent(reservable_percent)) return true;
+  release(bytes);
+  return false;
+}
+
+void MemoryGuard::release(std::uint64_t bytes) {
+  const std::uint64_t before = reserved_.fetch_sub(bytes);
+  CHECK(before >= bytes);
+}
+
+// Two threads may take a sample at once, which does no harm.
+std::uint64_t MemoryGuard::resident() {
+  const Instant now = system_.now();
+  if (now < next_sample_.load()) return resident_;
+  next_sample_ = now + resident_sample_every;
+  std::uint64_t bytes = system_.resident_bytes();
+  const bool keeps = bytes < percent(retention_ends_percent);
+  if (keeps_freed_pages_.exchange(keeps) != keeps) system_.keep_freed_pages(keeps);
+  if (!keeps && now >= next_return_.load()) {
+    next_return_ = now + return_pages_every;
+    system_.return_freed_pages();
+    bytes = system_.resident_bytes();
+  }
+  return resident_ = bytes;
+}
+
+}  // namespace perdure::net
