@@ -48,7 +48,7 @@ wire::StateSelection Revision::state(bool lazy_by_default, std::uint64_t bytes_m
     if (!declared) declared = wire::state_preload(service_->options);
   }
   const wire::StatePreload preload = declared.value_or(wire::StatePreload{.all = !lazy_by_default});
-  wire::StateSelection selection{.bytes_max = bytes_max};
+  wire::StateSelection selection{.bytes_max = bytes_max, .may_encode = true};
   if (!preload.all) selection.keys.emplace(preload.keys.begin(), preload.keys.end());
   return selection;
 }

@@ -6,7 +6,9 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "engine/wire/ids.h"
@@ -27,12 +29,25 @@ struct Replay {
   std::uint64_t random_seed = 0;
   std::optional<std::string> idempotency_key;
   std::string traceparent;  // empty: not traced
+  // More state entries, only if StateSelection::may_encode was set. See encode_state().
+  std::string encoded_state = {};
 };
+
+struct StateView {
+  std::string_view key, value;
+};
+
+// Writes the entries to `replay.encoded_state` as the beginning of a Start frame. The buffer has
+// capacity for the rest of the opening frames, so that the state is copied only once.
+void encode_state(Replay& replay, std::span<const StateView> entries);
+// The Start frame, which takes `replay.encoded_state`, followed by the journal.
+std::string opening_frames(const StartMessage& start, Replay& replay);
 
 // Which state entries a Replay carries.
 struct StateSelection {
   std::uint64_t bytes_max = 0;                                  // Keys and values. 0 selects none.
   std::optional<std::vector<std::string>> keys = std::nullopt;  // If absent, all keys.
+  bool may_encode = false;  // Entries may be in Replay::encoded_state instead of Replay::state.
 };
 // Called with a Replay that has its target and deployment, but no state yet. Must not park.
 using SelectState = std::function<StateSelection(const Replay&)>;
