@@ -53,6 +53,7 @@ class RowRules {
   bool runs(const Id& id) const;
   const std::string* row(std::string_view key) const;
   const tables::InvocationRow* live(const Id& id) const;
+  bool is_response_in_outbox(const Id& waiter, std::uint32_t completion) const;
   bool listens(const Id& whom, const Id& waiter, std::uint32_t completion) const;
 
   std::string of_changes(const Id& id) const;

@@ -6,6 +6,7 @@
 //                       go: value -> "first" | "late"     look: -> the value | "-"
 //                       wait: -> the value ("!..." is a failure)
 //     Fan               all: "<n> <token>" -> n calls at once of one counter, "1,2,...n,"
+//                       wide: "<n> <token>" -> token, after n calls at once of Echo
 //                       failing: token -> the failure of its callee
 //                       race: "<ms> <token>" -> token, when the time is over, and not an hour
 //                       verdict: "all|any <ms> <token>" -> of a failure and something else: the
@@ -132,6 +133,23 @@ Result<std::string> fan_all(Dialogue& ctx, HandlerWatch&) {
   std::string answer;
   for (const std::uint64_t count : counts) answer += fmt::format("{},", count);
   return answer;
+}
+
+Result<std::string> fan_wide(Dialogue& ctx, HandlerWatch&) {
+  std::string_view rest = ctx.input();
+  const std::uint64_t width = number(rest);
+  const auto input = [&](std::uint64_t n) { return fmt::format("{}-{}", rest, n); };
+  std::vector<Dialogue::Awaited> calls;
+  for (std::uint64_t n = 0; n < width; ++n) {
+    TRY(begun, ctx.begin_call("Echo", "echo", "", input(n)));
+    calls.push_back(begun);
+  }
+  TRY_VOID(ctx.await_all(calls));
+  for (std::uint64_t n = 0; n < width; ++n) {
+    TRY(result, ctx.await(calls[n]));
+    if (result != input(n)) return fmt::format("call {} returned '{}'", n, result);
+  }
+  return std::string(rest);
 }
 
 Result<std::string> fan_failing(Dialogue& ctx, HandlerWatch&) {
@@ -353,6 +371,7 @@ constexpr std::array handlers = {
     Handler{"Flow", "WORKFLOW", "look", "SHARED", flow_look},
     Handler{"Flow", "WORKFLOW", "wait", "SHARED", flow_wait},
     Handler{"Fan", "SERVICE", "all", "", fan_all},
+    Handler{"Fan", "SERVICE", "wide", "", fan_wide},
     Handler{"Fan", "SERVICE", "failing", "", fan_failing},
     Handler{"Fan", "SERVICE", "race", "", fan_race},
     Handler{"Fan", "SERVICE", "errand", "", fan_errand},

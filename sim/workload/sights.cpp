@@ -4,6 +4,7 @@
 #include <array>
 #include <charconv>
 
+#include "engine/processor/fan_out.h"
 #include "sim/handlers/handler.h"
 #include "sim/workload/tourist.h"
 
@@ -218,6 +219,11 @@ bool Tour::Tourist::map() {
 }
 
 bool Tour::Tourist::fan() {
+  if (below("tour.wide", 8) == 7) {  // So many calls that the first responses take the outbox.
+    const std::uint64_t calls = processor::open_calls_batched_min + below("tour.width", 8);
+    const auto answer = call("/Fan/wide", fmt::format("{} {}", calls, token_), token_);
+    return answer && expect(*answer, "fan", token_);
+  }
   const std::uint64_t width = 2 + below("tour.width", 4);
   const auto answer = call("/Fan/all", fmt::format("{} {}", width, token_), token_);
   if (!answer) return false;

@@ -1,0 +1,33 @@
+#include "engine/processor/fan_out.h"
+
+#include "engine/wire/features.h"
+
+namespace perdure::processor {
+namespace {
+
+constexpr std::uint64_t open_calls_field = 13;  // of tables::InvocationRow
+
+bool has_many_open_calls(std::string_view row) {
+  std::size_t calls = 0;
+  wire::detail::Reader in{.rest = row};
+  while (!in.rest.empty() && calls < open_calls_batched_min) {
+    const std::uint64_t tag = in.varint();
+    if (tag >> 3 > open_calls_field) break;  // Fields are encoded in the order of their numbers.
+    if (tag >> 3 == open_calls_field) ++calls;
+    in.skip(static_cast<wire::detail::WireType>(tag & 7));
+    CHECK(in.wrong == nullptr);
+  }
+  return calls == open_calls_batched_min;
+}
+
+}  // namespace
+
+bool is_response_batched(Context& context, const wire::Waiter& waiter) {
+  if (!context.uses(wire::release_5)) return false;
+  if (waiter.notification != wire::MessageType::call_completion) return false;
+  if (!context.owner.owns(waiter.invocation.partition_key)) return false;
+  const std::string* row = context.store.get(tables::live_key(waiter.invocation));
+  return row != nullptr && has_many_open_calls(*row);
+}
+
+}  // namespace perdure::processor
