@@ -70,6 +70,7 @@ room(net/tools         ON engine/base engine/io engine/wire engine/rpc engine/wa
 room(net               ON build_info host net/tools engine/node engine/backup engine/console engine/query engine/http engine/rocks engine/s3 engine/wire engine/io engine/base
                           engine/telemetry
                        USES fmt spdlog cli11 tomlplusplus json ssl)
+room(net/allocator)
 room(sdk/serve         ON sdk net host engine/http engine/io engine/base)
 if(PERDURE_SIMULATOR)
 proto(sim_text sim/scenario.proto)

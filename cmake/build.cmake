@@ -169,7 +169,7 @@ endfunction()
 # mimalloc instead of the C library's malloc: a fifth less CPU for an invocation.
 function(allocator name)
   if(NOT PERDURE_SANITIZE)
-    target_link_libraries(${name} PRIVATE mimalloc)
+    target_link_libraries(${name} PRIVATE net_allocator mimalloc)
   endif()
 endfunction()
 

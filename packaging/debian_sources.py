@@ -16,12 +16,15 @@ class SourceLibrary:
     sources: tuple[str, ...]
 
 
+# net/allocator defines these forms of operator new and delete, so mimalloc's get other names.
+WITHOUT_OPERATORS = tuple(f"-D{symbol}=mi_unused{symbol}" for symbol in ("_Znwm", "_ZdlPv", "_ZdlPvm"))
+
 LIBRARIES = {
     "fmt": SourceLibrary("libfmt-dev", ("g++",), ("src/format.cc", "src/os.cc")),
     "spdlog": SourceLibrary("libspdlog-dev", ("g++", "-DSPDLOG_COMPILED_LIB", "-DSPDLOG_FMT_EXTERNAL"),
                             ("src/spdlog.cpp", "src/async.cpp", "src/color_sinks.cpp")),
     "mimalloc": SourceLibrary("libmimalloc-dev", ("gcc", "-Iinclude", "-DMI_MALLOC_OVERRIDE", "-fno-builtin-malloc",
-                                                  "-ftls-model=initial-exec"), ("src/static.c",)),
+                                                  "-ftls-model=initial-exec", *WITHOUT_OPERATORS), ("src/static.c",)),
 }
 
 
