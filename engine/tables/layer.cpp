@@ -87,7 +87,15 @@ std::size_t Layer::slot_of(const Chunk& chunk, Head head, std::string_view key) 
   return low;
 }
 
-std::size_t Layer::recent_slot(std::string_view key) { return hash64(key) % recent_rows; }
+// Keys differ in their first or last bytes, as a rule, and a collision only costs a search.
+std::size_t Layer::recent_slot(std::string_view key) {
+  std::uint64_t first = 0, last = 0;
+  if (key.size() < sizeof first) return key.empty() ? 0 : static_cast<unsigned char>(key.front());
+  std::memcpy(&first, key.data(), sizeof first);
+  std::memcpy(&last, key.data() + key.size() - sizeof last, sizeof last);
+  constexpr std::uint64_t golden_ratio = 0x9e37'79b9'7f4a'7c15;
+  return ((first * golden_ratio + last) * golden_ratio) >> (64 - std::countr_zero(recent_rows));
+}
 
 void Layer::forget(const Row& row) {
   Row*& recent = recent_[recent_slot(row.key())];

@@ -6,9 +6,12 @@ namespace perdure::wire::detail {
 
 std::uint64_t Reader::long_varint() {
   std::uint64_t value = 0;
+  const char* const begin = rest.data();
+  const std::size_t size = rest.size();
+#pragma GCC unroll 10
   for (std::size_t i = 0; i < 10; ++i) {
-    if (i == rest.size()) return broken("truncated varint");
-    const auto byte = static_cast<unsigned char>(rest[i]);
+    if (i == size) return broken("truncated varint");
+    const auto byte = static_cast<unsigned char>(begin[i]);
     value |= std::uint64_t{byte & 0x7Fu} << (7 * i);
     if (byte >= 0x80) continue;
     rest.remove_prefix(i + 1);

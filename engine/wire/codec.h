@@ -20,6 +20,7 @@
 //     in C++                                        on the wire
 //     bool, unsigned, enum, Number, WallTime, Duration (ms)   varint, left out when 0
 //     std::string                                   bytes, left out when empty
+//     std::string_view                              the same; decoded, it points into the input
 //     struct with fields                            message, left out when all is zero
 //     std::optional<T>                              the same, but written whenever it is set
 //     std::vector<T>                                repeated; numbers packed
@@ -104,6 +105,8 @@ concept RawBytes = requires(const T& value, char* at, std::string_view bytes) {
   { T::from_bytes(bytes) } -> std::same_as<Result<T>>;
 };
 
+template <Message T>
+std::size_t encoded_size(const T& message);
 template <Message T>
 void encode_to(std::string& out, const T& message);
 template <Message T>

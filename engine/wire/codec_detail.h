@@ -72,6 +72,9 @@ concept Scalar = std::is_same_v<T, bool> || std::unsigned_integral<T> || std::is
                  std::is_same_v<T, std::chrono::milliseconds>;
 
 template <class T>
+concept Bytes = std::is_same_v<T, std::string> || std::is_same_v<T, std::string_view>;
+
+template <class T>
 concept ScalarVector = is_vector<T>::value && Scalar<typename T::value_type>;
 
 template <Scalar T>
@@ -112,7 +115,7 @@ constexpr bool is_zero(const T& value) {
     return to_varint(value) == 0;
   } else if constexpr (is_optional<T>::value) {
     return !value.has_value();
-  } else if constexpr (is_vector<T>::value || std::is_same_v<T, std::string>) {
+  } else if constexpr (is_vector<T>::value || Bytes<T>) {
     return value.empty();
   } else if constexpr (std::is_same_v<T, IntervalSet> || RawBytes<T>) {
     return true;  // the one begins empty, the other is never left out
@@ -162,7 +165,7 @@ std::size_t size_of_value(std::uint32_t number, const T& value, bool always) {
     std::size_t size = 0;
     for (const auto& item : value) size += size_of_value(number, item, true);
     return size;
-  } else if constexpr (std::is_same_v<T, std::string>) {
+  } else if constexpr (Bytes<T>) {
     return value.empty() && !always ? 0 : with_length(value.size());
   } else if constexpr (RawBytes<T>) {
     return with_length(T::bytes_size);
@@ -192,11 +195,10 @@ char* write_value(char* at, std::uint32_t number, const T& value, bool always) {
     at = put_length(at, number, packed_size(value));
     for (const auto& i : value.intervals()) at = put_varint(put_varint(at, i.first), i.last);
     return at;
-  } else if constexpr (std::is_same_v<T, std::string>) {
+  } else if constexpr (Bytes<T>) {
     if (value.empty() && !always) return at;
     at = put_length(at, number, value.size());
-    std::memcpy(at, value.data(), value.size());
-    return at + value.size();
+    return at + std::string_view(value).copy(at, value.size());
   } else if constexpr (RawBytes<T>) {
     return value.put_bytes(put_length(at, number, T::bytes_size));
   } else {
@@ -226,8 +228,8 @@ void read_value(Reader& in, WireType type, T& value, int depth) {
     read_value(in, type, value.back(), depth);
   } else {
     if (type != WireType::bytes) return void(in.wrong = "expected bytes");
-    if constexpr (std::is_same_v<T, std::string>) {
-      value.assign(in.bytes());
+    if constexpr (Bytes<T>) {
+      value = in.bytes();
     } else if constexpr (std::is_same_v<T, IntervalSet>) {
       Reader packed{in.bytes()};
       std::vector<IntervalSet::Interval> intervals;
@@ -363,7 +365,7 @@ void show_field(std::string& out, const T& message, const Field<Owner, Member>& 
   const auto& value = message.*f.member;
   if constexpr (is_optional<Value>::value) {
     if (!value) return;
-  } else if constexpr (is_vector<Value>::value || std::is_same_v<Value, std::string> ||
+  } else if constexpr (is_vector<Value>::value || Bytes<Value> ||
                        std::is_same_v<Value, IntervalSet>) {
     if (value.empty()) return;
   } else if constexpr (Scalar<Value>) {
@@ -402,7 +404,7 @@ void show_value(std::string& out, const T& value) {
     out += std::to_string(to_varint(value));
   } else if constexpr (is_optional<T>::value) {
     show_value(out, *value);
-  } else if constexpr (std::is_same_v<T, std::string>) {
+  } else if constexpr (Bytes<T>) {
     show_bytes(out, value);
   } else if constexpr (is_vector<T>::value) {
     out += '[';
@@ -427,6 +429,11 @@ void show_value(std::string& out, const T& value) {
 }  // namespace perdure::wire::detail
 
 namespace perdure::wire {
+
+template <Message T>
+std::size_t encoded_size(const T& message) {
+  return detail::size_of(message);
+}
 
 template <Message T>
 void encode_to(std::string& out, const T& message) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <initializer_list>
 #include <span>
 
 #include "engine/base/bytes.h"
@@ -33,17 +34,43 @@ Wide swap_bytes(Wide number, int bytes) {
   return all >> (8 * (16 - bytes));
 }
 
+void put_five_digits(char* at, std::uint32_t number) {
+#pragma GCC unroll 5
+  for (std::size_t i = 5; i-- > 0; number /= 62) at[i] = digits62[number % 62];
+}
+
 // Fills `text`, ten digits at a time, as dividing 128 bits is slow.
 void put_base62(std::span<char> text, Wide number) {
-  constexpr std::uint64_t ten_digits = 839'299'365'868'340'224;  // 62 to the power of 10
-  for (std::size_t end = text.size(); end > 0;) {
+  constexpr std::uint64_t five_digits = 916'132'832;  // 62 to the power of 5
+  constexpr std::uint64_t ten_digits = five_digits * five_digits;
+  std::size_t end = text.size();
+  for (; end >= 10; end -= 10) {
     const Wide rest = number / ten_digits;
-    auto some = static_cast<std::uint64_t>(number - rest * ten_digits);
+    const auto some = static_cast<std::uint64_t>(number - rest * ten_digits);
     number = rest;
-    for (const std::size_t begin = std::max<std::size_t>(end, 10) - 10; end > begin; some /= 62) {
-      text[--end] = digits62[some % 62];
-    }
+    put_five_digits(&text[end - 10], static_cast<std::uint32_t>(some / five_digits));
+    put_five_digits(&text[end - 5], static_cast<std::uint32_t>(some % five_digits));
   }
+  for (auto rest = static_cast<std::uint64_t>(number); end > 0; rest /= 62) {
+    text[--end] = digits62[rest % 62];
+  }
+}
+
+// Calls `use` with the concatenated parts, which are on the stack unless they are long.
+template <class Use>
+auto with_joined(std::initializer_list<std::string_view> parts, Use use) {
+  std::size_t size = 0;
+  for (const std::string_view part : parts) size += part.size();
+  std::array<char, 256> short_text;
+  std::string long_text(size > short_text.size() ? size : 0, '\0');
+  char* const begin = long_text.empty() ? short_text.data() : long_text.data();
+  char* at = begin;
+  for (const std::string_view part : parts) at += part.copy(at, part.size());
+  return use(std::string_view(begin, size));
+}
+
+std::uint64_t hash_of_joined(std::initializer_list<std::string_view> parts) {
+  return with_joined(parts, [](std::string_view text) { return hash64(text); });
 }
 
 // With room for so many digits behind it.
@@ -199,22 +226,18 @@ Uuid workflow_uuid(std::string_view service, std::string_view key) {
 
 Uuid idempotent_uuid(std::string_view service, std::optional<std::string_view> key,
                      std::string_view handler, std::string_view idempotency_key) {
-  std::string text = "ik,";
-  text.append(service);
-  if (key) text.append(",").append(*key);
-  text.append(",").append(handler).append(",").append(idempotency_key);
-  return sha256_front(text);
+  if (!key) return with_joined({"ik,", service, ",", handler, ",", idempotency_key}, sha256_front);
+  return with_joined({"ik,", service, ",", *key, ",", handler, ",", idempotency_key}, sha256_front);
 }
 
 // Hashes are of what Rust's Hash feeds them: a text is its bytes and then 0xFF.
-std::uint64_t keyed_partition_key(std::string_view key) {
-  return hash64(std::string(key).append("\xFF"));
-}
+std::uint64_t keyed_partition_key(std::string_view key) { return hash_of_joined({key, "\xFF"}); }
 
 std::uint64_t unkeyed_partition_key(std::string_view service, std::uint64_t bucket) {
-  std::string text = std::string(service).append("\xFF").append("unscoped/service").append("\xFF");
-  for (int i = 0; i < 8; ++i) text.push_back(static_cast<char>((bucket >> (8 * i)) & 0xFF));
-  return hash64(text);
+  std::array<char, sizeof bucket> little_endian;
+  put_be(little_endian.data(), std::byteswap(bucket));
+  return hash_of_joined(
+      {service, "\xFFunscoped/service\xFF", {little_endian.data(), little_endian.size()}});
 }
 
 std::uint64_t idempotent_bucket(std::string_view idempotency_key) {
