@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "engine/base/result.h"
+#include "engine/http/limits.h"
 #include "engine/http/waiter.h"
 
 namespace perdure::http {
@@ -26,6 +27,8 @@ class Inbox {
   explicit Inbox(io::Fibers& fibers) : filled_(fibers) {}
 
   void add(std::string_view bytes) {
+    // The other frames of the same read follow a full one.
+    if (bytes_.empty() && bytes.size() >= full_frame_bytes) bytes_.reserve(read_bytes_max);
     bytes_.append(bytes);
     filled_.wake();
   }
@@ -80,9 +83,27 @@ class Outbox {
 
   // Takes as much as there is room for, without parking.  The rest is the caller's.
   std::string_view take_some(std::string_view bytes, std::size_t limit) {
-    const std::size_t room = limit - std::min(limit, size());
+    const std::size_t room = capacity(limit);
+    if (at_ > 64 * 1024 && at_ * 2 > bytes_.size()) bytes_.erase(0, std::exchange(at_, 0));
     bytes_.append(bytes.substr(0, room));
     return bytes.substr(std::min(room, bytes.size()));
+  }
+  std::size_t capacity(std::size_t limit) const {
+    return broken_ ? 0 : limit - std::min(limit, size());
+  }
+  // Sends from `bytes` without a copy, whatever their size. The caller tells the connection and
+  // then calls wait_until_sent(). Precondition: is_idle().
+  void adopt(std::string bytes) {
+    CHECK(is_idle());
+    bytes_ = std::move(bytes);
+  }
+  bool is_idle() const { return bytes_.empty() && !ended_ && !broken_; }
+  // Parks until everything has left, and frees the buffer.
+  Result<void> wait_until_sent(Instant deadline) {
+    while (size() > 0) TRY_VOID(drained_.wait(deadline));
+    if (broken_) return std::unexpected(*broken_);
+    std::string().swap(bytes_);
+    return {};
   }
   // The whole body at once.
   void fill(std::string bytes) {
@@ -104,9 +125,6 @@ class Outbox {
     at_ += count;
     if (at_ == bytes_.size()) {
       bytes_.clear();
-      at_ = 0;
-    } else if (at_ > 64 * 1024 && at_ * 2 > bytes_.size() && !ended_) {
-      bytes_.erase(0, at_);
       at_ = 0;
     }
     drained_.wake();

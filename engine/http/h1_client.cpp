@@ -30,6 +30,19 @@ class H1Call final : public io::HttpCall {
     return {};
   }
 
+  std::size_t write_capacity() const override {
+    return connection_.out_.capacity(connection_.client_.limits.body_buffer_bytes);
+  }
+
+  Result<void> write_owned(std::string bytes, Instant deadline) override {
+    Outbox& out = connection_.out_;
+    if (bytes.empty() || !out.is_idle()) return write(bytes, deadline);
+    const bool fits = bytes.size() <= write_capacity();
+    out.adopt(std::move(bytes));
+    connection_.link_->dirty();
+    return fits ? Result<void>() : out.wait_until_sent(deadline);
+  }
+
   void finish() override {
     if (connection_.out_.ended()) return;
     connection_.out_.end();

@@ -49,6 +49,7 @@ void H1Server::run(std::string_view first_bytes) {
       break;
     }
     feed(*bytes);
+    if (bytes->size() == read_bytes_max) context_.fibers.turn_end();  // as in H2Connection::run()
   }
   reader_done_ = true;
   check_over();

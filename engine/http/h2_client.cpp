@@ -37,6 +37,18 @@ class H2Call final : public io::HttpCall {
     return {};
   }
 
+  std::size_t write_capacity() const override {
+    return stream_.out.capacity(connection_.client_.limits.body_buffer_bytes);
+  }
+
+  Result<void> write_owned(std::string bytes, Instant deadline) override {
+    if (bytes.empty() || !stream_.out.is_idle()) return write(bytes, deadline);
+    const bool fits = bytes.size() <= write_capacity();
+    stream_.out.adopt(std::move(bytes));
+    if (stream_.id != 0) connection_.body_grew(stream_);
+    return fits ? Result<void>() : stream_.out.wait_until_sent(deadline);
+  }
+
   void finish() override {
     if (stream_.out.ended()) return;
     stream_.out.end();

@@ -18,10 +18,8 @@ std::string_view view(const std::uint8_t* bytes, std::size_t size) {
 
 // Others in the table of the connection would make room for what never comes again.
 bool is_of_one_message(std::string_view name) {
-  static constexpr std::array<std::string_view, 5> names = {
-      "x-restate-id", "x-restate-invocation-id", "x-restate-jwt-v1", "traceparent",
-      "idempotency-expires"};
-  return std::ranges::find(names, name) != names.end();
+  return name == "x-restate-id" || name == "x-restate-invocation-id" ||
+         name == "x-restate-jwt-v1" || name == "traceparent" || name == "idempotency-expires";
 }
 
 nghttp2_nv native(std::string_view name, std::string_view value) {
@@ -271,6 +269,8 @@ void H2Connection::run(std::string_view first_bytes) {
     if (over_ || deaf_) continue;  // reading on, so that our last bytes are not lost by a reset
     heard();
     receive(*bytes);
+    // After a full read, the streams' readers take their bytes while those are in the CPU's cache.
+    if (bytes->size() == read_bytes_max) context_.fibers.turn_end();
   }
   reader_done_ = true;
   check_over();

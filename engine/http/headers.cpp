@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdint>
+#include <cstring>
 
 namespace perdure::http {
 namespace {
@@ -28,6 +30,32 @@ bool all_are(const std::array<bool, 256>& characters, std::string_view text) {
   bool are = true;
   for (const char c : text) are &= characters[static_cast<unsigned char>(c)];
   return are;
+}
+
+// True if all bytes are from 0x20 to 0x7e. Checks eight at a time, and is false for fewer.
+bool is_long_and_printable(std::string_view text) {
+  constexpr std::uint64_t ones = 0x0101'0101'0101'0101;
+  if (text.size() < sizeof ones) return false;
+  std::uint64_t outside = 0;  // has the top bit of some byte set if one is outside of the range
+  for (std::size_t at = 0; at < text.size(); at += sizeof ones) {
+    std::uint64_t word = 0;
+    std::memcpy(&word, text.data() + std::min(at, text.size() - sizeof word), sizeof word);
+    outside |= word | (word + ones) | (word - 0x20 * ones);
+  }
+  return (outside & 0x80 * ones) == 0;
+}
+
+constexpr std::array<bool, 256> lower_token_characters = [] {
+  std::array<bool, 256> is = token_characters;
+  for (std::size_t c = 'A'; c <= 'Z'; ++c) is[c] = false;
+  return is;
+}();
+
+// Makes the name lower-case. False if it is not a token.
+bool clean_name(std::string& name) {
+  if (all_are(lower_token_characters, name)) return !name.empty();
+  make_lower(name);
+  return is_token(name);
 }
 
 bool is_upper(char c) { return c >= 'A' && c <= 'Z'; }
@@ -57,7 +85,7 @@ bool is_token(std::string_view text) { return !text.empty() && all_are(token_cha
 
 bool is_header_value(std::string_view text) {
   if (!text.empty() && (is_blank(text.front()) || is_blank(text.back()))) return false;
-  return all_are(value_characters, text);
+  return is_long_and_printable(text) || all_are(value_characters, text);
 }
 
 bool is_target(std::string_view text) {
@@ -84,10 +112,10 @@ std::string_view without_blanks(std::string_view text) {
 std::size_t clean_response_headers(io::Headers& headers) {
   std::size_t bad = 0;
   std::erase_if(headers, [&bad](io::Header& header) {
-    make_lower(header.name);
+    const bool is_name = clean_name(header.name);
     const std::string_view name = header.name;
     if (is_connection_header(name) || name == "content-length" || name == "date") return true;
-    if (is_token(name) && is_header_value(header.value)) return false;
+    if (is_name && is_header_value(header.value)) return false;
     ++bad;
     return true;
   });
@@ -114,8 +142,7 @@ Result<void> clean_request(io::Request& request) {
                 "host '" + request.authority + "' contains a space or a control character");
   }
   for (io::Header& header : request.headers) {
-    make_lower(header.name);
-    if (!is_token(header.name)) {
+    if (!clean_name(header.name)) {
       return fail(Code::invalid, "invalid HTTP header name '" + header.name + "'");
     }
     if (!is_header_value(header.value)) {

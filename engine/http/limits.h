@@ -35,7 +35,9 @@ struct ClientLimits {
 // that is shorter.
 inline constexpr Duration stall_max = std::chrono::minutes(5);
 
-inline constexpr std::size_t gather_bytes = 64 * 1024;  // about one write
+inline constexpr std::size_t gather_bytes = 128 * 1024;     // about one write
+inline constexpr std::size_t read_bytes_max = 64 * 1024;    // one read from a connection
+inline constexpr std::size_t full_frame_bytes = 16 * 1000;  // about HTTP/2's default frame size
 // How long we read on after our last byte.  Not shorter: what the other side has not
 // taken yet is lost when we end.
 inline constexpr Duration linger = std::chrono::seconds(60);

@@ -10,7 +10,6 @@ namespace perdure::http {
 namespace {
 
 constexpr std::size_t read_bytes_first = 4 * 1024;
-constexpr std::size_t read_bytes_max = 64 * 1024;
 constexpr int rounds_per_turn = 4;  // of gather and write, so that others get their share
 
 }  // namespace

@@ -222,6 +222,7 @@ std::string Attempt::opening_message(Replay& replay) const {
   if (version_ >= 6) start.random_seed = replay.random_seed;
   if (version_ >= 7) start.idempotency_key = std::move(replay.idempotency_key);
   std::string bytes;
+  bytes.reserve(wire::frame_header_bytes + wire::encoded_size(start) + replay.frames.size());
   wire::put_message(bytes, wire::MessageType::start, start);
   bytes.append(replay.frames);
   return bytes;
@@ -452,6 +453,10 @@ void Attempt::leave() {
 void Attempt::send(std::string bytes) {
   if (close_wanted_) return;
   patience_->word(now());
+  if (!pumping_ && outgoing_.empty() && bytes.size() <= call_->write_capacity()) {
+    (void)call_->write_owned(std::move(bytes), io::never);  // The reading side reports errors.
+    return account();
+  }
   if (outgoing_.empty()) {
     outgoing_ = std::move(bytes);
   } else {
@@ -478,10 +483,10 @@ void Attempt::close_request() {
 
 void Attempt::pump() {
   while (!outgoing_.empty()) {
-    const std::string piece = std::exchange(outgoing_, {});
+    std::string piece = std::exchange(outgoing_, {});
     writing_bytes_ = piece.size();
     // No deadline: whoever waits for the handler's words ends this too.
-    const Result<void> written = call_->write(piece, io::never);
+    const Result<void> written = call_->write_owned(std::move(piece), io::never);
     writing_bytes_ = 0;
     account();
     if (!written) {  // the reading side hears why

@@ -9,6 +9,18 @@ using wire::MessageType;
 
 using Verdict = std::optional<AttemptFailure>;
 
+// Commands that may be large, decoded without a copy of their value.
+struct ValueView {
+  std::string_view content;
+  static constexpr auto fields = wire::list(wire::field(1, "content", &ValueView::content));
+};
+struct OutputView {
+  std::variant<std::monostate, ValueView, wire::Failure> result;
+  std::string_view name;
+  static constexpr auto fields = wire::list(wire::one_of("result", &OutputView::result, 14, 15),
+                                            wire::field(12, "name", &OutputView::name));
+};
+
 std::string about(MessageType type, std::string_view what) {
   return std::string(wire::name_of(type)).append(": ").append(what);
 }
@@ -106,7 +118,7 @@ Verdict first(Verdict rule, Verdict (*shape)(MessageType, std::string_view), Mes
 
 Verdict check_command(MessageType type, std::string_view payload, const wire::Target& target) {
   switch (type) {
-    case MessageType::output_command: return with_result<wire::OutputCommand>(type, payload);
+    case MessageType::output_command: return with_result<OutputView>(type, payload);
     case MessageType::get_lazy_state_command:
       return first(may_read_state(type, target), completable<wire::GetLazyStateCommand>, type,
                    payload);

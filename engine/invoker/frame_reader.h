@@ -16,6 +16,7 @@
 #include <optional>
 #include <string>
 
+#include "engine/base/growth.h"
 #include "engine/wire/service_protocol.h"
 
 namespace perdure::invoker {
@@ -29,7 +30,8 @@ class FrameReader {
     if (at_ == held_.size()) {
       held_ = std::move(piece);
     } else {
-      held_.erase(0, at_).append(piece);
+      held_.erase(0, at_);
+      append_piece(held_, piece, announced_bytes());
     }
     at_ = 0;
   }
@@ -59,6 +61,13 @@ class FrameReader {
   bool between_frames() const { return at_ == held_.size(); }
 
  private:
+  // Of the first frame, and of the short ones that usually arrive with its end.
+  std::size_t announced_bytes() const {
+    constexpr std::size_t following_bytes = 256;
+    if (held_.size() < wire::frame_header_bytes) return 0;
+    return wire::frame_header_bytes + wire::read_frame_header(held_).length + following_bytes;
+  }
+
   const std::uint32_t payload_max_;
   std::string held_;
   std::size_t at_ = 0;  // of the first byte not given out

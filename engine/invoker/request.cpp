@@ -65,7 +65,11 @@ AttemptFailure status_failure(const io::Response& response, WallTime now) {
 }  // namespace
 
 std::string content_type_of(std::uint32_t version) {
-  return "application/vnd.restate.invocation.v" + std::to_string(version);
+  constexpr std::string_view prefix = "application/vnd.restate.invocation.v";
+  std::string type;
+  type.reserve(prefix.size() + 2);
+  type.append(prefix).append(std::to_string(version));
+  return type;
 }
 
 std::string url_encode(std::string_view text) {
@@ -125,6 +129,8 @@ Result<OutgoingRequest> request_for(const RequestPlan& plan) {
     }
   }
   std::string path;
+  path.reserve(address.path.size() + plan.target.service.size() + plan.target.handler.size() +
+               address.query.size() + std::string_view("/invoke//").size());
   path.append(address.path)
       .append("/invoke/")
       .append(plan.target.service)

@@ -6,6 +6,7 @@
 
 #include <charconv>
 #include <cstddef>
+#include <cstdint>
 #include <system_error>
 
 #include "engine/io/http.h"
@@ -24,13 +25,18 @@ class Counted {
   std::size_t& count_;
 };
 
-// By its content-length.  False where there is none: who reads the body counts too.
-inline bool announces_more_than(std::size_t bytes_max, const Request& request) {
+// The request's content-length, or 0 if it has none.
+inline std::size_t announced_bytes(const Request& request) {
   const std::string* length = find_header(request.headers, "content-length");
-  if (!length) return false;
+  if (!length) return 0;
   std::size_t announced = 0;
   const auto read = std::from_chars(length->data(), length->data() + length->size(), announced);
-  return read.ec == std::errc::result_out_of_range || announced > bytes_max;
+  return read.ec == std::errc::result_out_of_range ? SIZE_MAX : announced;
+}
+
+// By its content-length.  False where there is none: who reads the body counts too.
+inline bool announces_more_than(std::size_t bytes_max, const Request& request) {
+  return announced_bytes(request) > bytes_max;
 }
 
 }  // namespace perdure::io

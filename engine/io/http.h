@@ -130,6 +130,12 @@ class HttpCall {
   // After retry_later: whether the server turned this call away while it accepted others on the
   // same connection, as it does at a stream limit or when it retires the connection.
   virtual bool displaced() const { return false; }
+  // How many bytes write() takes now without parking.
+  virtual std::size_t write_capacity() const { return 0; }
+  // Like write(), but may send from `bytes` instead of copying them.
+  virtual Result<void> write_owned(std::string bytes, Instant deadline) {
+    return write(bytes, deadline);
+  }
 };
 
 class Http {

@@ -52,6 +52,25 @@ TEST_P(Client, AsksAndIsAnswered) {
   EXPECT_EQ(house.pipes.connects, 1u);
 }
 
+TEST_P(Client, OwnedBytesKeepTheirPlaceAmongOtherWrites) {
+  House house;
+  EXPECT_TRUE(house.run(echo(house), [&] {
+    auto call = house.http.call(house.target(version()), request("POST", "/"), house.in(5s));
+    ASSERT_TRUE(call);
+    const std::size_t capacity = (*call)->write_capacity();
+    std::string expected = "POST / ";
+    for (const std::size_t size : {2 * capacity, std::size_t{3}, 2 * capacity, capacity}) {
+      const std::string bytes(size, static_cast<char>('a' + expected.size() % 26));
+      ASSERT_TRUE((*call)->write_owned(bytes, house.in(5s)));
+      expected += bytes;
+    }
+    ASSERT_TRUE((*call)->write("end", house.in(5s)));
+    (*call)->finish();
+    ASSERT_TRUE((*call)->response(house.in(5s)));
+    EXPECT_EQ(read_all(house, **call), expected + "end");
+  }));
+}
+
 TEST_P(Client, HeadersArriveAsTheyWereSaid) {
   House house;
   io::Request seen;
