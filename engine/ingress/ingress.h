@@ -39,6 +39,9 @@ class Memory;
 namespace perdure::telemetry {
 class Telemetry;
 }
+namespace perdure::wire {
+struct Record;
+}
 
 namespace perdure::ingress {
 
@@ -70,6 +73,8 @@ struct Submission {
   // Its name was drawn in this turn, and this is the first try: nobody can have begun it.  It
   // holds on this shard only, as a message may come after a later try.
   bool unseen = false;
+  // If set, `record` before it was encoded. The callee may move from it, so it serves one try.
+  wire::Record* decoded = nullptr;
 };
 
 struct Admitted {
@@ -111,6 +116,9 @@ class Partitions {
   virtual Result<Answer> output(const wire::InvocationId&, Instant deadline) = 0;
   // To who leads the partition of that key.  Never parks.
   virtual Distance distance(std::uint64_t partition_key) const = 0;
+  // Whether the other shards that lead partitions get about as many requests from their own clients
+  // as this one, so that sending them more would gain nothing. Never parks.
+  virtual bool are_others_as_busy() const { return false; }
   // Errors: as of output(), but for conflict.  This default cannot tell `created` from `started`.
   virtual Result<Stage> stage(const wire::InvocationId& id, Instant deadline) {
     const Result<Answer> answer = output(id, deadline);
@@ -134,7 +142,7 @@ struct Options {
   std::size_t requests_max = 50'000;  // at once on this shard; more are answered 429
   // Plain calls go to partitions of this shard.  With so many they go to all of this node, and then
   // to all alike: one busy connection must not keep one core, or one node, busy and the others
-  // idle.
+  // idle.  They stay here while Partitions::are_others_as_busy().
   std::size_t leave_shard_from = 8, leave_node_from = 256;
   // From the first submission to the last.  Less than half of request_window (processor/apply.h),
   // in which partitions remember the ids of requests: so no late retry counts twice.

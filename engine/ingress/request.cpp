@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "engine/base/growth.h"
 #include "engine/base/match.h"
 #include "engine/ingress/input_rules.h"
 #include "engine/ingress/reads.h"
@@ -94,8 +95,9 @@ std::unexpected<Error> unknown_outcome() {
 
 Reply unavailable(const Error& error) { return refused({.status = 503, .message = error.detail}); }
 
-Distance near_enough(const Options& options, std::size_t requests) {
-  if (requests < options.leave_shard_from) return Distance::shard;
+Distance near_enough(const Options& options, const Partitions& partitions, std::size_t requests) {
+  if (requests < options.leave_shard_from || partitions.are_others_as_busy())
+    return Distance::shard;
   return requests < options.leave_node_from ? Distance::node : Distance::beyond;
 }
 
@@ -134,7 +136,8 @@ void Ingress::serve(io::Exchange& exchange) {
   std::optional<Reply> reply =
       overloaded
           ? refused({.status = 429, .message = "too many requests are being served, retry later"})
-          : Request(needs_, options_, exchange, bodies_bytes_, near_enough(options_, requests_))
+          : Request(needs_, options_, exchange, bodies_bytes_,
+                    near_enough(options_, needs_.partitions, requests_))
                 .run();
   if (!reply) return;
   add_cors(exchange.request(), reply->response);
@@ -207,9 +210,9 @@ std::optional<Reply> Request::invoke(Invocation& invocation) {
     prepare_submission(invocation, *std::exchange(invocation.read, std::nullopt));
   }
 
-  Result<Admitted> admitted =
-      invocation.fleeting ? submit_once(invocation.submission, std::move(*invocation.fleeting))
-                          : submit(invocation.submission);
+  Result<Admitted> admitted = invocation.fleeting
+                                  ? submit_once(invocation.submission, std::move(invocation.record))
+                                  : submit(invocation.submission, std::move(invocation.record));
   if (!admitted && admitted.error().code == Code::cancelled) return std::nullopt;
   if (!admitted && is_overload(admitted.error())) return shed(admitted.error().detail);
   if (!admitted) return unavailable(admitted.error());
@@ -405,11 +408,9 @@ void Request::prepare_submission(Invocation& invocation, wire::Record record) co
   // Its name is enough as long as it is kept; twice, as clocks differ.
   const auto while_we_try =
       std::chrono::ceil<std::chrono::milliseconds>(2 * options_.give_up_after);
-  if (std::get<wire::Invoke>(record.commands[0].body).retention.completion < while_we_try) {
-    invocation.fleeting = std::move(record);
-  } else {
-    invocation.submission.record = wire::encode(record);
-  }
+  invocation.fleeting =
+      std::get<wire::Invoke>(record.commands[0].body).retention.completion < while_we_try;
+  invocation.record = std::move(record);
 }
 
 // --- attach, output, lookup --------------------------------------------------------------
@@ -542,7 +543,7 @@ std::variant<Request::Body, std::optional<Reply>> Request::read_body(std::size_t
     if (body.bytes.empty()) {
       body.bytes = std::move(*piece);
     } else {
-      body.bytes.append(*piece);
+      append_piece(body.bytes, *piece, io::announced_bytes(request_));
     }
   }
 }
@@ -581,9 +582,10 @@ Result<Admitted> Request::submit_once(Submission submission, wire::Record record
     record.producer = wire::RequestProducer{.high = random.draw("ingress.request"),
                                             .low = random.draw("ingress.request"),
                                             .first_attempt = time};
-    submission.record = wire::encode(record);
-    TRY(admitted, submit(submission));
+    TRY(admitted, submit(submission, std::move(record)));
     if (!admitted.refused_at) return admitted;
+    TRY(again, wire::decode<wire::Record>(submission.record));
+    record = std::move(again);
     needs_.trace.event(io::Level::info, "ingress.request.renamed",
                        {{"to_ms", admitted.refused_at->time_since_epoch().count()}});
     time = *admitted.refused_at;
@@ -592,7 +594,9 @@ Result<Admitted> Request::submit_once(Submission submission, wire::Record record
               "the clocks of the cluster's nodes disagree: it is safe to retry the request");
 }
 
-Result<Admitted> Request::submit(Submission& submission) {
+Result<Admitted> Request::submit(Submission& submission, wire::Record record) {
+  submission.record = wire::encode(record);
+  submission.decoded = &record;
   const bool early = needs_.trace.rarely("ingress.gives_up_early");
   Instant give_up = now() + (early ? 2 * options_.retry_pause_max : options_.give_up_after);
   const Instant give_up_when_full = now() + options_.give_up_when_full;
@@ -602,6 +606,8 @@ Result<Admitted> Request::submit(Submission& submission) {
     const Instant deadline = std::min(give_up, now() + options_.try_for);
     Result<Admitted> admitted = needs_.partitions.submit(submission, deadline);
     submission.unseen = false;
+    submission.decoded = nullptr;
+    record = {};
     // An earlier submission may have taken effect before its id was forgotten.
     if (admitted && admitted->refused_at && !surely_refused) return unknown_outcome();
     if (admitted || !is_worth_retrying(admitted.error().code)) return admitted;

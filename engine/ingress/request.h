@@ -42,8 +42,9 @@ class Request {
   struct Invocation {  // a call that passed every check
     wire::InvocationId id;
     Submission submission;
-    // Set: what it leaves goes while we may still submit it, so its record needs an id.
-    std::optional<wire::Record> fleeting;
+    wire::Record record = {};  // to submit
+    // What it leaves goes while we may still submit it, so its record needs an id.
+    bool fleeting = false;
     std::optional<wire::Record> read;  // set instead of a record to submit: try a follower first
     wire::ReadMode read_mode = wire::ReadMode::leader;
     OutputForm form;
@@ -82,7 +83,7 @@ class Request {
   void body_is_gone();
   bool is_memory_short() const;
   Reply shed(std::string message) const;  // with status 429
-  Result<Admitted> submit(Submission&);
+  Result<Admitted> submit(Submission&, wire::Record);
   Result<Admitted> submit_once(Submission, wire::Record);
   Result<Answer> await(const wire::InvocationId&);
   // Parks a little longer each time.  Error: cancelled.

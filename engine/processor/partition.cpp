@@ -181,7 +181,12 @@ Result<Submitted> Partition::submit(std::string bytes, Instant deadline,
   auto decoded = wire::decode<wire::Record>(bytes);
   if (!decoded)
     return fail(Code::invalid, "cannot decode the submitted record: " + decoded.error().detail);
-  wire::Record& record = *decoded;
+  return submit(std::move(bytes), std::move(*decoded), deadline, unseen);
+}
+
+Result<Submitted> Partition::submit(std::string bytes, wire::Record record, Instant deadline,
+                                    const wire::InvocationId* unseen) {
+  if (!leads() || log_ended()) return std::unexpected(elsewhere());
   TRY_VOID(check_submitted(record));
   if (leaves_it_to_the_handler(record)) return Submitted{.lsn = applied_};
   TRY_VOID(admit(record, bytes.size()));

@@ -124,6 +124,9 @@ class Partition final : private log::Observer, private Proposer {
   // rows of it, and none are looked for.
   Result<Submitted> submit(std::string record, Instant deadline,
                            const wire::InvocationId* unseen = nullptr);
+  // The same for a caller that still has the record from which `bytes` were encoded.
+  Result<Submitted> submit(std::string bytes, wire::Record record, Instant deadline,
+                           const wire::InvocationId* unseen);
 
   // --- of the leader's own rooms -------------------------------------------------------------
   // One record, appended at once, never refused for lack of room here.  Answered by one

@@ -18,6 +18,7 @@ using ingress::Submission;
 using ingress::Wait;
 
 constexpr Duration confirm_within = std::chrono::seconds(5);
+constexpr std::size_t stamp_bytes_max = 16;  // The leader appends a wire::Stamp to the record.
 
 Answer answer_of(processor::InvocationStatus status) {
   return {.outcome = std::move(status.outcome),
@@ -80,7 +81,13 @@ Result<Admitted> Partitions::submit_here(PartitionId id, const Submission& submi
     return std::unexpected(ingress::overloaded());
   }
   const auto* const unseen = submission.unseen ? &*submission.invocation : nullptr;
-  TRY(submitted, partition->submit(submission.record, deadline, unseen));
+  std::string bytes;
+  bytes.reserve(submission.record.size() + stamp_bytes_max);
+  bytes.append(submission.record);
+  TRY(submitted,
+      submission.decoded
+          ? partition->submit(std::move(bytes), std::move(*submission.decoded), deadline, unseen)
+          : partition->submit(std::move(bytes), deadline, unseen));
   Admitted admitted{.fresh = submitted.began, .answer = {}, .refused_at = submitted.refused_at};
   if (admitted.refused_at) return admitted;
   if (!submission.invocation) return admitted;  // nothing begins, so nothing is fresh or not
@@ -187,7 +194,8 @@ void Partitions::serve() {
                                               deadline_of(question.within), &asker));
                     return wire::encode(AdmittedMessage{.fresh = admitted.fresh,
                                                         .answer = std::move(admitted.answer),
-                                                        .refused_at = admitted.refused_at});
+                                                        .refused_at = admitted.refused_at,
+                                                        .own_requests = load_.own_requests()});
                   });
   rpc_.serve_long(rpc::Verb::await,
                   [=, this](std::string_view bytes, const rpc::Asker& asker) -> Bytes {

@@ -46,10 +46,12 @@ struct AdmittedMessage {
   bool fresh = false;
   std::optional<ingress::Answer> answer;
   std::optional<WallTime> refused_at;
+  std::uint64_t own_requests = 0;  // of the leader's shard (shard_load.h)
   static constexpr auto fields =
       wire::list(wire::field(1, "fresh", &AdmittedMessage::fresh),
                  wire::field(2, "answer", &AdmittedMessage::answer),
-                 wire::field(3, "refused_at", &AdmittedMessage::refused_at));
+                 wire::field(3, "refused_at", &AdmittedMessage::refused_at),
+                 wire::field(4, "own_requests", &AdmittedMessage::own_requests));
 };
 
 }  // namespace perdure::routing

@@ -72,8 +72,10 @@ Result<io::ShardAddress> Partitions::leader_of(PartitionId partition) const {
 Result<Admitted> Partitions::submit(const Submission& submission, Instant deadline) {
   const PartitionId partition = partition_of(submission.partition_key);
   TRY(leader, leader_of(partition));
+  const io::Counted counted = load_.count_request();
   if (is_self(leader)) return submit_here(partition, submission, deadline);
 
+  if (submission.decoded) *submission.decoded = {};  // as large as the request, which may wait long
   TRY(bytes, ask(leader, partition, rpc::Verb::submit,
                  wire::encode(SubmitQuestion{.partition = partition,
                                              .record = submission.record,
@@ -82,6 +84,7 @@ Result<Admitted> Partitions::submit(const Submission& submission, Instant deadli
                                              .within = within(deadline)}),
                  deadline));
   TRY(message, wire::decode<AdmittedMessage>(bytes));
+  load_.reported(message.own_requests, world_.clock.steady());
   return Admitted{.fresh = message.fresh,
                   .answer = std::move(message.answer),
                   .refused_at = message.refused_at};
@@ -124,6 +127,10 @@ ingress::Distance Partitions::distance(std::uint64_t partition_key) const {
   const auto found = here_.find(partition);
   const bool leads = found != here_.end() && found->second->leads();
   return leads ? ingress::Distance::shard : ingress::Distance::beyond;
+}
+
+bool Partitions::are_others_as_busy() const {
+  return load_.are_others_as_busy(world_.clock.steady());
 }
 
 // --- admin ---------------------------------------------------------------------------------

@@ -23,6 +23,7 @@
 #include "engine/io/peers.h"
 #include "engine/processor/partition.h"
 #include "engine/routing/read_check.h"
+#include "engine/routing/shard_load.h"
 #include "engine/rpc/rpc.h"
 
 namespace perdure::routing {
@@ -55,6 +56,7 @@ class Partitions final : public ingress::Partitions,
   Result<ingress::Answer> await(const wire::InvocationId&, Instant deadline) override;
   Result<ingress::Answer> output(const wire::InvocationId&, Instant deadline) override;
   ingress::Distance distance(std::uint64_t partition_key) const override;
+  bool are_others_as_busy() const override;
   Result<ingress::Stage> stage(const wire::InvocationId&, Instant deadline) override;
   // --- admin ---
   Result<admin::Look> look(const wire::InvocationId&, Instant deadline) override;
@@ -89,6 +91,7 @@ class Partitions final : public ingress::Partitions,
 
   io::World& world_;
   rpc::Rpc& rpc_;
+  ShardLoad load_;
   std::uint64_t partitions_ = 1;
   const cluster::ClusterState* state_ = nullptr;
   std::uint64_t plan_seen_ = 0;  // version

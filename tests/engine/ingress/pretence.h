@@ -48,6 +48,8 @@ class PretendPartitions : public ingress::Partitions {
     if (!found->second.answer) return fail(Code::conflict, "it has not ended");
     return *found->second.answer;
   }
+  bool others_are_as_busy = false;
+  bool are_others_as_busy() const override { return others_are_as_busy; }
   ingress::Distance distance(std::uint64_t partition_key) const override {
     return partition_key <= last_near ? ingress::Distance::shard : others;
   }

@@ -107,6 +107,8 @@ TEST(request, a_plain_call_stays_near_while_there_is_little_to_do) {
   bench.partitions.others = ingress::Distance::beyond;
   bench.options.leave_node_from = 1;
   EXPECT_LT(near_of_200("/G/echo"), 140);
+  bench.partitions.others_are_as_busy = true;
+  EXPECT_GT(near_of_200("/G/echo"), 180);
 }
 
 TEST(request, a_delay_is_counted_from_now) {
