@@ -59,7 +59,8 @@ class Core {
   Result<void> drop_family(std::string_view name);
   std::vector<std::string> families();
 
-  Result<void> ingest(Handle family, const io::Run& run);
+  using Digests = std::map<std::string, io::FileDigest>;  // of some of the new files, by name
+  Result<void> ingest(Handle family, const io::Run& run, Digests* digests = nullptr);
   Result<void> export_family(Handle family, std::string_view folder);
   Result<void> import_family(std::string_view name, std::string_view folder);
   Result<void> verify_export(std::string_view folder);
@@ -76,8 +77,6 @@ class Core {
   Result<void> make_folder(const std::string& path, const std::string& parent);
   Result<void> open_database();
   std::string run_path();
-  Result<void> write_run(const std::string& name, const io::Run& run,
-                         std::vector<std::string>& files);
   Result<void> link_run(Handle family, const std::vector<std::string>& files);
   Result<void> drop_files(Handle family, const io::Run& run);
   bool erases_much(Handle family, const io::Run& run);
