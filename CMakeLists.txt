@@ -38,6 +38,7 @@ room(engine/query      ON engine/base engine/io engine/wire engine/tables USES j
 room(engine/admin      ON engine/base engine/io engine/wire USES json)
 # layer 4: the cluster; each module builds on those listed before it
 room(engine/membership ON engine/base engine/io engine/wire engine/rpc)
+room(engine/reshard    ON engine/base engine/io engine/wire engine/wal engine/log)
 room(engine/metadata   ON engine/base engine/io engine/wire engine/rpc engine/raft engine/wal engine/log engine/membership)
 room(engine/registry   ON engine/base engine/io engine/wire engine/metadata USES json)
 room(engine/cluster    ON engine/base engine/io engine/wire engine/rpc engine/wal engine/log engine/membership
@@ -58,7 +59,7 @@ room(engine/ops        ON engine/base engine/io engine/wire engine/rpc engine/ra
 room(engine/node       ON engine/base engine/io engine/wire engine/rpc engine/wal engine/log engine/tables engine/processor
                           engine/invoker engine/ingress engine/admin engine/membership engine/metadata engine/registry
                           engine/cluster engine/routing engine/reads engine/replica engine/backup engine/scrub engine/ops
-                          engine/jobs engine/console engine/telemetry)
+                          engine/jobs engine/console engine/telemetry engine/reshard)
 # floor 5: hosts, each ignorant of the other; what both need is in host.  Handlers in C++ know
 # the service protocol, not the engine; sdk/serve makes a program of them
 generate_build_info(build_info_source)

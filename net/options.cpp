@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <limits>
-#include <thread>
 #include <utility>
 
 #include "engine/wire/values.h"
 #include "net/config/addresses.h"
+#include "net/cpus.h"
 #include "net/memory/setting.h"
 #include "net/objects/open.h"
 #include "net/orchestration/settings.h"
@@ -352,8 +352,8 @@ std::vector<Option> server_options() {
           {"advertised-ingress",
            "Ingress address reported to clients. If unset, the value of 'ingress'."}),
       number<std::uint32_t>({"shards",
-                             "Number of event-loop threads. The value at the node's first start "
-                             "fixes how many shards can run partitions."},
+                             "Number of event-loop threads, which run the partitions. A start with "
+                             "another number first copies the write-ahead log."},
                             1, 64, [](Settings& s) -> auto& { return s.process.shards; }),
       number<std::size_t>(
           {"blocking-threads", "Maximum number of threads for blocking system calls."}, 1, 64,
@@ -716,15 +716,20 @@ std::vector<Option> make_options() {
   append(all, "Backup", backup_options());
   append(all, "Invocations", invocation_options());
   for (Option& option : all) {
-    if (option.name == "shards") option.default_text = "one per CPU core, at most 8";
     if (follows_memory(option.name)) option.doc += " A small 'memory' lowers the default.";
+    if (option.name == "shards") option.default_text = "one per usable CPU, at most 8";
+    if (option.name == "blocking-threads") option.default_text = "one per usable CPU, 4 to 8";
   }
   return all;
 }
 
 }  // namespace
 
-Settings::Settings() { process.shards = std::clamp(std::thread::hardware_concurrency(), 1U, 8U); }
+Settings::Settings() {
+  static const std::uint32_t cpus = std::min(usable_cpus(), 8U);
+  process.shards = cpus;
+  process.blocking_threads = std::max<std::size_t>(process.blocking_threads, cpus);
+}
 
 const std::vector<Option>& all_options() {
   static const std::vector<Option> options = make_options();

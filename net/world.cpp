@@ -21,6 +21,8 @@
 namespace perdure::net {
 namespace {
 
+// A commit must not queue behind the syncs of snapshots and of the next log segment.
+constexpr std::size_t sync_threads_per_shard = 8;
 constexpr std::size_t bucket_threads = 4;
 constexpr std::size_t look_ups_at_once = 4;
 
@@ -104,7 +106,7 @@ Process::Process(ProcessOptions options, FolderLock lock)
       lock_(std::move(lock)),
       log_(options_.log),
       ports_(DescriptorBudget::of_process()),
-      sync_pool_("sync", options_.shards),
+      sync_pool_("sync", sync_threads_per_shard * options_.shards),
       work_pool_("work", options_.blocking_threads),
       names_pool_("names", look_ups_at_once),
       bucket_pool_("bucket", bucket_threads),

@@ -15,6 +15,7 @@ tests(tests/engine/ingress   ON engine/ingress host)
 tests(tests/engine/rpc       ON engine/rpc host sim)
 tests(tests/engine/s3        ON engine/s3 engine/http host)
 tests(tests/engine/membership ON engine/membership host sim)
+tests(tests/engine/reshard   ON engine/reshard host)
 tests(tests/engine/metadata  ON engine/metadata host)
 tests(tests/engine/registry  ON engine/registry host)
 tests(tests/engine/cluster   ON engine/cluster host)
@@ -148,12 +149,13 @@ if(TARGET perdure AND NOT PERDURE_SANITIZE)
   set(arguments_of_cluster --seconds 22 --seed 1)
   set(arguments_of_log_servers --seconds 10 --seed 1)
   foreach(script separate_nodes cluster cluster_verbs moved_server one_list operator_verbs log_verbs log_servers tls
-                 access host_limits monitoring scrub leaving)
+                 access host_limits monitoring scrub leaving shards overload)
     add_test(NAME cluster/${script}
              COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/cluster/${script}.py
                      $<TARGET_FILE:perdure> ${arguments_of_${script}})
     set_tests_properties(cluster/${script} PROPERTIES ${real_processes} TIMEOUT 300)
   endforeach()
+  set_tests_properties(cluster/shards PROPERTIES ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/compat)
   add_test(NAME cluster/cluster_of_five
            COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/cluster/cluster.py
                    $<TARGET_FILE:perdure> --nodes 5 --seconds 15 --seed 2)

@@ -41,6 +41,7 @@ class File {
   // write() then sync() in one trip to the disk: what a log wants.
   virtual Result<void> write_and_sync(std::uint64_t at, std::span<const std::byte> bytes) = 0;
   virtual Result<std::uint64_t> size() = 0;
+  // A file that grows reads as zeros there, and its space is reserved.  Error: full.
   virtual Result<void> truncate(std::uint64_t size) = 0;
 };
 

@@ -17,6 +17,7 @@
 #include "engine/io/peers.h"
 #include "engine/io/trace.h"
 #include "engine/node/backups.h"
+#include "engine/node/budgets.h"
 #include "engine/node/departure.h"
 #include "engine/node/rooms.h"
 #include "engine/reshard/reshard.h"
@@ -82,9 +83,11 @@ Result<void> open_wals(Rooms& r) {
   if (!marker || marker->streams != r.layout.streams) {
     return fail(Code::corrupt, "the storage marker was removed or replaced during the start");
   }
-  for (const std::uint32_t stream : r.layout.streams_of_shard(r.world.peers.self().shard)) {
+  const std::vector<std::uint32_t> streams = r.layout.streams_of_shard(r.world.peers.self().shard);
+  for (const std::uint32_t stream : streams) {
     TRY(opened, wal::Wal::open(r.world.disk, r.world.fibers, r.world.trace,
-                               wal_options(r, marker->first_stream + stream)));
+                               within_budget(wal_options(r, marker->first_stream + stream),
+                                             r.options.budgets, streams.size())));
     opened->listen(watched_loglet, r.failure_watch);
     r.loglets[stream] = std::make_unique<log::LogletStore>(*opened, r.world.fibers, r.world.trace);
     r.wals[stream] = std::move(opened);

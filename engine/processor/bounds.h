@@ -24,6 +24,8 @@ struct Bounds {
   // From this size on, a journal entry's payload gets a row of its own (tables/payloads.h). The
   // leader announces it, so that all replicas use the same.
   std::size_t payload_bytes_min = 2u << 10;
+  std::size_t reader_bytes = 32u << 20;  // of each generation of rows pinned for the invoker
+  std::size_t append_bytes = 16u << 20;  // appended to the log and not committed yet
 };
 
 }  // namespace perdure::processor

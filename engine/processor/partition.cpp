@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/io/admission.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
 #include "engine/processor/leader.h"
@@ -13,6 +14,9 @@ namespace {
 
 constexpr Duration long_after = std::chrono::seconds(1);  // what was begun may have ended by then
 constexpr std::uint64_t dirtier_by = 1 << 20;             // of the log, which is worth telling
+constexpr std::size_t likely_running_max = 4096;
+// Replay shares its thread with requests of other shards and nodes, which may be starting too.
+constexpr std::size_t replayed_per_turn = 32;
 
 Error elsewhere() {
   return {.code = Code::retry_elsewhere, .detail = "this node is not the partition's leader"};
@@ -32,7 +36,7 @@ Partition::Partition(const Parts& parts, const Options& options)
       fibers_(parts.world.fibers),
       work_(parts.world.fibers),
       applied_grew_(parts.world.fibers),
-      reader_(parts.store),
+      reader_(parts.store, options.bounds.reader_bytes),
       always_(parts.store),
       even_(parts.store),
       odd_(parts.store) {
@@ -68,6 +72,7 @@ Result<void> Partition::follow(std::span<const std::pair<Lsn, std::string>> reco
   if (broken_) return std::unexpected(*broken_);
   const Result<void> applied = apply_bytes(records);
   committed_ = applied_;
+  release_excess_pins();
   applied_grew_.notify_all();
   if (!applied && applied.error().code != Code::cancelled) break_down(applied.error());
   return applied;
@@ -315,6 +320,7 @@ void Partition::run() {
   while (true) {
     if (!broken_) {
       const auto done = apply_committed();
+      release_excess_pins();
       applied_grew_.notify_all();
       if (!done && done.error().code == Code::cancelled) return;
       if (!done) break_down(done.error());
@@ -380,6 +386,7 @@ Result<void> Partition::apply_bytes(std::span<const std::pair<Lsn, std::string>>
     TRY_VOID(apply_one(records[i].first, decoded[i], records[i].second.size(),
                        std::span(decoded).subspan(i + 1)));
     follow_changes();
+    if (i % replayed_per_turn == replayed_per_turn - 1) world_.fibers.yield();
   }
   const bool follows = log_ == nullptr && !decoded.empty();
   if (follows) {
@@ -429,6 +436,7 @@ Result<void> Partition::make_ready(const wire::Record& record,
     if (empty(missing)) return {};
     for (const wire::Record& later : ahead) missing_for(later, owner_, store_, missing);
     if (!pins) pins = &window(1 + ahead.size());
+    const io::Counted counted(fetching_);
     TRY_VOID(store_.prepare(missing, *pins));
   }
 }
@@ -448,6 +456,17 @@ tables::Pins& Partition::window(std::size_t records) {
   return fill_even_ ? even_ : odd_;
 }
 
+// A window keeps its last rows however large they are. Without this, each partition would hold
+// some large rows for as long as it reads nothing else.
+void Partition::release_excess_pins() {
+  reader_.release_excess();
+  if (fetching_ > 0 || !pending_.empty()) return;
+  if ((even_.bytes() + odd_.bytes()) / 2 <= options_.bounds.window_bytes) return;
+  even_.release();
+  odd_.release();
+  filled_ = 0;
+}
+
 // The record is applied: its changes are told, then whoever proposed it.
 void Partition::settle(const Pending& done) {
   follow_changes();
@@ -465,7 +484,12 @@ void Partition::follow_changes() {
     const auto* leader = std::get_if<LeaderAnnounced>(&change);
     if (leader) return announced(*leader);  // such a record changes nothing else
   }
-  if (leader_) leader_->follow(changes_);
+  if (leader_) return leader_->follow(changes_);
+  for (const Change& change : changes_.list) {
+    const auto* run = std::get_if<Run>(&change);
+    if (run && likely_running_.size() < likely_running_max) likely_running_.insert(run->id);
+    if (const auto* stopped = std::get_if<Stopped>(&change)) likely_running_.erase(stopped->id);
+  }
 }
 
 void Partition::announced(const LeaderAnnounced& change) {
@@ -481,18 +505,20 @@ void Partition::announced(const LeaderAnnounced& change) {
   CHECK(bytes != nullptr);
   const auto row = wire::decode<tables::PartitionRow>(*bytes);
   CHECK(row.has_value());
-  leader_ = std::make_unique<Leader>(Leader::Parts{.world = world_,
-                                                   .partition = owner_.partition,
-                                                   .store = store_,
-                                                   .handlers = handlers_,
-                                                   .outbound = outbound_,
-                                                   .proposer = *this,
-                                                   .reader = reader_,
-                                                   .bounds = options_.bounds},
-                                     *row, [this](const Error& why) {
-                                       service_failure_ = why;
-                                       work_.notify_one();
-                                     });
+  leader_ =
+      std::make_unique<Leader>(Leader::Parts{.world = world_,
+                                             .partition = owner_.partition,
+                                             .store = store_,
+                                             .handlers = handlers_,
+                                             .outbound = outbound_,
+                                             .proposer = *this,
+                                             .reader = reader_,
+                                             .bounds = options_.bounds,
+                                             .likely_running = std::exchange(likely_running_, {})},
+                               *row, [this](const Error& why) {
+                                 service_failure_ = why;
+                                 work_.notify_one();
+                               });
   leader_->start();
   world_.trace.event(io::Level::info, "processor.leader.announced",
                      {{"partition", owner_.partition.raw()}, {"epoch", change.epoch.raw()}});
@@ -573,7 +599,9 @@ Result<Replay> Partition::replay(const wire::InvocationId& id, std::uint64_t sta
 
 Result<Replay> Partition::replay(const wire::InvocationId& id, const wire::SelectState& select) {
   if (!leads()) return fail(Code::fenced, "this node is no longer the partition's leader");
-  return reader_.replay(id, select);
+  Result<Replay> replay = reader_.replay(id, select);
+  reader_.release_excess();
+  return replay;
 }
 
 // --- checkpoints

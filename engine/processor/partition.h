@@ -35,6 +35,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -211,6 +212,7 @@ class Partition final : private log::Observer, private Proposer {
   // With what the records after it need, when it has to park anyway.
   Result<void> make_ready(const wire::Record& record, std::span<const wire::Record> ahead = {});
   tables::Pins& window(std::size_t records);  // so many more have rows there
+  void release_excess_pins();
   void settle(const Pending& pending);
   void follow_changes();
   void announced(const LeaderAnnounced& change);
@@ -235,6 +237,7 @@ class Partition final : private log::Observer, private Proposer {
   bool fill_even_ = true;    // the other is released when its records are applied
   std::size_t filled_ = 0;   // records
   Lsn other_until_;
+  std::size_t fetching_ = 0;  // fibers in make_ready()
 
   Lsn applied_, committed_;
   Lsn last_change_;
@@ -249,6 +252,7 @@ class Partition final : private log::Observer, private Proposer {
   std::optional<Epoch> announcing_;
   std::uint64_t next_seq_ = 1;
   std::unique_ptr<Leader> leader_;
+  std::set<wire::InvocationId> likely_running_;  // by the records applied while not leading
   std::optional<Error> log_end_, broken_;
   std::optional<Error> service_failure_;  // of the leader's
   bool opened_ = false;                   // the tables

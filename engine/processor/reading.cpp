@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "engine/base/match.h"
+#include "engine/io/admission.h"
 #include "engine/tables/lock.h"
 #include "engine/tables/scan.h"
 
@@ -46,9 +47,19 @@ std::string_view name_of(State state) {
 Reader::Reader(tables::Store& store, std::size_t bytes_max)
     : store_(store), bytes_max_(bytes_max), even_(store), odd_(store) {}
 
+void Reader::release_excess() {
+  if (fetching_ > 0 || pinned_bytes() / 2 <= bytes_max_) return;
+  even_.release();
+  odd_.release();
+  filled_ = 0;
+}
+
 Result<void> Reader::have(const tables::Reads& reads) {
+  constexpr std::size_t pin_cost = 256, pins_min = 64;
+  const std::size_t affordable = std::clamp(bytes_max_ / pin_cost, pins_min, pins_max);
+  const io::Counted counted(fetching_);
   while (!store_.ready(reads)) {
-    if (filled_ >= pins_max || (fill_even_ ? even_ : odd_).bytes() >= bytes_max_) {
+    if (filled_ >= affordable || (fill_even_ ? even_ : odd_).bytes() >= bytes_max_) {
       fill_even_ = !fill_even_;
       (fill_even_ ? even_ : odd_).release();
       filled_ = 0;

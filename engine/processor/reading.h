@@ -52,6 +52,8 @@ class Reader {
 
   explicit Reader(tables::Store& store, std::size_t bytes_max = pinned_bytes_max);
   std::size_t pinned_bytes() const { return even_.bytes() + odd_.bytes(); }
+  // Releases the pins if large rows have taken them beyond their bound and no read is under way.
+  void release_excess();
 
   // `now` is the wall clock: what has expired is absent.
   Result<InvocationStatus> status(const wire::InvocationId&, WallTime now);
@@ -86,6 +88,7 @@ class Reader {
   tables::Pins even_, odd_;  // one is filled, the other is what was filled before
   bool fill_even_ = true;
   std::size_t filled_ = 0;
+  std::size_t fetching_ = 0;  // fibers in have()
 };
 
 }  // namespace perdure::processor

@@ -49,7 +49,8 @@ class RocksFamily : public io::Family {
     if (!core_.db().KeyMayExist(options, handle, slice_of(key), &value, &known)) {
       return io::Peek::absent;
     }
-    return known ? io::Peek::value : io::Peek::unknown;
+    // When the index is not cached, RocksDB 7.8 also claims to know an empty value.
+    return known && !value.empty() ? io::Peek::value : io::Peek::unknown;
   }
 
   using Value = std::optional<std::string>;

@@ -12,6 +12,7 @@ namespace {
 constexpr std::string_view half_written = "storage-marker.new";
 constexpr std::string_view title = "perdure storage";
 constexpr std::size_t bytes_max = 4096;
+constexpr std::uint64_t stream_number_max = 1 << 30;  // so that sums of stream numbers cannot wrap
 
 std::string hex(std::uint64_t number) {
   char digits[16];
@@ -50,14 +51,6 @@ Result<std::string> read_all(io::File& file) {
   return bytes;
 }
 
-Result<void> write(io::Disk& disk, const StorageMarker& marker) {
-  TRY(file, disk.open(half_written, io::Open::create));
-  TRY_VOID(file->truncate(0));
-  TRY_VOID(file->write_and_sync(0, as_bytes(encode_marker(marker))));
-  TRY_VOID(disk.rename(half_written, marker_path));
-  return disk.sync_folder("");
-}
-
 // Another start of the same directory may have died before its first marker was durable,
 // but it made no log before that.
 Result<bool> has_log(io::Disk& disk) {
@@ -85,12 +78,21 @@ Result<void> check_ours(const StorageMarker& found, const StorageMarker& ours) {
 
 }  // namespace
 
+Result<void> replace_marker(io::Disk& disk, const StorageMarker& marker) {
+  TRY(file, disk.open(half_written, io::Open::create));
+  TRY_VOID(file->truncate(0));
+  TRY_VOID(file->write_and_sync(0, as_bytes(encode_marker(marker))));
+  TRY_VOID(disk.rename(half_written, marker_path));
+  return disk.sync_folder("");
+}
+
 std::string encode_marker(const StorageMarker& marker) {
-  std::string text = std::string(title) + "\nversion " + std::to_string(storage_version) +
-                     "\ncluster " + marker.cluster + "\nnode " + std::to_string(marker.node.raw()) +
-                     "\nstreams " + std::to_string(marker.streams) + "\nid " + hex(marker.id) +
-                     "\n";
+  const std::uint32_t version = marker.first_stream == 0 ? 1 : 2;
+  std::string text = std::string(title) + "\nversion " + std::to_string(version) + "\ncluster " +
+                     marker.cluster + "\nnode " + std::to_string(marker.node.raw()) + "\nstreams " +
+                     std::to_string(marker.streams) + "\nid " + hex(marker.id) + "\n";
   if (marker.fingerprint != 0) text += "fingerprint " + hex(marker.fingerprint) + "\n";
+  if (version >= 2) text += "first_stream " + std::to_string(marker.first_stream) + "\n";
   return text + "check " + hex(hash64(text)) + "\n";
 }
 
@@ -101,9 +103,9 @@ Result<StorageMarker> decode_marker(std::string_view text) {
   const auto version = take_line(text, "version ");
   const auto version_number = version ? number_in(*version, 10) : std::nullopt;
   if (!version_number) return damaged();
-  if (*version_number != storage_version) {
+  if (*version_number == 0 || *version_number > storage_version) {
     return fail(Code::invalid, "the data directory has format version " + std::string(*version) +
-                                   ", but this release supports version " +
+                                   ", but this release supports versions 1 to " +
                                    std::to_string(storage_version));
   }
   const auto cluster = take_line(text, "cluster ");
@@ -111,21 +113,26 @@ Result<StorageMarker> decode_marker(std::string_view text) {
   const auto streams = take_line(text, "streams ");
   const auto id = take_line(text, "id ");
   const auto fingerprint = take_line(text, "fingerprint ");  // absent: written before it was known
+  const auto first = *version_number >= 2 ? take_line(text, "first_stream ") : "0";
   const std::string_view checked = all.substr(0, all.size() - text.size());
   const auto check = take_line(text, "check ");
-  if (!cluster || !node || !streams || !id || !check) return damaged();
+  if (!cluster || !node || !streams || !id || !first || !check) return damaged();
 
   const auto node_number = number_in(*node, 10);
   const auto stream_count = number_in(*streams, 10);
   const auto id_number = number_in(*id, 16);
   const auto fingerprint_number = fingerprint ? number_in(*fingerprint, 16) : 0;
   if (!node_number || !stream_count || !id_number || !fingerprint_number) return damaged();
-  if (number_in(*check, 16) != hash64(checked) || *stream_count > UINT32_MAX) return damaged();
+  if (number_in(*check, 16) != hash64(checked)) return damaged();
+  const auto first_number = number_in(*first, 10);
+  if (!first_number || *first_number > stream_number_max) return damaged();
+  if (*stream_count == 0 || *stream_count > stream_number_max) return damaged();
   return StorageMarker{.cluster = std::string(*cluster),
                        .node = NodeId(*node_number),
                        .streams = static_cast<std::uint32_t>(*stream_count),
                        .id = *id_number,
-                       .fingerprint = *fingerprint_number};
+                       .fingerprint = *fingerprint_number,
+                       .first_stream = static_cast<std::uint32_t>(*first_number)};
 }
 
 Result<std::optional<StorageMarker>> find_marker(io::Disk& disk) {
@@ -150,7 +157,7 @@ Result<OpenedMarker> open_marker(io::Disk& disk, const StorageMarker& ours) {
                 "the data directory has a log but no storage marker: restore "
                 "the marker, or start with an empty directory");
   }
-  TRY_VOID(write(disk, ours));
+  TRY_VOID(replace_marker(disk, ours));
   return OpenedMarker{.marker = ours, .fresh = true};
 }
 

@@ -75,6 +75,8 @@ processor::Bounds draw_bounds(Experiment& experiment) {
   bounds.index_tail_bytes = few(1, 1024);
   bounds.index_fill_sorted = few(1, 16);
   bounds.index_fill_batch = few(1, 8);
+  bounds.window_bytes = few(64, 1 << 20);
+  bounds.reader_bytes = few(64, 1 << 20);
   return bounds;
 }
 

@@ -194,7 +194,8 @@ Result<void> RocksMachine::open_now() {
                    .block_cache_bytes = 256 << 10,
                    .open_files_max = 64,
                    .file_bytes = 64 << 10,
-                   .compress = false},
+                   .compress = false,
+                   .may_partition_indexes = [] { return true; }},
                   [](const Error&) {}, env_->env()));
   database_ = std::move(opened);
   return {};

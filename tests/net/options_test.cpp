@@ -179,7 +179,8 @@ TEST(Options, AFileThatIsNoTomlOrIsNotThereIsRefused) {
 
 TEST(Options, DefaultsAreValidToo) {
   for (const Option& option : all_options()) {
-    if (option.default_text.empty() || option.name == "shards" || option.name == "roles") continue;
+    if (option.default_text.empty() || option.name == "roles") continue;
+    if (option.default_text.starts_with("one per usable CPU")) continue;
     Settings fresh;
     EXPECT_TRUE(option.set(fresh, option.default_text)) << option.name;
   }

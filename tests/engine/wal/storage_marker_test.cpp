@@ -65,15 +65,25 @@ TEST_F(StorageMarkerTest, RefusesWhatIsNotOurs) {
 
 TEST_F(StorageMarkerTest, RefusesAnotherVersionAndDamage) {
   std::string text = encode_marker(ours);
-  disk.put("storage-marker", "perdure storage\nversion 2\nsomething new\n");
-  EXPECT_EQ(
-      refusal(ours),
-      "invalid: the data directory has format version 2, but this release supports version 1");
+  disk.put("storage-marker", "perdure storage\nversion 3\nsomething new\n");
+  EXPECT_EQ(refusal(ours),
+            "invalid: the data directory has format version 3, but this release supports versions "
+            "1 to 2");
   text[text.find("streams 2") + 8] = '3';
   disk.put("storage-marker", text);
   EXPECT_EQ(refusal(ours).substr(0, 8), "corrupt:");
   disk.put("storage-marker", "");
   EXPECT_EQ(refusal(ours).substr(0, 8), "corrupt:");
+}
+
+TEST_F(StorageMarkerTest, HasVersionTwoOnlyOnceItsStreamsHaveMoved) {
+  EXPECT_TRUE(encode_marker(ours).starts_with("perdure storage\nversion 1\n"));
+  StorageMarker moved = ours;
+  moved.first_stream = 2;
+  EXPECT_TRUE(encode_marker(moved).starts_with("perdure storage\nversion 2\n"));
+  EXPECT_EQ(decode_marker(encode_marker(moved)).value(), moved);
+  moved.streams = 0;
+  EXPECT_EQ(decode_marker(encode_marker(moved)).error().code, Code::corrupt);
 }
 
 TEST_F(StorageMarkerTest, ALogWithoutAMarkerWasNotAFreshStart) {
