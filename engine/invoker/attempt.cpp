@@ -29,7 +29,7 @@ bool is_entry(const wire::Command& command) {
 }
 
 std::uint64_t bytes_in(const Replay& replay) {
-  std::uint64_t bytes = replay.frames.size();
+  std::uint64_t bytes = replay.frames.size() + replay.encoded_state.size();
   for (const wire::KeyValue& row : replay.state) bytes += row.key.size() + row.value.size();
   return bytes;
 }
@@ -221,11 +221,7 @@ std::string Attempt::opening_message(Replay& replay) const {
       static_cast<std::uint64_t>(std::max<std::int64_t>(since, 0));
   if (version_ >= 6) start.random_seed = replay.random_seed;
   if (version_ >= 7) start.idempotency_key = std::move(replay.idempotency_key);
-  std::string bytes;
-  bytes.reserve(wire::frame_header_bytes + wire::encoded_size(start) + replay.frames.size());
-  wire::put_message(bytes, wire::MessageType::start, start);
-  bytes.append(replay.frames);
-  return bytes;
+  return wire::opening_frames(start, replay);
 }
 
 // --- the conversation ------------------------------------------------------------------

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/match.h"
+#include "engine/processor/fan_out.h"
 #include "engine/processor/future.h"
 #include "engine/processor/history.h"
 #include "engine/processor/indexing.h"
@@ -500,7 +501,12 @@ void Context::send_by_outbox(const wire::InvocationId& to, wire::Command command
 }
 
 void Context::respond(const wire::Waiter& waiter, wire::NotificationResult result) {
-  send(waiter.invocation, {.body = wire::Respond{.to = waiter, .result = std::move(result)}});
+  wire::Command response{.body = wire::Respond{.to = waiter, .result = std::move(result)}};
+  if (is_response_batched(*this, waiter)) {
+    send_by_outbox(waiter.invocation, std::move(response));
+  } else {
+    send(waiter.invocation, std::move(response));
+  }
 }
 
 std::optional<wire::Command> Context::take_pending() {

@@ -225,25 +225,39 @@ Result<Past> Reader::past(const wire::InvocationId& id, WallTime now) {
               .frames = std::move(frames)};
 }
 
-// As much as fits.  More than that is not kept in memory, nor read to its end.
 Result<void> Reader::add_state(const tables::ObjectName& object, std::uint64_t bytes_max,
                                Replay& replay) {
+  return add_all_state(object, {.bytes_max = bytes_max}, replay);
+}
+
+// As much as fits.  More than that is not kept in memory, nor read to its end.
+Result<void> Reader::add_all_state(const tables::ObjectName& object,
+                                   const wire::StateSelection& selection, Replay& replay) {
+  const std::uint64_t bytes_max = selection.bytes_max;
   if (bytes_max == 0) return {};
   const tables::KeyRange range = tables::state_range(object);
   replay.state_is_partial = false;
   std::uint64_t bytes = 0;
+  std::vector<wire::StateView> entries;
+  bool encodes = false;
   const auto add = [&](std::string_view key, const std::string& value) {
     const std::string_view name = tables::state_key_in(key, object);
     bytes += name.size() + value.size();
     replay.state_is_partial = bytes > bytes_max;
     if (replay.state_is_partial) return false;
-    replay.state.push_back({.key = std::string(name), .value = value});
+    if (encodes) {
+      entries.push_back({.key = name, .value = value});
+    } else {
+      replay.state.push_back({.key = std::string(name), .value = value});
+    }
     return true;
   };
   const Result<void> whole = have({.keys = {}, .ranges = {range}, .range_bytes_max = bytes_max});
   if (!whole && whole.error().code != Code::invalid) return whole;
   if (whole) {
+    encodes = selection.may_encode;  // The views stay valid, because nothing parks from here on.
     store_.visit(range.from, range.to, add);
+    if (!entries.empty()) wire::encode_state(replay, entries);
     return {};
   }
   TRY(scan, store_.scan(range.from, range.to));
@@ -260,7 +274,7 @@ Result<void> Reader::add_state(const tables::ObjectName& object, std::uint64_t b
 // Listed keys are point reads, so the size of the object's other state does not matter.
 Result<void> Reader::add_selected_state(const tables::ObjectName& object,
                                         const wire::StateSelection& selection, Replay& replay) {
-  if (!selection.keys) return add_state(object, selection.bytes_max, replay);
+  if (!selection.keys) return add_all_state(object, selection, replay);
   std::uint64_t bytes = 0;
   for (const std::string& name : *selection.keys) {
     const tables::Key key = tables::state_key(object, name);

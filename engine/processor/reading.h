@@ -71,6 +71,7 @@ class Reader {
   Result<void> add_selected_state(const tables::ObjectName&, const wire::StateSelection&, Replay&);
 
  private:
+  Result<void> add_all_state(const tables::ObjectName&, const wire::StateSelection&, Replay&);
   Result<void> have(const tables::Reads&);
   Result<void> have_keys(std::span<const std::string_view> keys);
   Result<State> live(const wire::InvocationId&, bool with_journal, tables::InvocationRow& row);

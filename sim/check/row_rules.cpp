@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "engine/base/bytes.h"
 #include "engine/base/match.h"
 #include "engine/processor/context.h"
 #include "engine/processor/entries.h"
@@ -376,9 +377,25 @@ std::string RowRules::of_open_command(const Id& id, const tables::InvocationRow&
   }
   if (!owner_.owns(whom->partition_key)) return "";  // on its way, there or back
   waited_for_.emplace(*whom, id);
-  return listens(*whom, id, completion)
+  return listens(*whom, id, completion) || is_response_in_outbox(id, completion)
              ? ""
              : "is not registered with the invocation that it awaits: " + what;
+}
+
+// Only a message that this partition has not yet applied counts.
+bool RowRules::is_response_in_outbox(const Id& waiter, std::uint32_t completion) const {
+  const std::string* const mark = row(tables::source_key(owner_.partition));
+  const std::uint64_t applied = mark != nullptr ? get_be<std::uint64_t>(*mark) : 0;
+  for (auto at = rows_.lower_bound(std::string_view(tables::outbox_key(applied + 1)));
+       at != rows_.end() && static_cast<RowKind>(at->first.front()) == RowKind::outbox; ++at) {
+    const auto message = decoded<tables::OutboxRow>(&at->second);
+    const auto* response = message ? std::get_if<wire::Respond>(&message->command.body) : nullptr;
+    if (response != nullptr && response->to.invocation == waiter &&
+        response->to.completion_id == completion) {
+      return message->to == owner_.partition;
+    }
+  }
+  return false;
 }
 
 bool RowRules::listens(const Id& whom, const Id& waiter, std::uint32_t completion) const {
