@@ -50,7 +50,7 @@ void encode_state(Replay& replay, std::span<const StateView> entries) {
 std::string opening_frames(const StartMessage& start, Replay& replay) {
   std::string bytes = std::exchange(replay.encoded_state, {});
   if (bytes.empty()) {
-    bytes.reserve(frame_header_bytes + detail::size_of(start) + replay.frames.size());
+    bytes.reserve(frame_header_bytes + encoded_size(start) + replay.frames.size());
     bytes.resize(frame_header_bytes);
   }
   encode_to(bytes, start);
