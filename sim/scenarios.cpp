@@ -9,6 +9,7 @@
 #include "sim/cluster/bulk_jobs.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/expiring_promises.h"
+#include "sim/cluster/failover.h"
 #include "sim/cluster/follower_reads.h"
 #include "sim/cluster/log_cluster.h"
 #include "sim/cluster/raft_cluster.h"
@@ -33,7 +34,7 @@ struct Share {
 };
 
 // A cluster runs nearly all of the engine, so it gets the most, although its seeds cost the most.
-constexpr auto shares = std::to_array<Share>({{"cluster", 17},
+constexpr auto shares = std::to_array<Share>({{"cluster", 16},
                                               {"single_node", 12},
                                               {"log_cluster", 8},
                                               {"raft_cluster", 6},
@@ -45,6 +46,7 @@ constexpr auto shares = std::to_array<Share>({{"cluster", 17},
                                               {"expiring_promises", 1},
                                               {"bulk_jobs", 1},
                                               {"traced_calls", 1},
+                                              {"failover", 1},
                                               {"stateful_set", 1}});
 constexpr std::size_t period = 60;
 
@@ -104,6 +106,9 @@ std::vector<Scenario>& all_scenarios() {
       Scenario{"stateful_set",
                "Nodes that an orchestrator scales and replaces stay one cluster and lose no call.",
                stateful_set},
+      Scenario{"failover",
+               "When one node of a loaded cluster fails, no client of another waits over 1.2 s.",
+               failover},
       Scenario{"s3_client", "The S3 client reports what a faulty service has really done.",
                s3_client},
       Scenario{"journal",

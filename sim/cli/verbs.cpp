@@ -72,6 +72,14 @@ std::span<const VerbEntry> verbs() {
           "  perdure-sim mutate --check\n"
           "  perdure-sim mutate --only P05,S01 --seeds 40 --jobs 2\n"
           "  perdure-sim mutate --mutants DIR --scenario servers --seeds 60"},
+      VerbEntry{
+          "traffic", "Count the messages and bytes between the nodes of simulated clusters.",
+          make_traffic,
+          "Each cluster has replication 2, and one shard and two partitions per node. First 64\n"
+          "clients each add to an object of their own. Then the cluster is idle for a minute,\n"
+          "and then its metadata leader freezes. The figures are sums over all nodes.",
+          "  perdure-sim traffic\n"
+          "  perdure-sim traffic --nodes 5,15 --all-vote"},
       VerbEntry{"worker", "", make_worker},
       VerbEntry{"tell", "", make_tell},
   };

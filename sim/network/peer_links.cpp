@@ -301,6 +301,7 @@ Result<void> PeerLinks::transmit(End& end, io::ShardAddress, std::string frame) 
   if (wire.in_flight[sender] > 0 && wire.in_flight[sender] + frame.size() > queue_bytes_max) {
     return fail(Code::retry_later, "queue to that shard is full");
   }
+  if (observer_) observer_(frame);
   const Place& to = wire.ends[1 - sender];
   const double loss = universe().weather.frame_loss;
   if (loss > 0 && universe().mishaps.befalls(faults::Kind::frame_loss,

@@ -24,9 +24,12 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "engine/io/peers.h"
 #include "host/peering.h"
@@ -54,6 +57,9 @@ class PeerLinks {
 
   // --- for workloads ---
   void drop_duplicates() { duplicates_dropped_ = duplicates_; }  // that are on their way
+  // The observer sees each frame that leaves for another host.
+  using Observer = std::function<void(std::string_view frame)>;
+  void observe(Observer observer) { observer_ = std::move(observer); }
 
  private:
   using WireId = std::uint64_t;
@@ -119,6 +125,7 @@ class PeerLinks {
   Nanos notice();
 
   Network& network_;
+  Observer observer_;
   std::map<EndName, End> ends_;
   std::map<WireId, Wire> wires_;
   std::map<std::pair<std::uint32_t, NodeId>, std::uint64_t> newest_;  // heard at host, of node
