@@ -1,6 +1,7 @@
 #include "engine/cluster/controller.h"
 
 #include <algorithm>
+#include <set>
 
 #include "engine/cluster/removal.h"
 #include "engine/cluster/takeover.h"
@@ -43,8 +44,10 @@ void Controller::stop() { group_.stop(); }
 
 void Controller::run() {
   while (true) {
+    const bool led = metadata_.leads();
+    const std::set<NodeId> alive = pulse_.opinion().alive;
     bool more = false;
-    if (metadata_.leads()) {
+    if (led) {
       const Result<bool> improved = improve_plan();
       const Result<void> tended = tend_group();
       const Result<void> raised = tend_features();
@@ -57,14 +60,18 @@ void Controller::run() {
       }
       more = !improved || *improved || !tended || !raised;
     }
-    // What follows from the last step shows a moment later.
-    const Instant now = world_.clock.steady();
-    if (more && !world_.fibers.sleep_until(now + step_pause)) return;
-    if (more) continue;
-    const Instant next =
-        state_.is_alone() && metadata_.leads() ? io::never : now + look_around_pause;
-    const Result<void> waited = changed_.wait(next);
-    if (!waited && waited.error().code == Code::cancelled) return;
+    // What follows from the last step shows a moment later.  A failover cannot wait for that, also
+    // when the node failed during the step.
+    const auto may_need_failover = [&] {
+      return metadata_.leads() != led || !std::ranges::includes(pulse_.opinion().alive, alive);
+    };
+    Instant next = world_.clock.steady() + (more ? step_pause : look_around_pause);
+    if (!more && state_.is_alone() && metadata_.leads()) next = io::never;
+    while (!may_need_failover()) {
+      const Result<void> waited = changed_.wait(next);
+      if (!waited && waited.error().code == Code::cancelled) return;
+      if (!waited || !more) break;
+    }
   }
 }
 
@@ -146,7 +153,7 @@ bool Controller::may_let_go(const PlanLine& before, const PlanLine& after,
 
 std::optional<ReplicaProgress> Controller::progress_of(PartitionId partition, NodeId node) {
   const auto to = state_.shard_of(node, partition);
-  if (!to) return std::nullopt;
+  if (!to || rpc_.is_silent(node)) return std::nullopt;
   const Result<ReplicaProgress> progress =
       ask_progress(rpc_, *to, partition, world_.clock.steady() + report_patience);
   if (!progress) return std::nullopt;

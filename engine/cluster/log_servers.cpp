@@ -13,6 +13,7 @@ std::unexpected<Error> unknown(NodeId node) {
 
 LogServers::~LogServers() {
   if (watching_) rpc_.unwatch(*watching_);
+  if (watching_silence_) rpc_.unwatch(*watching_silence_);
 }
 
 void LogServers::serve(log::Server& server) {
@@ -29,6 +30,8 @@ void LogServers::serve(log::Server& server) {
       server.found(link.peer.node);
     }
   });
+  watching_silence_ = rpc_.watch_silence(
+      [&server](NodeId node, bool silent) { silent ? server.lost(node) : server.found(node); });
 }
 
 Result<std::string> LogServers::ask(NodeId node, PartitionId partition, std::string_view question,

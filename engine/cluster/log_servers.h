@@ -33,7 +33,7 @@ class LogServers final : public log::Servers {
   LogServers& operator=(const LogServers&) = delete;
 
   // Before the first frame can come.  Writers are told of links that go down and come up:
-  // what was on its way is lost, and need not be waited for.
+  // what was on its way is lost, and need not be waited for.  A silent node counts as down.
   void serve(log::Server& server);
 
   Result<std::string> ask(NodeId node, PartitionId partition, std::string_view question,
@@ -45,6 +45,7 @@ class LogServers final : public log::Servers {
   rpc::Rpc& rpc_;
   const Needs needs_;
   std::optional<std::uint64_t> watching_;  // links, under that number
+  std::optional<std::uint64_t> watching_silence_;
 };
 
 }  // namespace perdure::cluster

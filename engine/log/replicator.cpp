@@ -8,10 +8,20 @@ namespace perdure::log {
 namespace {
 
 constexpr std::size_t frame_bytes = 256 << 10;  // or one record
+constexpr std::size_t small_frame_bytes = 512;  // at a buggify point
 constexpr std::size_t unanswered_max = 4096;    // frames of one node whose time is taken
 constexpr Duration busy_pause = std::chrono::milliseconds(50);
 constexpr Duration lost_pause = std::chrono::milliseconds(500);
 constexpr Duration news_pause = std::chrono::milliseconds(20);  // before news go on their own
+constexpr Duration dead_spare_poll = std::chrono::milliseconds(200);
+
+// A hedge against a slow node must not choose a dead one: commits would stop until the next hedge.
+bool is_dead_spare(NodeId node, const Sequencer& sequencer, const Servers& servers) {
+  return std::ranges::count(sequencer.copyset(), node) == 0 &&
+         std::ranges::any_of(servers.members(), [node](const Candidate& server) {
+           return server.member.node == node && !server.alive;
+         });
+}
 
 }  // namespace
 
@@ -21,6 +31,10 @@ Replicator::Replicator(Parts parts)
     if (member.node != parts_.self) {
       Link link;
       link.node = member.node;
+      if (is_dead_spare(link.node, parts_.sequencer, parts_.servers)) {
+        parts_.sequencer.lost(link.node);
+        link.find_at = parts_.fibers.now() + dead_spare_poll;
+      }
       links_.push_back(std::move(link));
     }
   }
@@ -92,10 +106,18 @@ void Replicator::keep_time(Instant now) {
 
 void Replicator::keep_time(Link& link, Instant now) {
   Sequencer& sequencer = parts_.sequencer;
+  if (link.find_at <= now && sequencer.can_commit() &&
+      is_dead_spare(link.node, sequencer, parts_.servers)) {
+    link.find_at = now + dead_spare_poll;
+  }
   if (link.find_at <= now) {
     link.find_at = io::never;
     sequencer.found(link.node);
     ++link.round;
+    // A node that was lost while there was no spare is still in the copyset.
+    for (const Link& other : links_) {
+      if (other.find_at != io::never) sequencer.hedge(other.node);
+    }
   }
   if (!sequencer.awaits(link.node)) {
     link.hedge_at = link.resend_at = io::never;
@@ -169,10 +191,12 @@ void Replicator::send(const Store& store) {
 Result<void> Replicator::send_frames(Link& link, const Store& store) {
   const PartitionId partition = partition_of(parts_.loglet.id);
   StoreFrame frame(head(link, store.first));
+  const bool split_early = store.first < store.last && parts_.trace.rarely("log.small_frames");
+  const std::size_t bytes_max = split_early ? small_frame_bytes : frame_bytes;
   bool empty = true;
   for (Offset at = store.first; at <= store.last; at = at.next()) {
     const std::string_view record = parts_.sequencer.record(at);
-    if (!empty && frame.bytes() + record.size() > frame_bytes) {
+    if (!empty && frame.bytes() + record.size() > bytes_max) {
       TRY_VOID(parts_.servers.tell(link.node, partition, frame.take()));
       frame = StoreFrame(head(link, at));
     }

@@ -6,6 +6,10 @@
 namespace perdure::membership {
 namespace {
 
+constexpr std::size_t relays = 3;
+constexpr std::uint32_t relayed_age_max = 2;  // ticks: one at the relay, and one at the receiver
+constexpr std::uint32_t stall_ticks = 3;
+
 std::uint32_t add(std::uint32_t age, std::uint32_t intervals) {
   return intervals > UINT32_MAX - age ? UINT32_MAX : age + intervals;
 }
@@ -46,6 +50,10 @@ void FailureDetector::tick(std::uint32_t intervals) {
     --listening_;
     return;
   }
+  // After a shorter stall, too, gossip may be waiting unread. A node that is always late must
+  // still detect failures, so it skips only every second tick.
+  skipped_judging_ = intervals >= stall_ticks && !skipped_judging_;
+  if (skipped_judging_) return;
   for (auto& [node, peer] : peers_) judge(node, peer, intervals);
 }
 
@@ -85,6 +93,8 @@ void FailureDetector::hear(const Gossip& gossip) {
   const auto from = peers_.find(gossip.from);
   if (from == peers_.end()) return;  // a stranger, or one that was removed
   silence_ = 0;
+  const auto about_us = std::ranges::find(gossip.heard, self_, &HeardOf::node);
+  from->second.misses_us |= about_us == gossip.heard.end() || about_us->age > relayed_age_max;
   for (const HeardOf& heard : gossip.heard) {
     const auto found = peers_.find(heard.node);
     if (found == peers_.end()) continue;  // or ourselves
@@ -124,6 +134,22 @@ Gossip FailureDetector::gossip() const {
   return gossip;
 }
 
+std::vector<NodeId> FailureDetector::take_gossip_targets() {
+  const auto is_live_and_before_us = [this](const auto& peer) {
+    return peer.first < self_ && peer.second.health == Health::alive;
+  };
+  const bool is_relay = std::cmp_less(std::ranges::count_if(peers_, is_live_and_before_us), relays);
+  std::vector<NodeId> targets;
+  std::size_t live = 0;
+  for (auto& [node, peer] : peers_) {
+    const bool to_relay = peer.health == Health::alive && live++ < relays;
+    const bool stale = !peer.heard || peer.age > relayed_age_max;
+    if (is_relay || to_relay || stale || peer.misses_us || leaving_) targets.push_back(node);
+    peer.misses_us = false;
+  }
+  return targets;
+}
+
 std::vector<HealthChange> FailureDetector::take_changes() { return std::exchange(changes_, {}); }
 
 Health FailureDetector::health(NodeId node) const {
@@ -136,6 +162,13 @@ bool FailureDetector::is_usable(NodeId node) const {
   if (health(node) != Health::alive) return false;
   if (node == self_) return !leaving_;
   return !peers_.at(node).leaving;
+}
+
+bool FailureDetector::is_silent(NodeId node) const {
+  const auto found = peers_.find(node);
+  if (found == peers_.end() || is_lonely()) return false;
+  const Peer& peer = found->second;
+  return (peer.health == Health::suspect || peer.health == Health::dead) && peer.steady == 0;
 }
 
 bool FailureDetector::is_lonely() const {

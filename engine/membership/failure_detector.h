@@ -23,6 +23,11 @@
 // A node that hears nobody is lonely.  It does not count itself among the living, and does
 // not say that it is: a node that can send and not receive must not be kept as a leader.
 //
+// Gossip from every node to every other would grow with the square of their number. The three
+// live nodes with the lowest ids are therefore relays: they send to all, and the others send to
+// them. Two nodes also gossip directly while either has stale news of the other. That begins well
+// before a suspicion, so relays that fail or disagree about who is one cause no false alarm.
+//
 // Decides who *tries*, never what is true: epochs and quorums do that.
 #pragma once
 
@@ -85,10 +90,13 @@ class FailureDetector {
   void leave() { leaving_ = true; }
 
   Gossip gossip() const;
-  std::vector<HealthChange> take_changes();  // in the order in which they came about
+  std::vector<NodeId> take_gossip_targets();  // once after each tick
+  std::vector<HealthChange> take_changes();   // in the order in which they came about
 
   Health health(NodeId) const;
   bool is_usable(NodeId) const;  // alive, and not leaving
+  // Suspect or dead, and not heard again since. A lonely node cannot tell, and says false.
+  bool is_silent(NodeId) const;
   bool is_lonely() const;
   // A later life of this node exists: stop.
   bool is_superseded() const { return superseded_; }
@@ -100,6 +108,7 @@ class FailureDetector {
     std::uint32_t steady = 0;  // ticks in a row with a good age
     bool heard = false;        // ever
     bool leaving = false;
+    bool misses_us = false;                 // its gossip since our last had stale news of this node
     std::optional<std::uint32_t> lost_for;  // ticks
     Health health = Health::unknown;
   };
@@ -113,6 +122,7 @@ class FailureDetector {
   std::map<NodeId, Peer> peers_;  // without ourselves
   std::uint32_t listening_;       // ticks left before we judge
   std::uint32_t silence_ = 0;     // ticks since anybody spoke to us
+  bool skipped_judging_ = false;  // at the last tick
   bool leaving_ = false;
   bool superseded_ = false;
   std::vector<HealthChange> changes_;

@@ -15,8 +15,10 @@ constexpr Duration tell_again = std::chrono::seconds(1);
 struct UsableWords {
   std::vector<NodeId> alive;
   std::vector<NodeId> awaited;
+  std::vector<NodeId> silent;
   static constexpr auto fields = wire::list(wire::field(1, "alive", &UsableWords::alive),
-                                            wire::field(2, "awaited", &UsableWords::awaited));
+                                            wire::field(2, "awaited", &UsableWords::awaited),
+                                            wire::field(3, "silent", &UsableWords::silent));
 };
 
 }  // namespace
@@ -93,7 +95,8 @@ void Pulse::run() {
 // What does not leave is lost, as gossip may be.
 void Pulse::send() {
   const std::string words = wire::encode(detector_.gossip());
-  for (const auto& [node, life] : others_) {
+  for (const NodeId node : detector_.take_gossip_targets()) {
+    const NodeLife life = others_.at(node);
     const io::ShardAddress to = {.node = node, .shard = 0};
     (void)rpc_.tell(to, rpc::Verb::gossip, words);
     if (detector_.health(node) != Health::dead) continue;
@@ -113,6 +116,7 @@ void Pulse::look() {
   const bool news = now != told_;
   if (!news && world_.clock.steady() < told_at_ + tell_again) return;
   told_ = std::move(now);
+  rpc_.set_silent(told_.silent);
   tell_shards();
   if (news) changed_();
 }
@@ -121,7 +125,8 @@ void Pulse::tell_shards() {
   told_at_ = world_.clock.steady();
   const std::string words =
       wire::encode(UsableWords{.alive = std::vector(told_.alive.begin(), told_.alive.end()),
-                               .awaited = std::vector(told_.awaited.begin(), told_.awaited.end())});
+                               .awaited = std::vector(told_.awaited.begin(), told_.awaited.end()),
+                               .silent = std::vector(told_.silent.begin(), told_.silent.end())});
   for (std::uint32_t shard = 1; shard < world_.peers.shards(); ++shard) {
     (void)rpc_.tell({.node = NodeId(0), .shard = shard}, rpc::Verb::usable, words);
   }
@@ -134,19 +139,22 @@ Opinion Pulse::opinion() const {
   for (const auto& [node, life] : others_) {
     if (detector_.is_usable(node)) opinion.alive.insert(node);
     if (detector_.health(node) == Health::unknown) opinion.awaited.insert(node);
+    if (detector_.is_silent(node)) opinion.silent.insert(node);
   }
   return opinion;
 }
 
 void hear_usable(rpc::Rpc& rpc, Usable& usable, std::function<void()> changed) {
-  rpc.hear(rpc::Verb::usable,
-           [&usable, changed = std::move(changed)](const io::Origin& from, std::string_view bytes) {
-             const Result<UsableWords> words = wire::decode<UsableWords>(bytes);
-             if (from.connection != 0 || !words) return;  // of this process only
-             Opinion opinion{.alive = {words->alive.begin(), words->alive.end()},
-                             .awaited = {words->awaited.begin(), words->awaited.end()}};
-             if (usable.tell(std::move(opinion))) changed();
-           });
+  rpc.hear(rpc::Verb::usable, [&rpc, &usable, changed = std::move(changed)](
+                                  const io::Origin& from, std::string_view bytes) {
+    const Result<UsableWords> words = wire::decode<UsableWords>(bytes);
+    if (from.connection != 0 || !words) return;  // of this process only
+    Opinion opinion{.alive = {words->alive.begin(), words->alive.end()},
+                    .awaited = {words->awaited.begin(), words->awaited.end()},
+                    .silent = {words->silent.begin(), words->silent.end()}};
+    rpc.set_silent(opinion.silent);
+    if (usable.tell(std::move(opinion))) changed();
+  });
 }
 
 }  // namespace perdure::membership

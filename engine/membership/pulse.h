@@ -3,10 +3,11 @@
 // Which nodes are alive, as this node sees it: runs the I/O of FailureDetector.  Lives on
 // shard 0; tells the node's other shards whenever its opinion changes.
 //
-//     every tick    gossip ──► shard 0 of each other node; to the dead also in which life the
-//                   cluster knows them: what comes back may be an old copy of a disk
+//     every tick    gossip ──► shard 0 of the detector's targets; to the dead also in which life
+//                   the cluster knows them: what comes back may be an old copy of a disk
 //     link to its shard 0 down, up ──► detector
 //     gossip heard  ──► detector ─ changes ─► changed(), Verb::usable to the own shards
+//                                       └─► Rpc::set_silent on each shard
 //
 // A node that is alone in its cluster has no ticks.
 #pragma once
@@ -28,7 +29,8 @@ namespace perdure::membership {
 // What a node makes of the others.  Whoever is in neither set is away, or leaves.
 struct Opinion {
   std::set<NodeId> alive;
-  std::set<NodeId> awaited;  // not heard of yet, nor for so long that they are taken for dead
+  std::set<NodeId> awaited;      // not heard of yet, nor for so long that they are taken for dead
+  std::set<NodeId> silent = {};  // see FailureDetector::is_silent
   friend bool operator==(const Opinion&, const Opinion&) = default;
 };
 

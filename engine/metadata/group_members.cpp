@@ -20,6 +20,9 @@ void serve_group(rpc::Rpc& rpc, RaftMetadata& store) {
   rpc.watch([&store](const io::Link& link) {
     if (link.now == io::Link::Now::down && link.peer.shard == 0) store.lost(link.peer.node);
   });
+  rpc.watch_silence([&store](NodeId node, bool silent) {
+    if (silent) store.lost(node);
+  });
   rpc.serve(rpc::Verb::group_ask,
             [&store](std::string_view question) { return store.serve(question); });
 }

@@ -16,6 +16,7 @@ class GroupMembers final : public Members {
 
   void send(NodeId to, std::string message) override;
   Result<std::string> ask(NodeId to, std::string_view question, Instant deadline) override;
+  bool is_silent(NodeId member) const override { return rpc_.is_silent(member); }
 
  private:
   rpc::Rpc& rpc_;

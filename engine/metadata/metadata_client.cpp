@@ -38,12 +38,15 @@ MetadataClient::MetadataClient(io::Fibers& fibers, Members& members, Candidates 
 
 std::optional<NodeId> MetadataClient::whom() {
   if (leader_) return leader_;
-  const std::vector<NodeId> candidates = candidates_();
+  std::vector<NodeId> candidates = candidates_();
+  const auto is_silent = [this](NodeId member) { return members_.is_silent(member); };
+  if (!std::ranges::all_of(candidates, is_silent)) std::erase_if(candidates, is_silent);
   if (candidates.empty()) return std::nullopt;
   return candidates[turn_++ % candidates.size()];
 }
 
 Result<std::string> MetadataClient::ask(const std::string& question, Instant deadline) {
+  if (leader_ && members_.is_silent(*leader_)) leader_.reset();
   std::uint32_t hops = 0;  // since the last pause
   for (;;) {
     const std::optional<NodeId> to = whom();

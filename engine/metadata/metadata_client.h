@@ -6,6 +6,9 @@
 //     ask n1 ─► "the leader is n3" ─► ask n3 ─► answer
 //          └─ silent, busy, gone: a pause, then the next one, until the deadline
 //
+// A member that gossip reports as silent is asked only if another names it as the leader, or if all
+// are silent. Such a request times out early (engine/rpc/rpc.h).
+//
 // Asking again is harmless: reads change nothing, and a proposal carries its id, which is
 // why a lost answer is never mistaken for somebody else's write (metadata.h).
 #pragma once
@@ -30,6 +33,8 @@ class Members {
   // A question in metadata_words.h; parks.  Errors: timed_out, cancelled, those of
   // RaftMetadata::serve, and whatever says that it could not be asked.
   virtual Result<std::string> ask(NodeId to, std::string_view question, Instant deadline) = 0;
+  // A hint that a request to this member would probably time out.
+  virtual bool is_silent(NodeId /*member*/) const { return false; }
 };
 
 class MetadataClient final : public Metadata {

@@ -83,7 +83,7 @@ class RaftMetadata final : public Metadata, private wal::Listener {
   // From the network.  Neither may be called after stop().
   void receive(NodeId from, std::string_view message);
   Result<std::string> serve(std::string_view question);  // parks
-  void lost(NodeId member);                              // the connection to it ended
+  void lost(NodeId member);                              // it is disconnected, or silent
   // Called when this member begins or ceases to lead; may not park.
   void on_role(std::function<void()> changed) { role_changed_ = std::move(changed); }
 
@@ -104,6 +104,7 @@ class RaftMetadata final : public Metadata, private wal::Listener {
     explicit Everybody(RaftMetadata& here) : here_(here) {}
     void send(NodeId to, std::string message) override;
     Result<std::string> ask(NodeId to, std::string_view question, Instant deadline) override;
+    bool is_silent(NodeId member) const override { return here_.needs_.members.is_silent(member); }
 
    private:
     RaftMetadata& here_;

@@ -1,5 +1,6 @@
 // Timers, votes and terms.  §5.2; pre-vote T9.6; leases against disturbers T4.2.3.
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/check.h"
 #include "engine/raft/state.h"
@@ -40,11 +41,17 @@ void Raft::State::put_off_election() {
 // Soon, and one after the other: all hear of it at once, and two that ask together split the
 // votes.  A pre-vote is all that it costs if the leader is well (T9.6).
 void Raft::State::lost(NodeId node) {
-  if (role != Role::follower || leader != node) return;
+  if (role == Role::leader || (leader && leader != node)) return;
+  lost_leader = node;
+  if (role != Role::follower || !leader) return;
   heard_at = now - options.election_timeout;
+  hasten_election(node);
+}
+
+void Raft::State::hasten_election(NodeId without) {
   const auto& voters = log.configuration().voters;
   const auto before_us = std::ranges::count_if(
-      voters, [&](NodeId voter) { return voter != node && voter < options.self; });
+      voters, [&](NodeId voter) { return voter != without && voter < options.self; });
   const Duration turn = options.election_timeout / 8;
   const Duration chance(static_cast<Duration::rep>(
       draw(options.seed, ++draws) % static_cast<std::uint64_t>(turn.count() / 4 + 1)));
@@ -155,6 +162,12 @@ bool Raft::State::hears_a_quorum() const {
 void Raft::State::on(const Envelope& e, const VoteRequest& request) {
   const bool up_to_date = request.last_term > log.last_term() ||
                           (request.last_term == log.last_term() && request.last >= log.last());
+  // Members notice a lost leader at different times. This one may have asked while the sender was
+  // still protected, and has the better log; or the two have split the votes. It retries early only
+  // once, since on slow disks a series of early retries could abort every election.
+  const bool is_stuck =
+      request.pre ? role == Role::pre_candidate && !up_to_date : role == Role::candidate;
+  if (is_stuck && lost_leader) hasten_election(*std::exchange(lost_leader, std::nullopt));
   if (request.pre) {
     const bool granted = up_to_date && role != Role::leader;
     return send(e.from, VoteReply{.pre = true, .granted = granted});

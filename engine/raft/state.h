@@ -68,6 +68,7 @@ struct Raft::State {
   bool hears_a_quorum() const;
   void put_off_election();
   void lost(NodeId);
+  void hasten_election(NodeId without);
   void on(const Envelope&, const VoteRequest&);
   void on(const Envelope&, const VoteReply&);
 
@@ -138,6 +139,7 @@ struct Raft::State {
 
   // As candidate.
   std::set<NodeId> votes;
+  std::optional<NodeId> lost_leader;  // allows one early retry of an election that is stuck
 
   // As leader, in this term.
   struct Asked {

@@ -34,7 +34,12 @@ Result<std::string> ask(const ReplicaNeeds& needs, NodeId node, rpc::Verb verb,
   if (!to)
     return fail(Code::not_found,
                 "node N" + std::to_string(node.raw()) + " is no longer in the cluster");
-  return needs.rpc.ask(*to, verb, wire::encode(question), needs.world.clock.steady() + within);
+  const Instant deadline = needs.world.clock.steady() + within;
+  // A short stall of the source must not discard the pieces that have arrived.
+  if (!question.file.empty()) {
+    return needs.rpc.ask_despite_silence(*to, verb, wire::encode(question), deadline);
+  }
+  return needs.rpc.ask(*to, verb, wire::encode(question), deadline);
 }
 
 Result<void> fetch_file(const ReplicaNeeds& needs, NodeId from, SnapshotQuestion question,

@@ -1,6 +1,7 @@
 #include "engine/rpc/rpc.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 #include <vector>
 
@@ -78,15 +79,32 @@ void Rpc::hear(Verb verb, Hear hear) { hears_[verb] = std::move(hear); }
 
 Result<std::string> Rpc::ask(io::ShardAddress to, Verb verb, std::string_view request,
                              Instant deadline, std::optional<PartitionId> about) {
+  if (!about && is_silent(to.node)) {
+    deadline = std::min(deadline, world_.clock.steady() + silent_node_timeout);
+  }
+  return send_and_wait({.to = to, .about = about, .deadline = deadline, .ends_at_silence = !about},
+                       verb, request);
+}
+
+Result<std::string> Rpc::ask_despite_silence(io::ShardAddress to, Verb verb,
+                                             std::string_view request, Instant deadline) {
+  return send_and_wait({.to = to, .deadline = deadline}, verb, request);
+}
+
+Result<std::string> Rpc::send_and_wait(Pending what, Verb verb, std::string_view request) {
+  const io::ShardAddress to = what.to;
   const std::uint64_t question = next_question_++;
   io::Event changed(world_.fibers);
-  Pending& pending =
-      pending_[question] = {.to = to, .about = about, .deadline = deadline, .changed = &changed};
+  what.changed = &changed;
+  Pending& pending = pending_[question] = std::move(what);
   Result<void> asked = world_.peers.send(
       to, frame(Kind::question, question, static_cast<std::uint8_t>(verb), request));
   if (asked) {
     while (asked && !pending.answer) asked = changed.wait(pending.deadline);
     if (!asked) (void)world_.peers.send(to, frame(Kind::gave_up, question, 0, {}));
+  }
+  if (!asked && asked.error().code == Code::timed_out && is_silent(to.node)) {
+    asked = fail(Code::timed_out, "node " + std::to_string(to.node.raw()) + " does not respond");
   }
   Result<std::string> answer = asked ? std::move(*pending.answer) : std::unexpected(asked.error());
   pending_.erase(question);
@@ -97,7 +115,7 @@ void Rpc::hurry(const IsOutdated& is_outdated, Instant deadline) {
   for (auto& [question, pending] : pending_) {
     if (!pending.about || pending.deadline <= deadline) continue;
     if (!is_outdated(pending.to, *pending.about)) continue;
-    pending.deadline = deadline;
+    pending.deadline = is_silent(pending.to.node) ? world_.clock.steady() : deadline;
     pending.changed->notify_all();
   }
 }
@@ -109,6 +127,7 @@ Result<void> Rpc::tell(io::ShardAddress to, Verb verb, std::string_view message)
 void Rpc::stop() {
   hears_.clear();
   watches_.clear();
+  silence_watches_.clear();
   serving_.stop();
 }
 
@@ -119,7 +138,33 @@ std::uint64_t Rpc::watch(Watch watch) {
   return next_watch_++;
 }
 
-void Rpc::unwatch(std::uint64_t id) { watches_.erase(id); }
+std::uint64_t Rpc::watch_silence(WatchSilence watch) {
+  silence_watches_[next_watch_] = std::move(watch);
+  return next_watch_++;
+}
+
+void Rpc::unwatch(std::uint64_t id) {
+  watches_.erase(id);
+  silence_watches_.erase(id);
+}
+
+void Rpc::set_silent(std::set<NodeId> nodes) {
+  std::vector<NodeId> changed;
+  std::ranges::set_symmetric_difference(silent_, nodes, std::back_inserter(changed));
+  silent_ = std::move(nodes);
+  for (const NodeId node : changed) {
+    if (is_silent(node)) time_out_requests_to(node);
+    for (const auto& [id, watch] : silence_watches_) watch(node, is_silent(node));
+  }
+}
+
+void Rpc::time_out_requests_to(NodeId node) {
+  for (auto& [question, pending] : pending_) {
+    if (pending.to.node != node || !pending.ends_at_silence) continue;
+    pending.deadline = std::min(pending.deadline, world_.clock.steady());
+    pending.changed->notify_all();
+  }
+}
 
 // Whatever was asked before now went into this connection, or waited for it.
 void Rpc::on_link(const io::Link& link) {

@@ -25,12 +25,19 @@
 //
 // An answer that finds the queue full is sent again until there is room.  Who gives up says
 // so, and whoever waits for his sake over there ends.
+//
+// A node that freezes or loses power closes no connection, and gossip notices that seconds before
+// the connection times out. While gossip reports a node as silent, requests to it time out early,
+// so that each caller turns to another node without a rule of its own. They are still sent, since
+// a node that is starting responds before it gossips. A request about a partition is exempt: it
+// has nowhere else to go until the placement changes, and then hurry() ends it.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -97,6 +104,9 @@ class Rpc {
   // May not park.
   using Hear = std::function<void(const io::Origin& from, std::string_view message)>;
   using Watch = std::function<void(const io::Link&)>;
+  using WatchSilence = std::function<void(NodeId node, bool silent)>;
+
+  static constexpr Duration silent_node_timeout = std::chrono::milliseconds(100);
 
   explicit Rpc(io::World&, RpcLimits = {});
   ~Rpc();
@@ -110,8 +120,11 @@ class Rpc {
   // the way to that shard; cancelled.
   Result<std::string> ask(io::ShardAddress to, Verb, std::string_view request, Instant deadline,
                           std::optional<PartitionId> about = {});
+  // Keeps its deadline if the node falls silent. For a step of a transfer that would start over.
+  Result<std::string> ask_despite_silence(io::ShardAddress to, Verb, std::string_view request,
+                                          Instant deadline);
   // Questions about a partition of which `is_outdated` is true now have this deadline at the
-  // latest.
+  // latest.  Those to a silent node time out at once.
   using IsOutdated = std::function<bool(io::ShardAddress to, PartitionId about)>;
   void hurry(const IsOutdated& is_outdated, Instant deadline);
   // Never parks.  Errors: as of Peers::send.  A message that was taken arrives, or the
@@ -121,7 +134,14 @@ class Rpc {
   // Tells of every link that comes up or goes down, until it is taken back.  When a
   // link goes down, questions over it have got their error before.
   std::uint64_t watch(Watch);
-  void unwatch(std::uint64_t id);
+  void unwatch(std::uint64_t id);  // of either kind of watch
+
+  // Replaces the set of silent nodes. Requests that are pending on a newly silent node time out at
+  // once, and later ones after silent_node_timeout.
+  void set_silent(std::set<NodeId> nodes);
+  bool is_silent(NodeId node) const { return silent_.contains(node); }
+  // Reports each node that enters or leaves that set. The function may not park or unwatch.
+  std::uint64_t watch_silence(WatchSilence);
 
   // False: too many wait already, or this one's connection is over.
   bool may_wait(const Asker&) const;
@@ -133,12 +153,15 @@ class Rpc {
     io::ShardAddress to;
     std::optional<PartitionId> about;
     Instant deadline;
-    io::Event* changed;
+    bool ends_at_silence = false;
+    io::Event* changed = nullptr;
     std::optional<Result<std::string>> answer = {};
   };
 
+  Result<std::string> send_and_wait(Pending, Verb, std::string_view request);
   void on_frame(const io::Origin& from, std::string frame);
   void on_link(const io::Link&);
+  void time_out_requests_to(NodeId);
   void answered(std::uint64_t question, std::uint8_t what, std::string_view bytes);
   void serve_question(const Asker&, Verb, std::string frame);
   void gave_up(const Asker&);
@@ -152,6 +175,8 @@ class Rpc {
   std::map<Verb, Hear> hears_;
   std::map<std::uint64_t, Pending> pending_;  // by question number
   std::map<std::uint64_t, Watch> watches_;
+  std::map<std::uint64_t, WatchSilence> silence_watches_;
+  std::set<NodeId> silent_;
   std::map<io::ShardAddress, std::uint64_t> connections_;  // that are up
   std::multimap<Asker, io::FiberId> waits_;                // of those in serving_
   std::size_t late_bytes_ = 0;                             // of answers that wait for room

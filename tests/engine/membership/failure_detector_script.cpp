@@ -3,7 +3,7 @@
 //   open n=1 [suspect=3] [dead=6] [steady=3] [listen=0] [life=1] others=2,3
 //   tick [by=1] [times=1]               by: how many intervals have passed since the last
 //   hear from=2 of=2,3 [ages=0,4] [lives=1,1] [leaving=3]
-//   lost of=2 │ found of=2 │ leave │ gossip │ show
+//   lost of=2 │ found of=2 │ leave │ gossip │ show │ targets │ silent
 #include "engine/membership/failure_detector.h"
 
 #include <optional>
@@ -36,6 +36,14 @@ class Bench {
       for (const HeardOf& heard : detector_->gossip().heard) {
         out << 'n' << heard.node.raw() << " life " << heard.life.raw() << " age " << heard.age
             << (heard.leaving ? " leaving" : "") << '\n';
+      }
+    } else if (c.verb == "targets") {
+      out << "to";
+      for (const NodeId node : detector_->take_gossip_targets()) out << " n" << node.raw();
+      out << '\n';
+    } else if (c.verb == "silent") {
+      for (const NodeId node : nodes_) {
+        if (detector_->is_silent(node)) out << 'n' << node.raw() << " is silent\n";
       }
     } else if (c.verb == "show") {
       for (const NodeId node : nodes_) {

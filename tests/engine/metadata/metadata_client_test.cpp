@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <set>
 
 #include "host/manual_loop.h"
 
@@ -22,6 +23,9 @@ class Pretence final : public Members {
     return found->second(question);
   }
 
+  bool is_silent(NodeId member) const override { return silent.contains(member); }
+
+  std::set<NodeId> silent;
   std::map<NodeId, Answer> answers;
   std::vector<std::uint64_t> asked;
 };
@@ -72,6 +76,32 @@ TEST(metadata_client, asks_the_next_when_one_is_silent_or_knows_nobody) {
   c.members.answers[NodeId(1)] = says(Code::timed_out, "no answer");
   ASSERT_TRUE(c.get());
   EXPECT_EQ(c.members.asked, (Asked{1, 2, 3}));
+}
+
+TEST(metadata_client, skips_a_silent_member_although_it_responded_last) {
+  Client c;
+  ASSERT_TRUE(c.get());
+  c.members.silent = {NodeId(3)};
+  c.members.answers[NodeId(1)] = names(std::nullopt);
+  c.members.asked.clear();
+  EXPECT_FALSE(c.get(std::chrono::seconds(1)));
+  EXPECT_GT(c.members.asked.size(), 10u);
+  EXPECT_EQ(std::ranges::count(c.members.asked, 3), 0);
+}
+
+// A member that is starting can lead before it gossips.
+TEST(metadata_client, asks_a_silent_member_that_is_named_as_the_leader) {
+  Client c;
+  c.members.silent = {NodeId(3)};
+  ASSERT_TRUE(c.get());
+  ASSERT_TRUE(c.get());
+  EXPECT_EQ(std::ranges::count(c.members.asked, 3), 2);
+}
+
+TEST(metadata_client, asks_silent_members_if_there_are_no_others) {
+  Client c;
+  c.members.silent = {NodeId(1), NodeId(2), NodeId(3)};
+  EXPECT_TRUE(c.get());
 }
 
 TEST(metadata_client, forgets_a_leader_that_leads_no_more) {

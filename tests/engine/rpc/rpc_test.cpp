@@ -119,6 +119,47 @@ TEST_F(RpcBetweenNodes, WhoHasAskedTheWrongOneIsHurried) {
   EXPECT_EQ(heard[3], "echo hi");
 }
 
+TEST_F(RpcBetweenNodes, SilenceEndsOnlyRequestsThatCanGoElsewhere) {
+  std::map<std::string, Duration> failed_after;
+  std::set<std::string> answered;
+  std::vector<bool> reported;
+  start(two_, echo(500ms));
+  start(one_, nothing, [&](io::World& world, Rpc& rpc) {
+    const Instant begun = world.clock.steady();
+    io::Group callers(world.fibers);
+    const auto call = [&](std::string name, std::function<Result<std::string>()> ask) {
+      callers.start("caller", [&, name, ask] {
+        const Result<std::string> response = ask();
+        if (response) return void(answered.insert(name));
+        EXPECT_EQ(response.error().detail, "node 2 does not respond");
+        failed_after[name] =
+            std::chrono::floor<std::chrono::milliseconds>(world.clock.steady() - begun);
+      });
+    };
+    const auto plain = [&] { return rpc.ask(node_2, Verb::look, "", io::never); };
+    rpc.watch_silence([&](NodeId, bool silent) { reported.push_back(silent); });
+    call("pending", plain);
+    call("transfer", [&] { return rpc.ask_despite_silence(node_2, Verb::look, "", io::never); });
+    call("kept", [&] { return rpc.ask(node_2, Verb::look, "", io::never, PartitionId(1)); });
+    call("moved", [&] { return rpc.ask(node_2, Verb::look, "", io::never, PartitionId(2)); });
+    EXPECT_TRUE(world.fibers.sleep_until(begun + 50ms));
+    rpc.set_silent({node_2.node});
+    rpc.set_silent({node_2.node});
+    call("later", plain);
+    EXPECT_TRUE(world.fibers.sleep_until(begun + 200ms));
+    rpc.hurry([](io::ShardAddress, PartitionId about) { return about.raw() == 2; }, begun + 1s);
+    EXPECT_TRUE(world.fibers.sleep_until(begun + 300ms));
+    rpc.set_silent({});
+    call("after its return", plain);
+    callers.join();
+  });
+  EXPECT_TRUE(universe_.run_until(2 * second, [&] { return answered.size() == 3; }));
+  EXPECT_EQ(answered, (std::set<std::string>{"transfer", "kept", "after its return"}));
+  EXPECT_EQ(failed_after, (std::map<std::string, Duration>{
+                              {"pending", 50ms}, {"later", 150ms}, {"moved", 200ms}}));
+  EXPECT_EQ(reported, (std::vector{true, false}));
+}
+
 TEST_F(RpcBetweenNodes, AQuestionDoesNotOutwaitItsConnection) {
   std::optional<Result<std::string>> answer;
   start(two_, echo(1h));
