@@ -1,4 +1,5 @@
 """The workloads, and the cells that name a workload with its concurrency and payload."""
+
 import argparse
 import re
 from dataclasses import dataclass, field
@@ -35,7 +36,9 @@ WORK = {
 }
 COUNTED = ("steps", "fanout")  # Their names end in a number, as in steps10.
 NAMES = ", ".join(name + "N" * (name in COUNTED) for name in WORK)
-NAME = re.compile(r"(?:(?P<protocol>http1-close|http1)-)?(?:(?P<service>sdk-rr|sdk)-)?(?P<work>[a-z-]+)(?P<count>[1-9]\d{0,5})?")
+NAME = re.compile(
+    r"(?:(?P<protocol>http1-close|http1)-)?(?:(?P<service>sdk-rr|sdk)-)?(?P<work>[a-z-]+)(?P<count>[1-9]\d{0,5})?"
+)
 # Few invocations of so many steps or calls would end within a measurement, so a fixed number of them is timed instead.
 LONG_COUNT = 1000
 LONG_TOTAL_COUNT = 10_000
@@ -76,14 +79,23 @@ class Cell:
 
     def driver_options(self, seconds: float, warmup: float) -> dict:
         name = NAME.fullmatch(self.work)
-        options = self.workload.options | {"seconds": seconds, "warmup": warmup, "protocol": name["protocol"] or "http2",
-                                           "payload": self.payload_bytes, "payload_kind": self.payload_kind}
+        options = self.workload.options | {
+            "seconds": seconds,
+            "warmup": warmup,
+            "protocol": name["protocol"] or "http2",
+            "payload": self.payload_bytes,
+            "payload_kind": self.payload_kind,
+        }
         if self.workload.state_entries:
             options["input"] = self.payload_bytes
         if name["count"]:
             options["steps"] = int(name["count"])
         if options.get("steps", 0) >= LONG_COUNT:
-            options |= {"requests": max(self.in_flight, LONG_TOTAL_COUNT // options["steps"]), "seconds": LONG_SECONDS_MAX, "warmup": 0}
+            options |= {
+                "requests": max(self.in_flight, LONG_TOTAL_COUNT // options["steps"]),
+                "seconds": LONG_SECONDS_MAX,
+                "warmup": 0,
+            }
         return options
 
 

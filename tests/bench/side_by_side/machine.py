@@ -4,6 +4,13 @@ import os
 TICK = os.sysconf("SC_CLK_TCK")
 
 
+def description():
+    with open("/proc/cpuinfo") as file:
+        model = next((line.split(":", 1)[1].strip() for line in file if line.startswith("model name")), os.uname().machine)
+    memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / (1 << 30)
+    return f"{len(os.sched_getaffinity(0))} cores ({model}), {memory:.0f} GiB of memory"
+
+
 def tree(pid):
     """The process and its descendants."""
     found, todo = [], [pid]

@@ -29,6 +29,10 @@ def program(name):
     return os.path.join(DATA, "bin", name)
 
 
+def version(kind):
+    return subprocess.check_output([os.environ[f"BENCH_{kind.upper()}"], "--version"], text=True).splitlines()[0]
+
+
 def until(answers, seconds, what):
     """Asks every few milliseconds; whoever does not listen yet is asked again."""
     end = time.monotonic() + seconds
