@@ -64,16 +64,19 @@ bool is_known_to_be_alone(const Rooms& r) {
 
 // Other nodes learn the outcome from this node's entry in the node list.
 Result<void> give_each_shard_a_stream(Rooms& r) {
-  TRY(streams, reshard::change_streams(
-                   {.disk = r.world.disk,
-                    .fibers = r.world.fibers,
-                    .trace = r.world.trace,
-                    .options_of = [&r](std::uint32_t number) { return wal_options(r, number); }},
-                   {.wanted = r.layout.shards,
-                    .reserve_bytes = r.options.segment_bytes,
-                    .features_of_build = r.options.features,
-                    .features_of_cluster = r.known.features,
-                    .is_alone = is_known_to_be_alone(r)}));
+  TRY(streams, reshard::change_streams({.disk = r.world.disk,
+                                        .fibers = r.world.fibers,
+                                        .trace = r.world.trace,
+                                        .options_of =
+                                            [&r](std::uint32_t number) {
+                                              return within_budget(wal_options(r, number),
+                                                                   r.options.budgets, 1);
+                                            }},
+                                       {.wanted = r.layout.shards,
+                                        .reserve_bytes = r.options.segment_bytes,
+                                        .features_of_build = r.options.features,
+                                        .features_of_cluster = r.known.features,
+                                        .is_alone = is_known_to_be_alone(r)}));
   r.layout.streams = streams.count;
   return {};
 }
