@@ -1,6 +1,7 @@
 #include "engine/processor/future.h"
 
 #include <algorithm>
+#include <ranges>
 
 namespace perdure::processor {
 namespace {
@@ -22,10 +23,23 @@ Settled of_number(std::uint32_t number, const IntervalSet& present, const Interv
   return failures.contains(number) ? Settled::failed : Settled::succeeded;
 }
 
+// Whether one open completion makes the node's other completions irrelevant. They would matter for
+// a failure among them, or as news next to a named signal that the handler already knows.
+bool one_open_decides(wire::Combinator combinator, const tables::JournalRow& journal) {
+  if (!journal.named_signals.empty()) return false;
+  return combinator == wire::Combinator::all_completed ||
+         (combinator == wire::Combinator::all_succeeded_or_first_failed &&
+          journal.failures.empty());
+}
+
+// Each notification of a suspended invocation gets here. Calls tend to complete in order, so a
+// search from the last one keeps a wait for n calls from costing n * n.
 Seen leaves(const wire::Future& future, const tables::JournalRow& journal) {
   Seen seen;
-  for (const auto id : future.completions) {
+  const bool stops_at_open = one_open_decides(future.combinator, journal);
+  for (const auto id : std::views::reverse(future.completions)) {
     seen.add(of_number(id, journal.completions, journal.failures));
+    if (stops_at_open && seen.open) break;
   }
   for (const auto id : future.signals) {
     seen.add(of_number(id, journal.signals, journal.failed_signals));

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "engine/processor/future.h"
 #include "engine/wire/features.h"
 #include "tests/engine/processor/names.h"
 #include "tests/engine/processor/partition_rows.h"
@@ -85,6 +86,27 @@ TEST(FanOut, EarlierFeatureLevelsApplyAsEarlierReleasesDo) {
   fan.end_callee(1);
   EXPECT_TRUE(fan.outbox().empty());
   EXPECT_TRUE(fan.caller().journal.completions.contains(2));
+}
+
+TEST(FanOut, AWaitForAllSeesAFailureBeforeAnOpenCall) {
+  const wire::Future all{.completions = {2, 4, 6},
+                         .combinator = wire::Combinator::all_succeeded_or_first_failed};
+  tables::JournalRow journal;
+  journal.completions.insert(2);
+  EXPECT_EQ(settle(all, journal), Settled::open);
+  journal.failures.insert(2);
+  EXPECT_EQ(settle(all, journal), Settled::failed);
+}
+
+TEST(FanOut, AResultBeforeAnOpenCallIsNewsNextToAKnownSignal) {
+  const wire::Future any{
+      .named_signals = {"go"},
+      .nested = {{.completions = {2, 4}, .combinator = wire::Combinator::all_completed}},
+      .combinator = wire::Combinator::first_completed};
+  tables::JournalRow journal{.named_signals = {{.name = "go", .heard = true}}};
+  EXPECT_EQ(settle(any, journal), Settled::open);
+  journal.completions.insert(2);
+  EXPECT_EQ(settle(any, journal), Settled::succeeded);
 }
 
 }  // namespace
