@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from cells import Cell, parse_cell
-from tables import DISTURBED, problems
+from tables import DISTURBED, first_problem, problems
 
 SERVERS = ("reference", "perdure")
 SDK_WARMUP_SECONDS = 3.0  # Node.js compiles the SDK as it runs.
@@ -163,7 +163,7 @@ def table(section: Section, rows: list[Row]) -> Iterator[str]:
 def failures(results: dict) -> list[str]:
     return [
         f"{run['server']}, `{run['cell']}`: {problems(run)} errors, "
-        f"{run['measured']} responses measured. {run['first_error']}"
+        f"{run['measured']} responses measured. {first_problem(run)}"
         for run in results["runs"]
         if problems(run) or not run["measured"]
     ]

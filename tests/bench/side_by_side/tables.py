@@ -18,12 +18,16 @@ def problems(cell):
     return sum(cell[name] for name in ("errors", "wrong", "unfinished", "permutation_bad_keys", "readback_bad"))
 
 
+def first_problem(cell: dict) -> str:
+    return cell["first_error"] or (f"{cell['unfinished']} requests were unfinished at the end" if cell["unfinished"] else "")
+
+
 def progress(server: str, cell: dict) -> str:
     """One line about a cell that has just been measured."""
     return (f"  {server:9} {cell['work']:18} {cell['concurrency']:>4} {cell['rps']:9.2f}/s  p50 {cell['p50']:.2f}  "
             f"p99 {cell['p99']:.2f}  p99.9 {cell['p999']:.2f} ms  CPU {cell['cpu_s_per_1k'] * 1000:.1f} µs "
             f"(harness {cell['harness_cpu_s_per_1k'] * 1000:.1f})  disk {cell['written_per_byte']:.2f} B/B  "
-            f"peak {cell['peak_mb']:.0f} MB  other cores {cell['other_cores']:.1f}  errors {problems(cell)} {cell['first_error']}")
+            f"peak {cell['peak_mb']:.0f} MB  other cores {cell['other_cores']:.1f}  errors {problems(cell)} {first_problem(cell)}")
 
 
 def of_servers(rounds):
