@@ -1,12 +1,15 @@
 #include "net/disk/file.h"
 
 #include <fcntl.h>
+#include <sched.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstdint>
+#include <utility>
 
 #include "net/disk/disk.h"
 
@@ -57,6 +60,26 @@ bool is_of_whole_lines(std::uint64_t at, std::span<const std::byte> bytes) {
 }
 
 int errno_of(int result) { return result == 0 ? 0 : errno; }
+
+// A thread that syncs runs for microseconds between waits for the disk. While all cores are busy it
+// would wait after each for another thread's time slice to end, which takes milliseconds. From
+// Linux 6.12 on, a thread that asks for a shorter slice preempts instead, and needs no privilege
+// for it. Its share of the CPU stays the same. Older kernels ignore the request.
+void ask_for_short_time_slices() {
+  static thread_local bool asked = false;
+  if (std::exchange(asked, true)) return;
+  struct {  // struct sched_attr, which the C library does not declare
+    std::uint32_t size, policy;
+    std::uint64_t flags;
+    std::int32_t nice;
+    std::uint32_t priority;
+    std::uint64_t runtime_ns, deadline_ns, period_ns;
+  } attributes = {};
+  if (::syscall(SYS_sched_getattr, 0, &attributes, sizeof attributes, 0) != 0) return;
+  if (attributes.policy != SCHED_OTHER) return;
+  attributes.runtime_ns = 100'000;  // the minimum
+  ::syscall(SYS_sched_setattr, 0, &attributes, 0);
+}
 
 // A file that grows gets its blocks now, so that no later write within it meets a full disk.
 int resize(int file, ::off_t size) {
@@ -109,6 +132,7 @@ Result<void> FolderFile::sync() {
 Result<void> FolderFile::write_and_sync(std::uint64_t at, std::span<const std::byte> bytes) {
   int error = 0;
   syncs_.run([&] {
+    ask_for_short_time_slices();
     error = is_of_whole_lines(at, bytes) ? write_past_cache(at, bytes)
                                          : write_all(file_.get(), at, bytes);
     if (error == 0) error = errno_of(::fdatasync(file_.get()));
