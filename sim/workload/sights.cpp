@@ -219,7 +219,7 @@ bool Tour::Tourist::map() {
 }
 
 bool Tour::Tourist::fan() {
-  if (below("tour.wide", 8) == 7) {  // So many calls that the first responses take the outbox.
+  if (below("tour.wide", 3) == 2) {  // So many calls that the first responses take the outbox.
     const std::uint64_t calls = processor::open_calls_batched_min + below("tour.width", 8);
     const auto answer = call("/Fan/wide", fmt::format("{} {}", calls, token_), token_);
     return answer && expect(*answer, "fan", token_);
