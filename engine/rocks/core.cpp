@@ -16,9 +16,6 @@ namespace {
 
 using rocksdb::Status;
 
-// Every run spans all keys, so that merging them rewrites a small partition whole: seldom, then.
-constexpr int runs_max = 12;
-
 class Silent : public rocksdb::Logger {
  public:
   using rocksdb::Logger::Logv;
@@ -42,7 +39,7 @@ rocksdb::ColumnFamilyOptions family_options_of(const Options& options) {
   family.write_buffer_size = 2 << 20;
   family.arena_block_size = 4 << 10;
   family.level_compaction_dynamic_level_bytes = true;
-  family.level0_file_num_compaction_trigger = runs_max;
+  family.level0_file_num_compaction_trigger = level_0_files_max;
   family.target_file_size_base = options.file_bytes;
   family.max_bytes_for_level_base = options.file_bytes * 8;
   family.periodic_compaction_seconds = 0;
@@ -59,6 +56,8 @@ rocksdb::Options database_options_of(const Options& options, rocksdb::Env* env) 
   database.stats_persist_period_sec = 0;
   database.max_background_jobs = options.background_jobs_max;
   database.max_subcompactions = 1;
+  database.max_manifest_file_size = 4 << 20;        // A start reads it twice.
+  database.manifest_preallocation_size = 64 << 10;  // The default adds 4 MiB to an empty node.
   database.max_open_files = options.open_files_max;
   database.table_cache_numshardbits = 2;  // Each part of that cache has its own limit of files.
   database.max_file_opening_threads = 1;
@@ -177,6 +176,7 @@ Result<void> Core::open_database() {
       rocksdb::DB::Open(*database_options_, database_folder_, families, &handles, &db);
   if (!opened.ok()) return std::unexpected(error_of(opened, "cannot open the tables"));
   db_.reset(db);
+  merger_.emplace(*db_);
   for (std::size_t i = 0; i < names.size(); ++i) adopt(names[i], handles[i]);
   std::vector<std::string> left_over;  // of runs that a crash cut short
   if (env_->GetChildren(runs_folder_, &left_over).ok()) {
@@ -191,6 +191,7 @@ Result<void> Core::open_database() {
 Core::~Core() {
   if (!db_) return;
   rocksdb::CancelAllBackgroundWork(db_.get(), true);
+  merger_.reset();
   handles_.clear();
   db_->Close().PermitUncheckedError();
 }
@@ -214,6 +215,20 @@ Core::Handle Core::adopt(std::string_view name, Handle family) {
   const std::lock_guard guard(lock_);
   handles_.emplace(name, family);
   return family;
+}
+
+std::shared_ptr<rocksdb::ColumnFamilyHandle> Core::shared_handle(std::uint32_t family) {
+  const std::lock_guard guard(lock_);
+  for (const auto& [name, handle] : handles_) {
+    if (handle->GetID() == family) return handle;
+  }
+  return nullptr;
+}
+
+void Core::merge_level_0(Handle family, const io::Run& ingested) {
+  if (auto handle = shared_handle(family->GetID())) {
+    merger_->consider(std::move(handle), ingested.appended_from);
+  }
 }
 
 Result<Core::Handle> Core::open_family(std::string_view name) {
@@ -273,13 +288,10 @@ Result<void> Core::resume_if_broken() {
 // Else it would be tried every second.  While the database opens no family is known yet: then the
 // next try comes here.
 void Core::stop_compacting(std::uint32_t family, const Error& why) {
-  std::shared_ptr<rocksdb::ColumnFamilyHandle> found;
+  const std::shared_ptr<rocksdb::ColumnFamilyHandle> found = shared_handle(family);
+  if (!found) return;
   {
     const std::lock_guard guard(lock_);
-    for (const auto& [name, handle] : handles_) {
-      if (handle->GetID() == family) found = handle;
-    }
-    if (!found) return;
     untold_rot_.emplace(family, why);
   }
   db_->SetOptions(found.get(), {{"disable_auto_compactions", "true"}}).PermitUncheckedError();

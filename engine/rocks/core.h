@@ -4,7 +4,6 @@
 // Every function here blocks; all but the peek of a family run inside an Offload.
 #pragma once
 
-#include <atomic>
 #include <map>
 #include <memory>
 #include <optional>
@@ -16,6 +15,8 @@
 #include "engine/base/result.h"
 #include "engine/io/tables.h"
 #include "engine/rocks/database.h"
+#include "engine/rocks/level_0.h"
+#include "engine/rocks/spin_lock.h"
 
 namespace rocksdb {
 class ColumnFamilyHandle;
@@ -31,19 +32,6 @@ namespace perdure::rocks {
 
 Error error_of(const rocksdb::Status& status, std::string_view doing);
 rocksdb::Slice slice_of(std::string_view bytes);
-
-// Held for a look at a map, never across a call of the database.
-class SpinLock {
- public:
-  void lock() {
-    while (held_.test_and_set(std::memory_order_acquire)) {
-    }
-  }
-  void unlock() { held_.clear(std::memory_order_release); }
-
- private:
-  std::atomic_flag held_;
-};
 
 class Core {
  public:
@@ -84,6 +72,8 @@ class Core {
   Result<rocksdb::ExportImportFilesMetaData> read_export(const std::string& path);
   Result<void> verify_sst(const std::string& path);
   Handle adopt(std::string_view name, Handle family);
+  std::shared_ptr<rocksdb::ColumnFamilyHandle> shared_handle(std::uint32_t family);  // or null
+  void merge_level_0(Handle family, const io::Run& ingested);
   Result<void> resume_if_broken();
   void stop_compacting(std::uint32_t family, const Error& why);
   Result<void> tell_of_rot(Handle family);
@@ -96,6 +86,7 @@ class Core {
   const std::unique_ptr<rocksdb::Options> database_options_;
   const std::unique_ptr<rocksdb::ColumnFamilyOptions> family_options_;
   std::unique_ptr<rocksdb::DB> db_;
+  std::optional<Level0Merger> merger_;
   SpinLock lock_;  // all below
   // Shared with a compaction that fails while its family is dropped.
   std::map<std::string, std::shared_ptr<rocksdb::ColumnFamilyHandle>, std::less<>> handles_;

@@ -1,0 +1,53 @@
+// Merges files within level 0, so that the level below is rewritten less often.
+//
+// Every checkpoint spans all keys, so RocksDB rewrites the whole level below for each dozen of
+// them, and the cost of a row would grow with its partition. Merging the newest files among
+// themselves keeps their number below RocksDB's trigger until level 0 is as large as that level.
+//
+//     newest ── [1][1][1][1][1][1][1][8][9][10] ──►  [7][8][9][10]
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <span>
+#include <string>
+
+#include "engine/rocks/spin_lock.h"
+
+namespace rocksdb {
+class ColumnFamilyHandle;
+class DB;
+}  // namespace rocksdb
+
+namespace perdure::rocks {
+
+// With so many files, RocksDB compacts level 0 into the level below.
+inline constexpr std::size_t level_0_files_max = 12;
+
+// Returns how many of the newest files to merge, or 0. `sizes` are those of level 0, newest first.
+std::size_t newest_files_to_merge(std::span<const std::uint64_t> sizes, std::uint64_t bytes_below);
+
+// Runs the merges on RocksDB's compaction thread. Any thread may call it.
+class Level0Merger {
+ public:
+  using Family = std::shared_ptr<rocksdb::ColumnFamilyHandle>;
+
+  explicit Level0Merger(rocksdb::DB& db) : db_(db) {}
+  ~Level0Merger();  // Blocks until a running merge has ended.
+  Level0Merger(const Level0Merger&) = delete;
+  Level0Merger& operator=(const Level0Merger&) = delete;
+
+  // Schedules a merge if one is due. Files that reach `appended_from` (io::Run) stay as they are.
+  void consider(Family family, std::string appended_from);
+
+ private:
+  struct Job;
+
+  rocksdb::DB& db_;
+  SpinLock lock_;
+  std::set<std::uint32_t> scheduled_;  // ids of families, under the lock
+};
+
+}  // namespace perdure::rocks
