@@ -36,6 +36,7 @@ Parts::Parts(std::shared_ptr<const RequestSigner> signer, http::ProxyRules proxi
 Parts::~Parts() = default;
 
 void Parts::follow(const MemoryPlan& plan) {
+  client_limits_.body_buffer_bytes = plan.stream_buffer_bytes;
   table_options_.block_cache_bytes = plan.block_cache_bytes;
   table_options_.open_files_max = static_cast<int>(plan.table_files_max);
 }
@@ -53,7 +54,7 @@ Factories Parts::factories() {
 
 Result<std::unique_ptr<io::Http>> Parts::http(const ShardParts& shard) {
   auto http = std::make_unique<http::HttpOverStreams>(shard.streams, shard.fibers, shard.clock,
-                                                      shard.trace, http::ClientLimits(), proxies_);
+                                                      shard.trace, client_limits_, proxies_);
   http->evict_idle_connections();
   if (signer_ == nullptr) return http;
   if (shard.shard == 0) {

@@ -12,6 +12,7 @@
 #include <optional>
 #include <vector>
 
+#include "engine/http/limits.h"
 #include "engine/http/proxy.h"
 #include "engine/rocks/database.h"
 #include "net/memory/plan.h"
@@ -28,7 +29,8 @@ class Parts {
   Parts(const Parts&) = delete;
   Parts& operator=(const Parts&) = delete;
 
-  // Sizes the caches of the tables. Call it before the factories are used.
+  // Sizes the caches of the tables and the buffers of outgoing calls. Call it before the factories
+  // are used.
   void follow(const MemoryPlan& plan);
   // Lets the tables use the formats of the cluster's features. Any thread may call it.
   void enable_features(std::uint32_t features);
@@ -49,6 +51,7 @@ class Parts {
   const std::shared_ptr<const RequestSigner> signer_;
   const http::ProxyRules proxies_;
   std::atomic<bool> partitions_indexes_ = false;
+  http::ClientLimits client_limits_;
   rocks::Options table_options_;
   std::unique_ptr<rocks::Database> database_;
   std::vector<std::unique_ptr<OnPool>> offloads_;

@@ -107,7 +107,7 @@ ConversationEnd Attempt::journey() {
       io::Level::debug, "invoker.attempt.started",
       {{"invocation", read ? id_.text() : std::string()}, {"entries", replay->entries}});
   std::string opening = opening_message(*replay);
-  replay = Replay();
+  std::exchange(*replay, Replay());  // An assignment would keep the capacity of its strings.
   replay_bytes_ = 0;
   send(std::move(opening));
   for (Early& early : std::exchange(early_, {})) stored(early.index, early.frames);

@@ -107,7 +107,7 @@ def peak_bytes(pid):
 
 
 async def echoes_again(node, body):
-    for _ in range(600):
+    for _ in range(200):
         if await Clients(node).one("echo", body) == body:
             return True
         await asyncio.sleep(0.1)
