@@ -75,6 +75,15 @@ std::size_t indispensable(const std::vector<Member>& members, Replication replic
   }));
 }
 
+// A reader outside the copyset polls for each record and fetches it, so it crosses the network
+// twice.
+std::ptrdiff_t readers_in_copyset(const std::vector<Member>& nodeset, const Nodes& usable,
+                                  const NodesetWish& wish) {
+  return std::ranges::count_if(choose_copyset(nodeset, wish.replication, usable), [&](NodeId node) {
+    return std::ranges::find(wish.readers, node) != wish.readers.end();
+  });
+}
+
 }  // namespace
 
 Result<std::vector<Member>> choose_nodeset(const NodesetWish& wish,
@@ -140,8 +149,14 @@ NodesetFitness fitness_of(const std::vector<Member>& nodeset, Replication replic
   const auto chosen = choose_nodeset(wish, candidates);
   if (!chosen) return NodesetFitness::well;  // as well as can be
   if (!is_write_quorum(nodeset, replication, written)) return NodesetFitness::cannot_write;
-  const auto alive = static_cast<std::size_t>(std::ranges::count_if(*chosen, can_be_written));
-  const bool better = changes || written.size() < alive;
+  Nodes usable;
+  for (const Member& member : *chosen) {
+    if (can_be_written(member)) usable.push_back(member.node);
+  }
+  const std::size_t alive = usable.size();
+  const bool better =
+      changes || written.size() < alive ||
+      readers_in_copyset(nodeset, written, wish) < readers_in_copyset(*chosen, usable, wish);
   if (!better) return NodesetFitness::well;
   const bool fragile = nodeset.size() <= replication.copies && alive > wish.replication.copies;
   return fragile ? NodesetFitness::fragile : NodesetFitness::could_be_better;

@@ -5,6 +5,7 @@
 //     quorum a b | f_majority a b | copyset a b
 //     choose partition=3 sequencer=a size=5  among the nodes; `away b c` are not alive
 //     fitness a b c copies=2                 of a loglet on these, of that replication
+//     readers a d                            of the log, for `fitness`
 #include <algorithm>
 #include <sstream>
 
@@ -21,6 +22,7 @@ class Bench {
     if (c.verb == "nodes") return begin(c);
     if (c.verb == "state") return set_states(c);
     if (c.verb == "away") return away_ = nodes_of(c.words), "";
+    if (c.verb == "readers") return readers_ = nodes_of(c.words), "";
     if (c.verb == "choose") return choose(c);
     if (c.verb == "fitness") return fitness(c);
     const Nodes nodes = nodes_of(c.words);
@@ -113,10 +115,12 @@ class Bench {
     }
     Replication replication = replication_;
     replication.copies = static_cast<std::uint32_t>(number(c, "copies", replication.copies));
-    switch (fitness_of(
-        open, replication,
-        {.partition = PartitionId(0), .replication = replication_, .sequencer = nodes.front()},
-        candidates())) {
+    switch (fitness_of(open, replication,
+                       {.partition = PartitionId(0),
+                        .replication = replication_,
+                        .sequencer = nodes.front(),
+                        .readers = readers_},
+                       candidates())) {
       case NodesetFitness::well: return "well\n";
       case NodesetFitness::could_be_better: return "could be better\n";
       case NodesetFitness::fragile: return "fragile\n";
@@ -144,7 +148,7 @@ class Bench {
   std::vector<Member> nodeset_;
   Replication replication_;
   States states_;
-  Nodes away_;
+  Nodes away_, readers_;
 };
 
 }  // namespace
