@@ -1,8 +1,19 @@
 #include "engine/metadata/group_members.h"
 
+#include <optional>
+#include <variant>
+
 #include "engine/metadata/raft_metadata.h"
 
 namespace perdure::metadata {
+namespace {
+
+bool is_watch(std::string_view question) {
+  const Result<MetadataQuestion> decoded = wire::decode<MetadataQuestion>(question);
+  return decoded && std::holds_alternative<WatchWords>(decoded->is);
+}
+
+}  // namespace
 
 void GroupMembers::send(NodeId to, std::string message) {
   // What does not leave is lost, as Raft expects of messages.
@@ -23,8 +34,14 @@ void serve_group(rpc::Rpc& rpc, RaftMetadata& store) {
   rpc.watch_silence([&store](NodeId node, bool silent) {
     if (silent) store.lost(node);
   });
-  rpc.serve(rpc::Verb::group_ask,
-            [&store](std::string_view question) { return store.serve(question); });
+  // A caller renews its watch more often than a member's wait ends. Abandoned watches are
+  // cancelled, or each change would be sent to that caller several times.
+  rpc.serve_long(rpc::Verb::group_ask,
+                 [&rpc, &store](std::string_view question, const rpc::Asker& asker) {
+                   std::optional<rpc::Rpc::Waiting> waiting;
+                   if (is_watch(question) && rpc.may_wait(asker)) waiting.emplace(rpc, asker);
+                   return store.serve(question);
+                 });
 }
 
 }  // namespace perdure::metadata
