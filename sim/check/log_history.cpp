@@ -83,7 +83,9 @@ void LogHistory::acknowledged(PartitionId partition, const log::Loglet& loglet, 
   }
   committed(partition, lsn, bytes, loglet.id, true);
   const auto append = appends_.find(bytes);
-  if (append != appends_.end() && acks_ % look_one_in == 0) {
+  // A commit in too few zones needs a coincidence, so a sample would miss it.
+  const bool looks = acks_ % look_one_in == 0 || loglet.replication.zones > 1;
+  if (append != appends_.end() && looks) {
     check_quorum(loglet, lsn, bytes, append->second, /*needless=*/{}, "was acknowledged");
   }
 }

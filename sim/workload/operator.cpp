@@ -9,6 +9,7 @@
 #include "engine/io/fibers.h"
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
+#include "sim/cluster/removed_copies.h"
 #include "sim/workload/requests.h"
 #include "sim/world/guests.h"
 
@@ -171,7 +172,8 @@ class Operator::Shift {
   }
   // As long as it has something left it is refused.  What is not answered may happen later.
   void ask_to_remove(const json& node) {
-    if (!all_.may_lose_disk(node["name"])) return;
+    // With one copy no disk may be lost, and only the cluster's own guard protects the records.
+    if (all_.options_.copies > 1 && !all_.may_lose_disk(node["name"])) return;
     const Instant until = world_.fibers.now() + drained_at_most;
     while (world_.fibers.now() < until && !all_.over_ && pause(look_again)) {
       if (act(path_to(node, "gone"))) return;
@@ -213,6 +215,7 @@ bool Operator::may_lose_disk(const std::string& node) {
 void Operator::replace_disk(const std::string& node) {
   Universe& universe = experiment_.universe();
   universe.loop.after(0, Life(), Kind::nemesis, 0, [&universe, node] {
+    check_removed_copies(universe);
     Host& host = universe.host(node);
     host.crash(Death::power_loss);
     host.wipe();
