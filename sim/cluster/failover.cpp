@@ -80,6 +80,8 @@ class FailoverRun {
     if (round == 0 && !tolerates_a_stall(any_host(dice))) return false;
     if (!cluster_.run_for(milliseconds(dice.between(100, 400)))) return false;
 
+    // A takeover that is under way at the failure may be completed afterwards.
+    if (cluster_.fleet().unformed().empty()) forbid_takeovers_by(victim);
     if (failure == Failure::freeze) {
       victim.pause(nanos(outage));
     } else {
@@ -126,6 +128,20 @@ class FailoverRun {
     return false;
   }
 
+  // The controller gives a node no partition in the first second after its return.
+  void forbid_takeovers_by(const Host& victim) {
+    Universe& universe = cluster_.universe();
+    const Nanos until = universe.loop.now() + nanos(outage + milliseconds(500));
+    universe.recorder.observe([&universe, &victim, until](const TraceEvent& event) {
+      if (event.name != "log.chains.extended" || event.at > until || event.host != victim.name())
+        return;
+      universe.loop.report(
+          {.check = "false-failover",
+           .subject = "return",
+           .detail = victim.name() + " returned and took a log back by an outdated placement"});
+    });
+  }
+
   Host& any_host(Dice& dice) {
     const std::vector<Host*>& hosts = cluster_.fleet().hosts();
     return *hosts[dice.below(hosts.size())];
@@ -143,6 +159,11 @@ class FailoverRun {
 
 }  // namespace
 
-Verdict failover(const Config& config) { return FailoverRun(config).run(); }
+Verdict failover(const Config& config) {
+  // Simulated HTTP over byte streams allows few streams, so the clients would wait for each other.
+  Config unthrottled = config;
+  unthrottled.plan.framed_http = config.plan.framed_http.value_or(false);
+  return FailoverRun(unthrottled).run();
+}
 
 }  // namespace perdure::sim

@@ -62,6 +62,7 @@ bool LoadedCluster::form(const Shape& shape) {
                                .shards = std::vector(shape.nodes, shape.shards),
                                .splits_roles = !shape.all_vote && shape.nodes > 3};
   const auto assign_roles = [voters = fleet_shape.voters()](Host& host, node::Options& options) {
+    options.zone.clear();
     options.roles = membership::every_role;
     if (host.number() > voters) {
       options.roles &= ~static_cast<std::uint32_t>(membership::NodeRole::metadata);

@@ -91,6 +91,8 @@ bool run_phases(LoadedCluster& cluster, const TrafficOptions& options, TrafficMe
       !wait_for_stable_placement(cluster)) {
     return false;
   }
+  // The log is trimmed up to the older of two checkpoints, so each partition takes its first here.
+  if (!cluster.run_for(options.idle)) return false;
   meter.take();
   cluster.start_clients(options.clients, nullptr);
   const auto has_run_enough = [&] { return cluster.responses() >= options.invocations; };
