@@ -2,7 +2,8 @@
 // same name starts nothing, and its waiter is told what the first one brings, except that
 // a workflow runs once and says so.
 #include <algorithm>
-#include <array>
+#include <string_view>
+#include <vector>
 
 #include "engine/processor/commands.h"
 #include "engine/processor/history.h"
@@ -30,28 +31,32 @@ void answer(Context& context, const tables::EndedRow& ended, const wire::Invoke&
   context.respond(*invoke.waiter, as_result(context.outcome_of(invoke.id, ended)));
 }
 
-// The encoding of an InputCommand, with one copy of the input instead of two.
-std::string input_payload(const wire::Invoke& invoke) {
-  constexpr std::uint32_t value_field = 14, content_field = 1;
-  std::string payload = wire::encode(wire::InputCommand{.headers = invoke.headers});
-  const std::size_t size = invoke.input.size();
-  if (size == 0) return payload;
-  std::array<char, 24> prefix{};
-  const std::size_t value_size = 1 + wire::detail::varint_size(size) + size;
-  char* end = wire::detail::put_length(prefix.data(), value_field, value_size);
-  end = wire::detail::put_length(end, content_field, size);
-  payload.reserve(payload.size() + prefix.size() + size);
-  payload.append(prefix.data(), end).append(invoke.input);
-  return payload;
-}
+// An InputCommand that borrows from the record, so that encoding it is the only copy.
+struct InputView {
+  struct Header {
+    std::string_view key, value;
+    static constexpr auto fields =
+        wire::list(wire::field(1, "key", &Header::key), wire::field(2, "value", &Header::value));
+  };
+  struct Value {
+    std::string_view content;
+    static constexpr auto fields = wire::list(wire::field(1, "content", &Value::content));
+  };
+  std::vector<Header> headers;
+  Value value;
+  static constexpr auto fields = wire::list(wire::field(1, "headers", &InputView::headers),
+                                            wire::field(14, "value", &InputView::value));
+};
 
 std::string input_frame(Context& context, Live& live, const wire::Invoke& invoke) {
-  std::string payload = input_payload(invoke);
+  InputView input{.headers = {}, .value = {.content = invoke.input}};
+  input.headers.reserve(invoke.headers.size());
+  for (const auto& [key, value] : invoke.headers) input.headers.push_back({key, value});
   std::string frame;
-  if (is_large_payload(context, payload.size())) {
-    put_large_frame(context, live, frame, wire::MessageType::input_command, std::move(payload));
+  if (is_large_payload(context, wire::encoded_size(input))) {
+    put_large_frame(context, live, frame, wire::MessageType::input_command, wire::encode(input));
   } else {
-    wire::put_frame(frame, wire::MessageType::input_command, payload);
+    wire::put_message(frame, wire::MessageType::input_command, input);
   }
   return frame;
 }

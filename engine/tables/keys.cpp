@@ -10,7 +10,18 @@ namespace {
 constexpr std::uint32_t tail_chunk = UINT32_MAX;
 constexpr std::int64_t bucket_ms = 3'600'000;
 
-Key of(Kind kind) { return Key().be(static_cast<std::uint8_t>(kind)); }
+Key of(Kind kind) {
+  Key key;
+  key.be(static_cast<std::uint8_t>(kind));
+  return key;
+}
+
+// The keys that every request makes are built in place: returning the result of be() copies it.
+Key of_invocation(Kind kind, const wire::InvocationId& id) {
+  Key key;
+  key.be(static_cast<std::uint8_t>(kind)).id(id);
+  return key;
+}
 
 std::uint64_t millis(WallTime time) {  // times before 1970 count as 1970
   const auto count = time.time_since_epoch().count();
@@ -22,7 +33,9 @@ WallTime from_millis(std::uint64_t ms) {
 }
 
 Key of_object(Kind kind, const ObjectName& object) {
-  return of(kind).be(object.partition_key).text(object.service).text(object.key);
+  Key key = of(kind);
+  key.be(object.partition_key).text(object.service).text(object.key);
+  return key;
 }
 
 wire::InvocationId id_at(std::string_view key, std::size_t at) {
@@ -58,11 +71,13 @@ Key source_key(PartitionId partition) { return of(Kind::source).be(partition.raw
 Key request_key(WallTime first_attempt, wire::Uuid id) {
   return of(Kind::request).be(millis(first_attempt)).be(id.high).be(id.low);
 }
-Key live_key(const wire::InvocationId& id) { return of(Kind::live).id(id); }
-Key ended_key(const wire::InvocationId& id) { return of(Kind::ended).id(id); }
+Key live_key(const wire::InvocationId& id) { return of_invocation(Kind::live, id); }
+Key ended_key(const wire::InvocationId& id) { return of_invocation(Kind::ended, id); }
 Key journal_tail_key(const wire::InvocationId& id) { return journal_chunk_key(id, tail_chunk); }
 Key journal_chunk_key(const wire::InvocationId& id, std::uint32_t chunk) {
-  return of(Kind::journal).id(id).be(chunk);
+  Key key = of_invocation(Kind::journal, id);
+  key.be(chunk);
+  return key;
 }
 Key lock_key(const ObjectName& object) { return of_object(Kind::lock, object); }
 Key state_key(const ObjectName& object, std::string_view state_key) {
