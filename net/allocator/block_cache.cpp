@@ -7,78 +7,85 @@
 // Only the `perdure` program links this file, so other programs keep their own allocator.
 #include <mimalloc.h>
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
+#include <cstdint>
 #include <new>
+#include <utility>
 
 namespace {
 
 // mimalloc rounds every size up to a word, so all blocks of a class are interchangeable.
 constexpr std::size_t word_bytes = sizeof(void*);
 constexpr std::size_t block_bytes_max = 1024;
+constexpr std::size_t class_count = block_bytes_max / word_bytes;
 constexpr std::size_t class_bytes_max = std::size_t{16} << 10;  // So a thread keeps at most 2 MiB.
+constexpr std::size_t class_blocks_max = 256;
 
-struct FreeBlock {
-  FreeBlock* next;
-};
-
+// The blocks are listed apart from their memory, which may have left the CPU's cache.
 struct SizeClass {
-  FreeBlock* first = nullptr;
-  std::size_t bytes = 0;
+  void** blocks = nullptr;
+  std::uint32_t count = 0;
+  std::uint32_t capacity = 0;  // 0 before the thread's first allocation, and after its end
 };
 
-enum class CacheState { unused, open, closed };
+constinit thread_local std::array<SizeClass, class_count> classes;
+constinit thread_local bool was_opened = false;
 
-struct Cache {
-  std::array<SizeClass, block_bytes_max / word_bytes> classes;
-  CacheState state = CacheState::unused;
-};
-
-constinit thread_local Cache cache;
-
-struct CloseAtThreadExit {
-  ~CloseAtThreadExit() {
-    cache.state = CacheState::closed;
-    for (SizeClass& blocks : cache.classes) {
-      while (FreeBlock* const block = blocks.first) {
-        blocks.first = block->next;
-        mi_free(block);
-      }
+class OpenUntilThreadExit {
+ public:
+  OpenUntilThreadExit() : lists_(mi_new_n(class_count * class_blocks_max, sizeof(void*))) {
+    auto* list = static_cast<void**>(lists_);
+    for (std::size_t index = 0; index < class_count; ++index) {
+      const std::size_t capacity =
+          std::min(class_blocks_max, class_bytes_max / ((index + 1) * word_bytes));
+      classes[index] = {.blocks = list, .capacity = static_cast<std::uint32_t>(capacity)};
+      list += capacity;
     }
   }
+  ~OpenUntilThreadExit() {
+    for (SizeClass& cached : classes) {
+      while (cached.count > 0) mi_free(cached.blocks[--cached.count]);
+      cached = {};
+    }
+    mi_free(lists_);
+  }
+  OpenUntilThreadExit(const OpenUntilThreadExit&) = delete;
+  OpenUntilThreadExit& operator=(const OpenUntilThreadExit&) = delete;
+
+ private:
+  void* const lists_;
 };
 
 [[gnu::noinline]] void* allocate_uncached(std::size_t bytes) {
-  if (cache.state == CacheState::unused) {
-    cache.state = CacheState::open;
-    thread_local const CloseAtThreadExit close_at_exit;
+  if (!std::exchange(was_opened, true)) {
+    thread_local const OpenUntilThreadExit open;
   }
   return mi_new(bytes);
 }
 
+// Zero bytes give an index out of range.
+std::size_t class_of(std::size_t bytes) { return (bytes - 1) / word_bytes; }
+
 }  // namespace
 
 void* operator new(std::size_t bytes) {
-  const std::size_t index = (bytes - 1) / word_bytes;  // Zero bytes give an index out of range.
-  if (index >= cache.classes.size()) return mi_new(bytes);
-  SizeClass& blocks = cache.classes[index];
-  FreeBlock* const block = blocks.first;
-  if (block == nullptr) return allocate_uncached(bytes);
-  blocks.first = block->next;
-  blocks.bytes -= (index + 1) * word_bytes;
-  return block;
+  const std::size_t index = class_of(bytes);
+  if (index >= class_count || classes[index].count == 0) return allocate_uncached(bytes);
+  SizeClass& cached = classes[index];
+  return cached.blocks[--cached.count];
 }
 
 void operator delete(void* memory) noexcept { mi_free(memory); }
 
 void operator delete(void* memory, std::size_t bytes) noexcept {
-  const std::size_t index = (bytes - 1) / word_bytes;
-  if (index >= cache.classes.size() || memory == nullptr || cache.state != CacheState::open ||
-      cache.classes[index].bytes >= class_bytes_max) {
+  const std::size_t index = class_of(bytes);
+  if (memory == nullptr || index >= class_count ||
+      classes[index].count == classes[index].capacity) {
     mi_free(memory);
     return;
   }
-  SizeClass& blocks = cache.classes[index];
-  blocks.first = new (memory) FreeBlock{blocks.first};
-  blocks.bytes += (index + 1) * word_bytes;
+  SizeClass& cached = classes[index];
+  cached.blocks[cached.count++] = memory;
 }
