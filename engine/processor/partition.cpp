@@ -24,6 +24,17 @@ Error elsewhere() {
 
 bool empty(const tables::Reads& reads) { return reads.keys.empty() && reads.ranges.empty(); }
 
+// Most invocations begin and end between two checkpoints. Without what they leave in memory, the
+// rows of running invocations stay close together, and in the CPU's cache.
+void forget_completed(tables::Store& store, const Changes& changes) {
+  for (const Change& change : changes.list) {
+    const auto* completed = std::get_if<Completed>(&change);
+    if (completed == nullptr) continue;
+    store.forget_absent(tables::live_key(completed->id));
+    store.forget_absent(tables::journal_tail_key(completed->id));
+  }
+}
+
 }  // namespace
 
 Partition::Partition(const Parts& parts, const Options& options)
@@ -417,6 +428,7 @@ Result<void> Partition::apply_one(Lsn lsn, const wire::Record& record, std::size
                       {"commands", read ? summary(record) : std::string()}});
   if (options_.witness) tell_witness(record);
   if (observer_) observer_(lsn, record, changes_);
+  forget_completed(store_, changes_);
   return {};
 }
 

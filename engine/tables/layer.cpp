@@ -16,8 +16,9 @@ constexpr std::size_t cache_line_bytes = 64;
 }  // namespace
 
 void Row::Free::operator()(Row* row) const {
+  const std::size_t bytes = sizeof(Row) + row->key_size_;
   row->~Row();
-  ::operator delete(row);
+  ::operator delete(row, bytes);
 }
 
 Row::Owner Row::make(std::string_view key) {
@@ -88,37 +89,46 @@ std::size_t Layer::slot_of(const Chunk& chunk, Head head, std::string_view key) 
 }
 
 // Keys differ in their first or last bytes, as a rule, and a collision only costs a search.
-std::size_t Layer::recent_slot(std::string_view key) {
+std::uint64_t Layer::tag_of(std::string_view key) {
   std::uint64_t first = 0, last = 0;
-  if (key.size() < sizeof first) return key.empty() ? 0 : static_cast<unsigned char>(key.front());
-  std::memcpy(&first, key.data(), sizeof first);
-  std::memcpy(&last, key.data() + key.size() - sizeof last, sizeof last);
+  if (key.size() >= sizeof first) {
+    std::memcpy(&first, key.data(), sizeof first);
+    std::memcpy(&last, key.data() + key.size() - sizeof last, sizeof last);
+  } else if (!key.empty()) {
+    last = static_cast<unsigned char>(key.front());
+  }
   constexpr std::uint64_t golden_ratio = 0x9e37'79b9'7f4a'7c15;
-  return ((first * golden_ratio + last) * golden_ratio) >> (64 - std::countr_zero(recent_rows));
+  return (first * golden_ratio + last) * golden_ratio;
+}
+
+Layer::Recent& Layer::recent_for(std::uint64_t tag) const {
+  return recent_[tag >> (64 - std::countr_zero(recent_rows))];
 }
 
 void Layer::forget(const Row& row) {
-  Row*& recent = recent_[recent_slot(row.key())];
-  if (recent == &row) recent = nullptr;
+  Recent& recent = recent_for(tag_of(row.key()));
+  if (recent.row == &row) recent = {};
 }
 
 Row* Layer::find(std::string_view key) const {
   if (chunks_.empty()) return nullptr;
-  Row*& recent = recent_[recent_slot(key)];
-  if (recent && recent->key() == key) return recent;
+  const std::uint64_t tag = tag_of(key);
+  Recent& recent = recent_for(tag);
+  if (recent.tag == tag && recent.row && recent.row->key() == key) return recent.row;
   const Head head = head_of(key);
   const Chunk& chunk = *chunks_[chunk_of(head, key)];
   const std::size_t slot = slot_of(chunk, head, key);
   if (slot == chunk.size || chunk.heads[slot] != head) return nullptr;
   Row* row = chunk.rows[slot].get();
   if (row->key() != key) return nullptr;
-  recent = row;
+  recent = {.row = row, .tag = tag};
   return row;
 }
 
 Layer::Found Layer::find_or_make(std::string_view key) {
-  Row*& recent = recent_[recent_slot(key)];
-  if (recent && recent->key() == key) return {*recent, false};
+  const std::uint64_t tag = tag_of(key);
+  Recent& recent = recent_for(tag);
+  if (recent.tag == tag && recent.row && recent.row->key() == key) return {*recent.row, false};
   const Head head = head_of(key);
   if (chunks_.empty()) {
     chunks_.push_back(std::make_unique<Chunk>());
@@ -128,8 +138,8 @@ Layer::Found Layer::find_or_make(std::string_view key) {
   std::size_t slot = slot_of(*chunks_[at], head, key);
   if (slot < chunks_[at]->size && chunks_[at]->heads[slot] == head &&
       chunks_[at]->rows[slot]->key() == key) {
-    recent = chunks_[at]->rows[slot].get();
-    return {*recent, false};
+    recent = {.row = chunks_[at]->rows[slot].get(), .tag = tag};
+    return {*recent.row, false};
   }
   if (chunks_[at]->size == chunk_rows) {
     at = split(at, slot);
@@ -144,7 +154,7 @@ Layer::Found Layer::find_or_make(std::string_view key) {
                      chunk.rows.begin() + size + 1);
   chunk.heads[slot] = head;
   chunk.rows[slot] = Row::make(key);
-  recent = chunk.rows[slot].get();
+  recent = {.row = chunk.rows[slot].get(), .tag = tag};
   ++chunk.size;
   if (slot == 0) first_heads_[at] = head;
   ++rows_;
@@ -224,6 +234,15 @@ void Layer::remove(std::string_view from, std::string_view to) {
   chunks_.erase(chunks_.begin() + gone, chunks_.begin() + gone_end);
 }
 
+void Layer::remove(const Row& row) {
+  const Place place = seek(row.key());
+  CHECK(at(place) == &row);
+  remove_slots(place.chunk, place.slot, place.slot + 1);
+  if (chunks_[place.chunk]->size > 0) return;
+  first_heads_.erase(first_heads_.begin() + static_cast<std::ptrdiff_t>(place.chunk));
+  chunks_.erase(chunks_.begin() + static_cast<std::ptrdiff_t>(place.chunk));
+}
+
 bool Layer::remove_some(std::size_t rows_max) {
   for (std::size_t removed = 0; removed < rows_max && !chunks_.empty();) {
     removed += chunks_.back()->size;
@@ -261,10 +280,11 @@ void Layer::check_invariants() const {
   }
   CHECK(rows == rows_);
   CHECK(bytes == bytes_);
-  for (std::size_t slot = 0; slot < recent_rows; ++slot) {
-    if (!recent_[slot]) continue;
-    CHECK(recent_slot(recent_[slot]->key()) == slot);
-    CHECK(at(seek(recent_[slot]->key())) == recent_[slot]);
+  for (const Recent& recent : recent_) {
+    if (!recent.row) continue;
+    CHECK(tag_of(recent.row->key()) == recent.tag);
+    CHECK(&recent_for(recent.tag) == &recent);
+    CHECK(at(seek(recent.row->key())) == recent.row);
   }
 }
 

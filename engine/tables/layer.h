@@ -68,7 +68,7 @@ class Row {
 class Layer {
   __extension__ using Head = unsigned __int128;
   static constexpr std::size_t chunk_rows = 64;
-  static constexpr std::size_t recent_rows = 512;
+  static constexpr std::size_t recent_rows = 256;
   struct Chunk {
     std::size_t size = 0;
     std::array<Head, chunk_rows> heads;
@@ -91,6 +91,8 @@ class Layer {
   Found find_or_make(std::string_view key);
   // Frees the rows of [from, to).
   void remove(std::string_view from, std::string_view to);
+  // Frees a row of this layer.
+  void remove(const Row& row);
   // Frees rows from the end, about `rows_max` of them; false when none is left.
   bool remove_some(std::size_t rows_max);
 
@@ -115,13 +117,20 @@ class Layer {
   std::size_t chunk_of(Head head, std::string_view key) const;
   static std::size_t slot_of(const Chunk& chunk, Head head, std::string_view key);
   std::size_t split(std::size_t chunk, std::size_t slot);
-  static std::size_t recent_slot(std::string_view key);
+  // A row that was found lately. The tag avoids reading rows of other keys, which are seldom
+  // cached.
+  struct Recent {
+    Row* row = nullptr;
+    std::uint64_t tag = 0;
+  };
+  static std::uint64_t tag_of(std::string_view key);
+  Recent& recent_for(std::uint64_t tag) const;
   void forget(const Row& row);
   void remove_slots(std::size_t chunk, std::size_t first, std::size_t end);
 
   std::vector<Head> first_heads_;  // of each chunk
   std::vector<std::unique_ptr<Chunk>> chunks_;
-  mutable std::array<Row*, recent_rows> recent_{};  // each is in a chunk, or null
+  mutable std::array<Recent, recent_rows> recent_{};  // each row is in a chunk, or null
   RangeSet erased_;
   std::size_t rows_ = 0;
   std::size_t bytes_ = 0;

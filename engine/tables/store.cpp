@@ -207,6 +207,15 @@ void Store::know_absent(std::string_view key) {
   active_->find_or_make(key).row.absent_below = true;
 }
 
+void Store::forget_absent(std::string_view key) {
+  CHECK(!visiting_);
+  const Row* row = active_->find(key);
+  if (row == nullptr || row->present || row->dirty) return;
+  CHECK(row->absent_below);
+  settle();
+  active_->remove(*row);
+}
+
 // A key that a layer answers is pinned without content: the pins learn it when that
 // layer goes down.
 Result<void> Store::prepare(const Reads& reads, Pins& pins) {

@@ -93,6 +93,9 @@ class Store {
   bool ready(std::string_view key);
   // There can be no such row, in any layer: who says so spares us the look.
   void know_absent(std::string_view key);
+  // Frees the memory that only says that there is no such row. The key may not be ready afterwards,
+  // even if it was prepared.
+  void forget_absent(std::string_view key);
   // Parks.  After ok apply may read all of these until `pins` are released.  An error
   // is the family's, or `invalid` when a range is larger than it may be, of which nothing
   // is pinned then; what was pinned before it stays pinned.

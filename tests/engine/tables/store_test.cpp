@@ -60,6 +60,26 @@ TEST_F(StoreTest, WhatIsKnownToBeAbsentIsReady) {
   });
 }
 
+TEST_F(StoreTest, OnlyRowsThatHideNothingAreForgotten) {
+  family.rows = {{"stored", "1"}};
+  run([&] {
+    Store store(loop.fibers, family);
+    store.know_absent("brief");
+    store.put("brief", "1");
+    store.erase("brief");
+    store.forget_absent("brief");
+    EXPECT_EQ(store.bytes(), 0u);
+    store.put("present", "1");
+    store.erase("stored");
+    for (const char* key : {"present", "stored", "unknown"}) store.forget_absent(key);
+    store.check_invariants();
+    checkpoint(store);
+    EXPECT_EQ(store.read("present").value(), "1");
+    EXPECT_FALSE(store.read("stored").value());
+    EXPECT_FALSE(store.read("brief").value());
+  });
+}
+
 TEST_F(StoreTest, PinsKnowHowManyBytesTheyHold) {
   family.rows = {{"a", "12345"}, {"b", "123"}};
   run([&] {
