@@ -68,6 +68,7 @@ void H1Server::advance() {
   const std::size_t used = parse(input_);
   if (used == 0) return;
   input_.erase(0, used);
+  if (input_.empty()) input_.shrink_to_fit();  // The connection may now be idle for long.
   input_shrank_.wake();
 }
 

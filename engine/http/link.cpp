@@ -10,6 +10,7 @@ namespace perdure::http {
 namespace {
 
 constexpr std::size_t read_bytes_first = 4 * 1024;
+constexpr Duration large_buffer_kept = std::chrono::milliseconds(250);  // of silence
 constexpr int rounds_per_turn = 4;  // of gather and write, so that others get their share
 
 }  // namespace
@@ -56,7 +57,14 @@ Result<std::string_view> Link::read(Instant deadline) {
     buffer_bytes_ = read_bytes_first;
     buffer_ = std::make_unique_for_overwrite<std::byte[]>(buffer_bytes_);
   }
-  const auto got_or_error = stream_->read(std::span(buffer_.get(), buffer_bytes_), deadline);
+  const Instant until = buffer_bytes_ == read_bytes_first
+                            ? deadline
+                            : std::min(deadline, context_.fibers.now() + large_buffer_kept);
+  const auto got_or_error = stream_->read(std::span(buffer_.get(), buffer_bytes_), until);
+  if (!got_or_error && got_or_error.error().code == Code::timed_out && until < deadline) {
+    buffer_.reset();  // Thousands of connections may be idle, or wait for their responses.
+    return read(deadline);
+  }
   if (!got_or_error) {
     if (got_or_error.error().code != Code::timed_out) read_is_over();
     return std::unexpected(got_or_error.error());

@@ -371,6 +371,7 @@ Result<void> Partition::apply_pending() {
     pending_bytes_ -= done.bytes;
     pending_.pop_front();
     settle(done);
+    changes_.clear();  // They may hold a large result, which an idle partition would keep.
   }
   return {};
 }
@@ -397,6 +398,7 @@ Result<void> Partition::apply_bytes(std::span<const std::pair<Lsn, std::string>>
     TRY_VOID(apply_one(records[i].first, decoded[i], records[i].second.size(),
                        std::span(decoded).subspan(i + 1)));
     follow_changes();
+    changes_.clear();
     if (i % replayed_per_turn == replayed_per_turn - 1) world_.fibers.yield();
   }
   const bool follows = log_ == nullptr && !decoded.empty();

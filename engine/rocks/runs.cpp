@@ -52,6 +52,7 @@ Result<void> Core::ingest(Handle family, const io::Run& run, Digests* digests) {
   }
   if (digests != nullptr) *digests = writer.digests();
   writer.tidy_up();
+  merge_level_0(family, run);
   return {};
 }
 

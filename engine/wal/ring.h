@@ -43,7 +43,7 @@ class Ring {
   }
   void pop_front() {
     CHECK(size_ > 0);
-    places_[first_] = T();
+    std::exchange(places_[first_], T());  // An assignment would keep the capacity of a string.
     first_ = (first_ + 1) & (places_.size() - 1);
     if (--size_ == 0 && places_.size() > kept_when_empty) clear();
   }
