@@ -46,6 +46,7 @@ leave:
   enabled: true
   timeoutSeconds: 600
 
+# The server sizes its caches and budgets by the memory limit. Without one, set `memory` in the settings.
 resources:
   requests: {cpu: "1", memory: 2Gi}
   limits: {memory: 2Gi}
