@@ -18,6 +18,15 @@ constexpr Duration metadata_patience = std::chrono::seconds(30);  // with the me
 constexpr Duration drain_patience = std::chrono::seconds(1);
 constexpr Duration copies_pause = std::chrono::seconds(10);  // between two tries to restore them
 
+// A leader that was frozen or cut off may still see itself in an old placement. If it led again, it
+// would seal the log of its successor, which would then have to take over a second time.
+Result<void> catch_up_with_placement(const ReplicaNeeds& needs, io::Event& state_changed) {
+  const Instant deadline = needs.world.clock.steady() + metadata_patience;
+  TRY(placement, needs.metadata.get(cluster::plan_key, deadline));
+  while (needs.state.plan_version() < placement.version) TRY_VOID(state_changed.wait(deadline));
+  return {};
+}
+
 }  // namespace
 
 // The epoch is the version that the store gives the object, plus any restored epochs.
@@ -83,6 +92,7 @@ Result<void> Replica::lead() {
   standing_->log->stop();
   standing_->log.reset();
   if (too_late) return replace_stale_tables();
+  if (done && role() == Role::leader) return catch_up_with_placement(needs_, changed_);
   if (done || !partition_->broken()) return done;
   return std::unexpected(*partition_->broken());
 }

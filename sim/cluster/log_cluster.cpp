@@ -218,13 +218,19 @@ Verdict log_cluster(const Config& config) {
   const Duration idle = experiment->setting_ms("time.idle_ms", Duration(0));
   draw_arena(*experiment, arena, count);
 
+  // Across three zones nearly any set of nodes spans two, which would leave the zone rule untested.
+  const bool two_zones =
+      experiment->extra("limit.two_zones", count >= 4 && arena.replication.zones == 2) != 0;
+
   std::vector<std::string> names;
   std::vector<Host*> hosts;
   for (std::uint64_t i = 1; i <= count; ++i) {
     names.push_back(fmt::format("n{}", i));
     hosts.push_back(&universe.add_host({.name = names.back()}));
     registers.nodes[hosts.back()->node()] = {
-        .member = {.node = hosts.back()->node(), .zone = fmt::format("z{}", i % 3), .region = {}}};
+        .member = {.node = hosts.back()->node(),
+                   .zone = fmt::format("z{}", i % (two_zones ? 2 : 3)),
+                   .region = {}}};
   }
   registers.seems_alive = [&hosts](NodeId node) {
     return std::ranges::any_of(
