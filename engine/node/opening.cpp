@@ -28,6 +28,9 @@ namespace {
 
 using Rooms = Shard::Rooms;
 
+constexpr io::ShardAddress first_shard{.node = NodeId(0), .shard = 0};
+// A hello with this request is answered as soon as the layout's streams are known.
+constexpr std::string_view streams_only = "streams";
 constexpr Duration hello_pause = std::chrono::milliseconds(5);
 // A leader that dies is found out by its connections, sooner than by this (raft.h, lost()).
 constexpr Duration election_timeout = std::chrono::milliseconds(500);
@@ -173,6 +176,10 @@ Result<void> open_metadata(Rooms& r) {
 Result<void> open_first(Rooms& r) {
   TRY_VOID(find_identity(r));
   TRY_VOID(give_each_shard_a_stream(r));
+  r.rpc.serve(rpc::Verb::hello, [&r](std::string_view request) -> Result<std::string> {
+    if (request == streams_only) return wire::encode(r.layout);
+    return fail(Code::retry_later, "shard 0 is still starting");
+  });
   TRY_VOID(open_wals(r));
   identify(r);
   cluster::tell_addresses(r.world.peers, r.known);
@@ -223,16 +230,15 @@ Result<void> open_first_or_say_why(Rooms& r) {
 }
 
 // Shard 0 may be busy with its disk or its cluster still, or have refused; then it says why.
-Result<void> open_other(Rooms& r) {
-  constexpr io::ShardAddress first{.node = NodeId(0), .shard = 0};
+Result<void> fetch_layout(Rooms& r, std::string_view request) {
   constexpr Duration hello_patience = std::chrono::seconds(5);
   for (;;) {
     const Result<std::string> answer =
-        r.rpc.ask(first, rpc::Verb::hello, {}, r.world.clock.steady() + hello_patience);
+        r.rpc.ask(first_shard, rpc::Verb::hello, request, r.world.clock.steady() + hello_patience);
     if (answer) {
       TRY(layout, wire::decode<cluster::Layout>(*answer));
       r.layout = layout;
-      break;
+      return {};
     }
     const Code code = answer.error().code;
     if (code != Code::retry_later && code != Code::timed_out) {
@@ -240,10 +246,17 @@ Result<void> open_other(Rooms& r) {
     }
     TRY_VOID(r.world.fibers.sleep_until(r.world.clock.steady() + hello_pause));
   }
-  r.remote_metadata = std::make_unique<metadata::RemoteMetadata>(r.world, r.rpc, first);
+}
+
+// All shards read their logs at the same time.
+Result<void> open_other(Rooms& r) {
+  TRY_VOID(fetch_layout(r, streams_only));
+  TRY_VOID(open_wals(r));
+  TRY_VOID(fetch_layout(r, {}));
+  r.remote_metadata = std::make_unique<metadata::RemoteMetadata>(r.world, r.rpc, first_shard);
   r.metadata = r.remote_metadata.get();
   identify(r);
-  return open_wals(r);
+  return {};
 }
 
 // --- cluster -----------------------------------------------------------------------------

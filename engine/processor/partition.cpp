@@ -16,7 +16,7 @@ constexpr Duration long_after = std::chrono::seconds(1);  // what was begun may 
 constexpr std::uint64_t dirtier_by = 1 << 20;             // of the log, which is worth telling
 constexpr std::size_t likely_running_max = 4096;
 // Replay shares its thread with requests of other shards and nodes, which may be starting too.
-constexpr std::size_t replayed_per_turn = 32;
+constexpr std::size_t replayed_per_turn = 64;
 
 Error elsewhere() {
   return {.code = Code::retry_elsewhere, .detail = "this node is not the partition's leader"};
@@ -384,22 +384,28 @@ Result<void> Partition::apply_read() {
 }
 
 Result<void> Partition::apply_bytes(std::span<const std::pair<Lsn, std::string>> records) {
+  // A slice at a time: its records stay in the CPU's cache from decoding to applying.
   std::vector<wire::Record> decoded;
-  decoded.reserve(records.size());
-  for (const auto& [lsn, bytes] : records) {
-    auto record = wire::decode<wire::Record>(bytes);
-    if (!record) {
-      return fail(Code::corrupt, "record " + std::to_string(lsn.raw()) +
-                                     " cannot be decoded: " + record.error().detail);
+  decoded.reserve(std::min(records.size(), replayed_per_turn));
+  while (!records.empty()) {
+    const auto slice = records.first(std::min(records.size(), replayed_per_turn));
+    records = records.subspan(slice.size());
+    decoded.clear();
+    for (const auto& [lsn, bytes] : slice) {
+      auto record = wire::decode<wire::Record>(bytes);
+      if (!record) {
+        return fail(Code::corrupt, "record " + std::to_string(lsn.raw()) +
+                                       " cannot be decoded: " + record.error().detail);
+      }
+      decoded.push_back(std::move(*record));
     }
-    decoded.push_back(std::move(*record));
-  }
-  for (std::size_t i = 0; i < records.size(); ++i) {
-    TRY_VOID(apply_one(records[i].first, decoded[i], records[i].second.size(),
-                       std::span(decoded).subspan(i + 1)));
-    follow_changes();
-    changes_.clear();
-    if (i % replayed_per_turn == replayed_per_turn - 1) world_.fibers.yield();
+    for (std::size_t i = 0; i < slice.size(); ++i) {
+      TRY_VOID(apply_one(slice[i].first, decoded[i], slice[i].second.size(),
+                         std::span(decoded).subspan(i + 1)));
+      follow_changes();
+      changes_.clear();
+    }
+    if (!records.empty()) world_.fibers.yield();
   }
   const bool follows = log_ == nullptr && !decoded.empty();
   if (follows) {
