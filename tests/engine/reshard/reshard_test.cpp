@@ -6,12 +6,14 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
 #include "engine/log/chain.h"
 #include "engine/wal/storage_marker.h"
 #include "host/manual_loop.h"
+#include "tests/engine/reshard/failing_disk.h"
 #include "tests/support/crash_disk.h"
 #include "tests/support/silent_trace.h"
 
@@ -43,11 +45,12 @@ class Directory {
   ~Directory() { loop_->scheduler.kill_all(); }
 
   // Empty if the disk crashed.
-  std::optional<Result<Streams>> change(std::uint32_t wanted) {
+  std::optional<Result<Streams>> change(std::uint32_t wanted, bool is_cancelled = false) {
     std::optional<Result<Streams>> outcome;
     loop_->run([&] {
+      if (is_cancelled) loop_->fibers.cancel(loop_->fibers.self());
       outcome =
-          change_streams({disk, loop_->fibers, trace, [this](auto n) { return options_of(n); }},
+          change_streams({failing, loop_->fibers, trace, [this](auto n) { return options_of(n); }},
                          {.wanted = wanted, .features_of_build = 5, .is_alone = true});
     });
     return outcome;
@@ -91,6 +94,7 @@ class Directory {
 
  public:
   tests::CrashDisk disk;
+  FailingDisk failing{disk};
   tests::SilentTrace trace;
   std::uint32_t segment_bytes = 16 << 10;
   std::uint64_t stream_bytes_max = 1 << 20;
@@ -183,6 +187,33 @@ TEST(Reshard, ACrashAtAnyStepLosesNothingWhateverNumberFollows) {
     }
     EXPECT_GT(step, 30U);
   }
+}
+
+TEST(Reshard, AnErrorAtAnyStepLosesNothing) {
+  using enum FailingDisk::Fault;
+  const Contents before = Directory().contents();
+  std::set<std::uint32_t> counts;
+  for (const auto fault : {without_effect, after_effect, next_file_sync, next_file_read}) {
+    for (std::uint32_t step = 1; !HasFailure(); ++step) {
+      SCOPED_TRACE("step " + std::to_string(step));
+      Directory directory(step);
+      directory.failing.fail_at(step, fault);
+      const Result<Streams> streams = directory.change(3).value();
+      if (!directory.failing.has_failed()) break;
+      counts.insert(streams ? streams->count : 0);
+      EXPECT_TRUE(!streams || directory.failing.marker_is_durable());
+      directory.crash(true);
+      expect_change(directory, 1 + step % 4, before);
+    }
+  }
+  EXPECT_EQ(counts, (std::set<std::uint32_t>{0, 2, 3}));
+}
+
+TEST(Reshard, AStopSignalEndsTheCopy) {
+  Directory directory(1, 60);
+  const Contents before = directory.contents();
+  EXPECT_EQ(directory.change(3, true).value().error().code, Code::cancelled);
+  expect_change(directory, 3, before);
 }
 
 TEST(Reshard, ADiskThatFillsAtAnyPointLosesNothing) {
