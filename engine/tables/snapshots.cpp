@@ -214,7 +214,8 @@ Result<void> Snapshots::write_manifest(const SnapshotManifest& snapshot) {
   TRY(file, disk_.open(folder + "/manifest", io::Open::create_new));
   TRY_VOID(file->write_and_sync(0, as_bytes(bytes)));
   TRY_VOID(disk_.sync_folder(folder));
-  return sync_names_above();
+  // A kept snapshot shows that the name of the partition's folder is durable already.
+  return kept_.empty() ? sync_names_above() : disk_.sync_folder(folder_);
 }
 
 Result<void> Snapshots::sync_names_above() {
