@@ -24,6 +24,7 @@ Error elsewhere() {
 
 bool empty(const tables::Reads& reads) { return reads.keys.empty() && reads.ranges.empty(); }
 
+<<<<<<< HEAD
 // Most invocations begin and end between two checkpoints. Without what they leave in memory, the
 // rows of running invocations stay close together, and in the CPU's cache.
 void forget_completed(tables::Store& store, const Changes& changes) {
@@ -33,6 +34,25 @@ void forget_completed(tables::Store& store, const Changes& changes) {
     store.forget_absent(tables::live_key(completed->id));
     store.forget_absent(tables::journal_tail_key(completed->id));
   }
+=======
+// The bytes of a record's payloads that do not count towards the next checkpoint. The limit on the
+// log behind a checkpoint bounds the time of a replay, and replay only copies a large payload. It
+// therefore counts a sixteenth after its first KiB. Checkpoints would otherwise follow each other
+// without a pause, and their syncs would delay those of the log.
+std::size_t discounted_bytes(const wire::Record& record) {
+  constexpr std::size_t counted_whole = 1 << 10;
+  std::size_t beyond = 0;
+  for (const wire::Command& command : record.commands) {
+    std::size_t size = 0;
+    if (const auto* invoke = std::get_if<wire::Invoke>(&command.body)) size = invoke->input.size();
+    if (const auto* entry = std::get_if<wire::Entry>(&command.body)) size = entry->payload.size();
+    const auto* run = std::get_if<wire::CompleteRun>(&command.body);
+    const auto* result = run != nullptr ? std::get_if<wire::Value>(&run->result) : nullptr;
+    if (result != nullptr) size = result->content.size();
+    beyond += size - std::min(size, counted_whole);
+  }
+  return beyond / 16 * 15;
+>>>>>>> 0dc63b7d (processor: count large payloads less towards the next checkpoint)
 }
 
 }  // namespace
@@ -424,9 +444,10 @@ Result<void> Partition::apply_one(Lsn lsn, const wire::Record& record, std::size
   if (!record.commands.empty()) last_change_ = lsn;
   const bool is_first = !dirty_since_;
   const std::uint64_t told = log_bytes_ / dirtier_by;
-  log_bytes_ += bytes;
+  const std::size_t discount = std::min(bytes, discounted_bytes(record));
+  log_bytes_ += bytes - discount;
   if (is_first) dirty_since_ = world_.clock.steady();
-  if (options_.became_dirty && (is_first || log_bytes_ / dirtier_by > told)) {
+  if (options_.became_dirty && (is_first || discount > 0 || log_bytes_ / dirtier_by > told)) {
     options_.became_dirty();
   }
   const bool read = world_.trace.wants(io::Level::debug);
