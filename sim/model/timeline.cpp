@@ -7,6 +7,7 @@
 #include "engine/base/bytes.h"
 #include "engine/tables/keys.h"
 #include "engine/tables/lock.h"
+#include "engine/tables/payloads.h"
 #include "engine/tables/rows.h"
 
 namespace perdure::sim {
@@ -103,7 +104,12 @@ void Timeline::follow_changes(const CommittedRecord& committed) {
       Generation& generation = invocation.generations.back();
       generation.journal.resize(stored->first);
       std::string_view frames = stored->frames;
-      while (const auto frame = wire::next_frame(frames)) {
+      while (auto frame = wire::next_frame(frames)) {
+        // The row of a large Output is gone only if the invocation has ended, and is not replayed.
+        const auto number = tables::referenced_payload(*frame);
+        const std::string* payload =
+            number ? row_at(committed, tables::payload_key(*number)) : nullptr;
+        if (payload != nullptr) frame->payload = *payload;
         generation.journal.push_back({frame->header.type, payload_hash(frame->payload)});
         if (wire::is_command(frame->header.type)) ++generation.commands;
       }
