@@ -24,7 +24,6 @@ Error elsewhere() {
 
 bool empty(const tables::Reads& reads) { return reads.keys.empty() && reads.ranges.empty(); }
 
-<<<<<<< HEAD
 // Most invocations begin and end between two checkpoints. Without what they leave in memory, the
 // rows of running invocations stay close together, and in the CPU's cache.
 void forget_completed(tables::Store& store, const Changes& changes) {
@@ -34,7 +33,8 @@ void forget_completed(tables::Store& store, const Changes& changes) {
     store.forget_absent(tables::live_key(completed->id));
     store.forget_absent(tables::journal_tail_key(completed->id));
   }
-=======
+}
+
 // The bytes of a record's payloads that do not count towards the next checkpoint. The limit on the
 // log behind a checkpoint bounds the time of a replay, and replay only copies a large payload. It
 // therefore counts a sixteenth after its first KiB. Checkpoints would otherwise follow each other
@@ -52,7 +52,6 @@ std::size_t discounted_bytes(const wire::Record& record) {
     beyond += size - std::min(size, counted_whole);
   }
   return beyond / 16 * 15;
->>>>>>> 0dc63b7d (processor: count large payloads less towards the next checkpoint)
 }
 
 }  // namespace
@@ -439,6 +438,7 @@ Result<void> Partition::apply_one(Lsn lsn, const wire::Record& record, std::size
   CHECK(lsn == applied_.next());
   TRY_VOID(make_ready(record, ahead));
   changes_.clear();
+  const std::size_t rows_before = store_.active_bytes();
   TRY_VOID(apply(lsn, record, owner_, store_, changes_));
   applied_ = lsn;
   if (!record.commands.empty()) last_change_ = lsn;
@@ -446,8 +446,10 @@ Result<void> Partition::apply_one(Lsn lsn, const wire::Record& record, std::size
   const std::uint64_t told = log_bytes_ / dirtier_by;
   const std::size_t discount = std::min(bytes, discounted_bytes(record));
   log_bytes_ += bytes - discount;
+  const bool rows_grew =
+      discount > 0 && store_.active_bytes() / dirtier_by > rows_before / dirtier_by;
   if (is_first) dirty_since_ = world_.clock.steady();
-  if (options_.became_dirty && (is_first || discount > 0 || log_bytes_ / dirtier_by > told)) {
+  if (options_.became_dirty && (is_first || rows_grew || log_bytes_ / dirtier_by > told)) {
     options_.became_dirty();
   }
   const bool read = world_.trace.wants(io::Level::debug);
