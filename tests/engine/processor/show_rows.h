@@ -7,6 +7,7 @@
 
 #include "engine/base/match.h"
 #include "engine/processor/changes.h"
+#include "engine/tables/index.h"
 #include "engine/tables/lock.h"
 #include "engine/tables/payloads.h"
 #include "engine/tables/rows.h"
@@ -94,6 +95,7 @@ class RowText {
       case Kind::kept: return "kept " + bucketed(key);
       case Kind::long_kept: return "long-kept " + bucketed(key);
     }
+    if (kind == tables::index_tail_kind) return "index tail";
     if (kind == tables::payload_kind)
       return "payload " + std::to_string(tables::payload_number_in(key));
     if (kind == tables::payload_expiry_kind) {
