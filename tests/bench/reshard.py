@@ -61,7 +61,8 @@ def main() -> int:
     os.makedirs(DATA, exist_ok=True)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that the server is stopped
     expected = os.path.join(DATA, "expected")
-    server = LoggingServer("perdure", env={"PERDURE_SHARDS": str(args.shards[0])} | (NO_CHECKPOINTS if args.backlog else {}))
+    env = {"PERDURE_SHARDS": str(args.shards[0])} | (NO_CHECKPOINTS if args.backlog else {})
+    server = LoggingServer("perdure", env=env)
     with alone_on_the_machine(), service():
         try:
             server.start()

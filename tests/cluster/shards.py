@@ -5,6 +5,7 @@
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -27,7 +28,13 @@ def output(*command, **options):
     return subprocess.run(command, capture_output=True, text=True, check=True, **options).stdout
 
 
+def scrub_count(client, name):
+    found = re.search(rf"^perdure_scrub_{name}_total (\d+)$", client.succeed("node", "GET", "/metrics"), re.MULTILINE)
+    return int(found[1]) if found else 0
+
+
 def make_node(binary, folder, number):
+    os.makedirs(folder, exist_ok=True)
     node = Node(binary, folder, number)
     node.partitions = PARTITIONS
     return node
@@ -46,24 +53,38 @@ def restart(node, shards):
 def single_server(binary, folder):
     node = make_node(binary, folder, 1)
     client = Client([node])
-    configure([node])
+    bucket = f"file://{folder}/bucket"
+    configure([node], "--snapshot-destination", bucket, "--scrub-every", "500ms", "--checkpoint-every", "2s")
     with Endpoint("old") as endpoint, killed_afterwards([node]):
         node.start()
         register(client, endpoint)
-        batches = {}
-        for batch, next_shards in (("one", 3), ("three", 2)):
-            now_ms = int(time.time() * 1000)
-            batches[batch] = workload.begin(client, batch, now_ms, now_ms + 8000)
-            if batch == "one":
-                shutil.copy(pathlib.Path(node.folder, "storage-marker"), folder)
-            restart(node, next_shards)
-            yield f"shards of the partitions, of {next_shards}", shards_of_partitions(node), spread_over(node)
-            yield f"streams of {next_shards} shards", streams(node), next_shards
-        endpoint.era = "new"
-        for batch, ids in batches.items():
-            for what, actual, expected in workload.finish(client, batch, ids):
-                yield f"{batch}: {what}", actual, expected
+        now_ms = int(time.time() * 1000)
+        ids = workload.begin(client, "first", now_ms, now_ms + 8000)
         node.kill()
+        shutil.copy(pathlib.Path(node.folder, "storage-marker"), folder)
+        endpoint.era = "new"
+        items = ["first"]
+        for shards in (3, 2):
+            restart(node, shards)
+            yield f"shards of the partitions, of {shards}", shards_of_partitions(node), spread_over(node)
+            yield f"streams of {shards} shards", streams(node), shards
+            items.append(f"on {shards}")
+            yield f"state on {shards} shards", client.call("/List/shared/append", items[-1]), items
+        yield from workload.finish(client, "first", ids)
+        wait_until(lambda: scrub_count(client, "passes") >= node.shards, 30, "the scrubber has read the new streams")
+        yield "corruptions that the scrubber found", scrub_count(client, "corruptions"), 0
+        output(binary, "backup", "create", "--node", f"127.0.0.1:{node.ports['node']}")
+        node.kill()
+
+        recovered, restored = (make_node(binary, os.path.join(folder, name), 1) for name in ("recovered", "restored"))
+        output(binary, "cluster", "recover", "--from", node.folder, "--data-dir", recovered.folder)
+        configure([recovered])
+        configure([restored], "--restore-from", bucket)
+        for name, copy in (("recovered", recovered), ("restored", restored)):
+            with killed_afterwards([copy]):
+                restart(copy, 3)
+                yield f"shards of the {name} copy", shards_of_partitions(copy), spread_over(copy)
+                yield f"state of the {name} copy", Client([copy]).call("/List/shared/read", "items"), items
 
         described = json.loads(output(binary, "log", "describe", "--data-dir", node.folder, "--json"))
         yield "streams in the offline tools", [each["stream"] for each in described["streams"]], [4, 5]

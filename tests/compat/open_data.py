@@ -58,7 +58,7 @@ def checks(nodes, contents, endpoint):
     if len(nodes) == 1:
         yield from shard_checks(nodes)
     else:  # The nodes of a cluster keep their shards until all have been upgraded.
-        yield "nodes that changed their shards", [node.number for node in nodes if log_says(node, "reshard.copying")], []
+        yield "nodes that copied their log", [node.number for node in nodes if log_says(node, "reshard.copying")], []
     client.succeed("admin", "PATCH", f"/deployments/{contents['deployment']}",
                    {"uri": endpoint.url, "use_http_11": True})
     for batch, ids in contents["batches"].items():
