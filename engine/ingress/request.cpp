@@ -29,6 +29,7 @@ constexpr std::string_view idempotency_key_header = "idempotency-key";
 constexpr std::size_t small_body_bytes = 64 << 10;
 // A large body is copied so many times on its way to the handler and back.
 constexpr std::uint64_t body_copies = 8;
+constexpr std::size_t unreserved_body_bytes = 2 << 10;  // The limit on requests covers these.
 constexpr const char* memory_is_short = "the server is short of memory, retry later";
 constexpr std::size_t target_bytes_max = 1 << 20;  // JSON that we read takes many times its size
 
@@ -83,6 +84,14 @@ bool is_worth_retrying(Code code) {
 // After these nothing of the submission can be in the log.
 bool is_surely_refused(Code code) {
   return code == Code::retry_later || code == Code::retry_elsewhere || code == Code::full;
+}
+
+// A body that has just begun is refused at half the limit, and one that is complete at all of it.
+// With one limit for all, many large bodies would displace each other and none would be finished.
+std::size_t bodies_limit(const Options& options, std::size_t arrived, std::size_t announced) {
+  if (arrived >= announced) return options.bodies_bytes_max;
+  const std::size_t half = options.bodies_bytes_max / 2;
+  return half + half * arrived / announced;
 }
 
 bool is_overload(const Error& error) { return error.detail == overloaded().detail; }
@@ -552,9 +561,10 @@ std::variant<Request::Body, std::optional<Reply>> Request::read_body(std::size_t
 bool Request::hold_body(std::size_t more_bytes) {
   body_bytes_ += more_bytes;
   bodies_bytes_ += more_bytes;
-  if (body_bytes_ <= small_body_bytes) return true;
-  if (bodies_bytes_ > options_.bodies_bytes_max) return false;
-  if (needs_.memory == nullptr) return true;
+  const std::size_t announced = io::announced_bytes(request_);
+  const bool is_large = std::max(body_bytes_, announced) > small_body_bytes;
+  if (is_large && bodies_bytes_ > bodies_limit(options_, body_bytes_, announced)) return false;
+  if (body_bytes_ <= unreserved_body_bytes || needs_.memory == nullptr) return true;
   const std::uint64_t wanted = body_bytes_ * body_copies;
   if (!needs_.memory->reserve(wanted - reserved_bytes_)) return false;
   reserved_bytes_ = wanted;
@@ -566,7 +576,12 @@ void Request::body_is_gone() {
   if (reserved_bytes_ > 0) needs_.memory->release(std::exchange(reserved_bytes_, 0));
 }
 
-bool Request::is_memory_short() const { return needs_.memory && needs_.memory->is_short(); }
+// While any memory is left, one request at a time gets through. Otherwise a server whose caches and
+// fragments alone make memory short would serve nothing.
+bool Request::is_memory_short() const {
+  if (!needs_.memory || !needs_.memory->is_short()) return false;
+  return bodies_bytes_ > 0 || !needs_.memory->reserve(0);
+}
 
 Reply Request::shed(std::string message) const {
   needs_.trace.count("ingress.requests.shed");

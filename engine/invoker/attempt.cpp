@@ -8,6 +8,7 @@
 #include "engine/invoker/versions.h"
 #include "engine/io/clock.h"
 #include "engine/io/delay_point.h"
+#include "engine/io/memory.h"
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
 
@@ -37,6 +38,15 @@ std::uint64_t bytes_in(const Replay& replay) {
 constexpr std::size_t server_name_bytes_max = 100;
 constexpr std::uint64_t some_state_bytes = 32;
 constexpr std::uint64_t small_message_bytes = 64 << 10;
+
+// Gives checkpoints and responses time to free memory before more of a large message is read. The
+// wait ends at `until`, because finishing the invocation may be what frees it.
+void wait_while_memory_is_short(io::Memory* memory, io::Fibers& fibers, Instant until) {
+  constexpr Duration pause = std::chrono::milliseconds(5);
+  while (memory && memory->is_short() && fibers.now() < until) {
+    if (!fibers.sleep_until(fibers.now() + pause)) return;
+  }
+}
 
 }  // namespace
 
@@ -235,7 +245,15 @@ ConversationEnd Attempt::converse() {
     live_->last_server = server->substr(0, server_name_bytes_max);
   }
   if (auto refused = judge(*head, version_, shared_.world.clock.wall())) return std::move(*refused);
+  constexpr Duration memory_wait_max = std::chrono::seconds(2);  // for one message
+  Instant memory_wait_ends = io::never;
   while (true) {
+    if (incoming_bytes_ > small_message_bytes) {
+      memory_wait_ends = std::min(memory_wait_ends, now() + memory_wait_max);
+      wait_while_memory_is_short(shared_.options.memory, shared_.world.fibers, memory_wait_ends);
+    } else {
+      memory_wait_ends = io::never;
+    }
     Result<std::string> piece =
         patiently([this](Instant deadline) { return call_->read(deadline); });
     if (!live_) return HandlerDone();

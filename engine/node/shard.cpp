@@ -36,7 +36,7 @@ invoker::Options invoker_options(const Options& options) {
           .additional_headers = {{"x-restate-cluster-name", options.cluster_name}},
           .defaults = options.invocation_defaults,
           .readers_max = std::clamp<std::size_t>(readers, 2, invoker::Options().readers_max),
-          .incoming_bytes_max = options.budgets.attempts_bytes,
+          .incoming_bytes_max = options.budgets.attempts_bytes / 2,
           .memory = options.memory};
 }
 
@@ -96,6 +96,15 @@ void open_partitions(Shard::Rooms& r) {
   r.reads->serve();
 }
 
+// While memory is short but not used up, invocations get through one at a time, as at the ingress.
+bool is_overloaded(Shard::Rooms& r, bool is_send) {
+  const std::size_t backlog = r.handlers->backlog();
+  if (is_backlog_full(r.options.budgets, backlog, is_send)) return true;
+  if (r.world.trace.rarely("node.overloaded")) return true;
+  io::Memory* const memory = r.options.memory;
+  return memory && memory->is_short() && (backlog > 0 || !memory->reserve(0));
+}
+
 // The partitions that are here: from now on they follow and lead.
 Result<void> open_replicas(Shard::Rooms& r) {
   r.checkpointer = std::make_unique<replica::Checkpointer>(
@@ -108,11 +117,7 @@ Result<void> open_replicas(Shard::Rooms& r) {
   r.handlers = std::make_unique<InvokerHandlers>(*r.invoker, *r.checkpointer, r.telemetry.get());
   r.handlers->set_paused(r.state->is_paused());
   r.state->on_change([&r] { r.handlers->set_paused(r.state->is_paused()); });
-  r.partitions.refuse_when([&r](bool is_send) {
-    return is_backlog_full(r.options.budgets, r.handlers->backlog(), is_send) ||
-           (r.options.memory && r.options.memory->is_short()) ||
-           r.world.trace.rarely("node.overloaded");
-  });
+  r.partitions.refuse_when([&r](bool is_send) { return is_overloaded(r, is_send); });
   TRY_VOID(open_archiver(r));
   replica::ReplicaOptions options = r.options;
   options.bounds = within_budget(options.bounds, r.options.budgets,

@@ -9,6 +9,7 @@ import contextlib
 import os
 import pathlib
 import shlex
+import signal
 import sys
 import tempfile
 import time
@@ -110,8 +111,15 @@ def overload_run(options: argparse.Namespace) -> bool:
             note(f"{in_flight} times {work} of {size} bytes over {connections} HTTP/2 connections: "
                  f"{result['ok_total']} answered, refused {result['errors_by_status']}, peak {peak // MIB} MiB",
                  peak <= options.mib * MIB and result["ok_total"] > 0 and result["wrong"] == 0)
+            overload.reset_peak(node.process.pid)
         asyncio.run(overload.overload(node, options.mib * MIB, options.scale, note))
     return not failures
+
+
+def exit_once(*_: object) -> None:
+    """Unwinds, so that the server and its cgroup are removed. A second signal must not interrupt that."""
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    sys.exit(1)
 
 
 def main() -> int:
@@ -124,6 +132,7 @@ def main() -> int:
     parser.add_argument("--idempotency", action="store_true", help="long: give each request an idempotency key")
     parser.add_argument("--scale", type=int, default=3, help="overload: how long each kind lasts, from 1 on")
     options = parser.parse_args()
+    signal.signal(signal.SIGTERM, exit_once)
     return 0 if (long_run if options.run == "long" else overload_run)(options) else 1
 
 

@@ -47,7 +47,9 @@ class Handlers:
         self.released = asyncio.Event()
 
     async def serve(self, reader, writer):
-        with contextlib.closing(writer), contextlib.suppress(OSError, EOFError, ValueError, asyncio.CancelledError):
+        # RuntimeError: the event loop has ended while the server still held the connection.
+        ends = (OSError, EOFError, ValueError, RuntimeError, asyncio.CancelledError)
+        with contextlib.suppress(*ends), contextlib.closing(writer):
             while True:
                 line, body = await read_message(reader)
                 kind, answer = await self.answer(line.split()[1].rsplit("/", 1)[-1], body)
@@ -102,6 +104,10 @@ class Clients:
             and set(self.statuses) <= {0, 200, 202, 429}
 
 
+def reset_peak(pid):
+    pathlib.Path(f"/proc/{pid}/clear_refs").write_text("5")
+
+
 def peak_bytes(pid):
     return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) << 10
 
@@ -129,6 +135,7 @@ async def overload(node, memory, scale, note):
         peak = peak_bytes(node.process.pid)
         note(f"{what}: statuses {dict(clients.statuses)}, peak {peak // MIB} MiB, "
              f"the largest request works afterwards: {recovered}", holds and recovered and peak <= memory)
+        reset_peak(node.process.pid)
 
     clients = Clients(node)
     for _ in range(scale):
@@ -153,6 +160,8 @@ async def overload(node, memory, scale, note):
     await clients.many(64, "held/send", NOISE[:2000], requests=100_000)
     handlers.released.set()
     await check("a backlog of sends is limited", clients, clients.were_shed())
+    await asyncio.to_thread(node.kill)
+    await asyncio.sleep(0.1)  # The handlers see their connections end.
 
 
 def start(binary, folder, arguments):

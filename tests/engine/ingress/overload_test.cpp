@@ -43,8 +43,23 @@ struct Overload : testing::Test {
                            {}};
 };
 
-TEST_F(Overload, ShortMemoryRefusesCallsButNotHealthChecks) {
+TEST_F(Overload, ShortMemoryLetsOneCallThroughAtATime) {
   memory.short_now = true;
+  PretendExchange first(
+      {.method = "POST", .target = "/G/echo", .headers = {{"content-type", "application/json"}}},
+      {"1"});
+  partitions.errors = {Code::retry_later};
+  bench.loop.scheduler.spawn_root("first", [&] { ingress.serve(first); });
+  bench.loop.run_for(std::chrono::milliseconds(1));
+  EXPECT_EQ(call(), 429);
+  bench.loop.run_for(std::chrono::seconds(1));
+  EXPECT_EQ(first.reply.status, 200);
+  EXPECT_EQ(call(), 200);
+}
+
+TEST_F(Overload, UsedUpMemoryRefusesCallsButNotHealthChecks) {
+  memory.short_now = true;
+  memory.reserved = memory.reservable + 1;
   EXPECT_EQ(call(), 429);
   EXPECT_EQ(partitions.submissions, 0);
   EXPECT_EQ(status_of("GET", "/restate/health", {}), 200);
@@ -61,6 +76,30 @@ TEST_F(Overload, ALargeBodyNeedsMemoryForItsCopiesAndGivesItBack) {
   EXPECT_EQ(memory.reserved, 0U);
   memory.reservable = 0;
   EXPECT_EQ(call(), 200);
+}
+
+TEST_F(Overload, ABodyThatHasJustBegunIsRefusedBeforeOneThatIsNearlyComplete) {
+  bench.options.bodies_bytes_max = 1'000'000;
+  ingress::Ingress limited = bench.ingress();
+  const auto request = [](const char* length) {
+    return io::Request{
+        .method = "POST",
+        .target = "/G/echo",
+        .headers = {{"content-type", "application/json"}, {"content-length", length}}};
+  };
+  PretendExchange waiting(request("600000"), {std::string(600'000, '1')});
+  bench.partitions.errors = {Code::retry_later};
+  bench.loop.scheduler.spawn_root("waiting", [&] { limited.serve(waiting); });
+  bench.loop.run_for(std::chrono::milliseconds(1));
+  const auto status_after = [&](std::size_t first_bytes) {
+    PretendExchange exchange(request("200000"), {std::string(first_bytes, '1'),
+                                                 std::string(200'000 - first_bytes, '1')});
+    EXPECT_TRUE(bench.loop.run([&] { limited.serve(exchange); }));
+    return exchange.reply.status;
+  };
+  EXPECT_EQ(status_after(1000), 429);
+  EXPECT_EQ(status_after(190'000), 200);
+  bench.loop.run_for(std::chrono::seconds(1));
 }
 
 TEST_F(Overload, ALeadersRefusalIsPassedOnAtOnce) {
