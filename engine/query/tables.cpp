@@ -90,8 +90,8 @@ While the clocks of the nodes disagree, a scan may still show a result that one 
 
 | limit | when exceeded |
 |---|---|
-| 8 concurrent queries per node | status 429 |
-| 64 MiB per result; 128 MiB of values held by aggregates such as `string_agg` | status 413 |
+| 8 concurrent queries per node, or at least 4 with little `--memory` | status 429 |
+| 64 MiB per result; 128 MiB of values held by aggregates such as `string_agg`; less with a `--memory` below 7 GiB | status 413 |
 | 2 minutes per query | status 503 |
 | 100 queries in a statement; 100 levels of nesting, of which a subquery takes five | SQL error |
 | 1,000 bytes for the shorter of two strings in `LIKE`, `instr`, `replace`, `trim` and similar | SQL error |
