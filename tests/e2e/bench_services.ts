@@ -79,7 +79,7 @@ const objects = restate.object({
       for (let entry = 0; entry < entries; entry++) ctx.set(`entry-${entry}`, text.slice(boundary(entry), boundary(entry + 1)));
       return entries;
     },
-    touch: async (ctx: ObjectContext, _stateBytes: number) => await add(ctx, 1),
+    touch: async (ctx: ObjectContext) => await add(ctx, 1),
     rewrite: async (ctx: ObjectContext, stateBytes: number) => {
       const text = (await ctx.get<string>("entry-0")) ?? "";
       check(text.length + '""'.length === stateBytes, "size of the state");

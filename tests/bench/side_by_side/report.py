@@ -165,7 +165,7 @@ def failures(results: dict) -> list[str]:
         f"{run['server']}, `{run['cell']}`: {problems(run)} errors, "
         f"{run['measured']} responses measured. {first_problem(run)}"
         for run in results["runs"]
-        if problems(run) or not run["measured"]
+        if problems(run) or not run["ok_total" if results["short"] else "measured"]
     ]
 
 

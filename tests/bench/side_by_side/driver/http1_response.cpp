@@ -1,7 +1,7 @@
 #include "http1_response.h"
 
-#include <strings.h>
-
+#include <algorithm>
+#include <cctype>
 #include <charconv>
 
 namespace bench {
@@ -16,7 +16,8 @@ bool read_number(std::string_view text, Number& number, int base = 10) {
 }
 
 bool has_name(std::string_view line, std::string_view name) {
-  return line.size() >= name.size() && strncasecmp(line.data(), name.data(), name.size()) == 0;
+  const auto lower = [](unsigned char letter) { return std::tolower(letter); };
+  return std::ranges::equal(line.substr(0, name.size()), name, {}, lower);
 }
 
 }  // namespace

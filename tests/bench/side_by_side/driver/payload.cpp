@@ -26,7 +26,8 @@ std::vector<std::string> vocabulary(std::size_t words) {
   constexpr std::string_view letters =
       "eeeeeeeeeeeetttttttttaaaaaaaaoooooooiiiiiiinnnnnnnsssssshhhhhhrrrrrrddddllllcccuuummwwffggyy"
       "ppbvk";
-  std::mt19937_64 random(1);  // The same words in every run, so that runs compress alike.
+  // NOLINTNEXTLINE(bugprone-random-generator-seed): with the same words, all runs compress alike.
+  std::mt19937_64 random(1);
   std::vector<std::string> all(words);
   for (std::size_t rank = 0; rank < words; ++rank) {
     const auto shortest = static_cast<std::size_t>(2 + std::log2(rank + 1) / 3);
