@@ -95,19 +95,31 @@ Result<void> Core::drop_files(Handle family, const io::Run& run) {
 // --- export and import -------------------------------------------------------------------
 
 // The spans of files that hold range tombstones.
+//
+// A tombstone with sequence number 0 deletes nothing. Nearly all data is in files with that number,
+// and reading their properties for each export would open all of them. Small ones are still
+// examined, so that a file of nothing but such tombstones is compacted away.
 Result<std::vector<std::pair<std::string, std::string>>> Core::tombstone_spans(Handle family) {
-  rocksdb::TablePropertiesCollection properties;
-  const Status status = db_->GetPropertiesOfAllTables(family, &properties);
-  if (!status.ok()) return std::unexpected(error_of(status, "cannot read SST file properties"));
-  rocksdb::ColumnFamilyMetaData files;
-  db_->GetColumnFamilyMetaData(family, &files);
-  std::vector<std::pair<std::string, std::string>> spans;
-  for (const rocksdb::LevelMetaData& level : files.levels) {
+  rocksdb::ColumnFamilyMetaData metadata;
+  db_->GetColumnFamilyMetaData(family, &metadata);
+  std::vector<const rocksdb::SstFileMetaData*> files;
+  std::vector<rocksdb::Range> ranges;
+  for (const rocksdb::LevelMetaData& level : metadata.levels) {
     for (const rocksdb::SstFileMetaData& file : level.files) {
-      const auto found = properties.find(file.db_path + file.name);
-      if (found == properties.end() || found->second->num_range_deletions == 0) continue;
-      spans.emplace_back(file.smallestkey, file.largestkey);
+      if (file.largest_seqno == 0 && file.size >= options_.file_bytes / 16) continue;
+      files.push_back(&file);
+      ranges.emplace_back(file.smallestkey, file.smallestkey);
     }
+  }
+  rocksdb::TablePropertiesCollection properties;
+  const Status status =
+      db_->GetPropertiesOfTablesInRange(family, ranges.data(), ranges.size(), &properties);
+  if (!status.ok()) return std::unexpected(error_of(status, "cannot read SST file properties"));
+  std::vector<std::pair<std::string, std::string>> spans;
+  for (const rocksdb::SstFileMetaData* file : files) {
+    const auto found = properties.find(file->db_path + file->name);
+    if (found == properties.end() || found->second->num_range_deletions == 0) continue;
+    spans.emplace_back(file->smallestkey, file->largestkey);
   }
   return spans;
 }
