@@ -521,7 +521,8 @@ std::vector<Option> storage_options() {
           1 << 20, 1 << 30, [](Settings& s) -> auto& { return s.node.segment_bytes; }),
       bytes<std::uint64_t>({"checkpoint-log-bytes",
                             "Start a checkpoint when a shard has this much log that is not yet "
-                            "checkpointed. This limits the replay after a crash."},
+                            "checkpointed. This limits the replay after a crash. A large payload "
+                            "counts a sixteenth of its size."},
                            1 << 20, 1ULL << 40,
                            [](Settings& s) -> auto& { return s.node.checkpoint_log_bytes; }),
       bytes<std::uint64_t>({"dirty-bytes-max",

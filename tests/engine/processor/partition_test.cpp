@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "engine/tables/payloads.h"
 #include "tests/engine/processor/partition_node.h"
 
 namespace perdure::processor {
@@ -435,6 +436,38 @@ TEST(Partition, WhatHasExpiredIsSweptByTheHour) {
     ASSERT_TRUE(scan);
     EXPECT_TRUE((*scan)->next(1000)->empty());
   }));
+  node.stop();
+}
+
+TEST(Partition, LargePayloadsAreSweptWithTheirHourAndNoOthers) {
+  PartitionNode node;
+  node.start();
+  const auto input_of = [](std::uint64_t n) { return std::string(3000, 'x') + std::to_string(n); };
+  const auto is_kept_long = [](std::uint64_t n) { return n == 15 || n == 17; };
+  const auto payload_rows = [&] {
+    const tables::KeyRange range = tables::all_of(tables::payload_kind);
+    return node.store(0).scan(range.from, range.to).value()->next(1 << 20)->size();
+  };
+  ASSERT_TRUE(node.run([&] {
+    ASSERT_TRUE(node.all[0]->lead(Epoch(1), wire::release_5));
+    for (std::uint64_t n = 1; n <= 30; ++n) {
+      wire::Record record = PartitionNode::invoke(id_at(0, n), "Echo", input_of(n));
+      auto& retention = std::get<wire::Invoke>(record.commands[0].body).retention;
+      if (is_kept_long(n)) retention.completion = std::chrono::hours(8);
+      ASSERT_TRUE(node.submit(0, record));
+      EXPECT_EQ(node.outcome(0, id_at(0, n)), input_of(n));
+    }
+    EXPECT_EQ(payload_rows(), 60u);
+    ASSERT_TRUE(node.all[0]->checkpoint());
+  }));
+  node.node.loop->run_for(std::chrono::hours(4));
+  ASSERT_TRUE(node.run([&] {
+    EXPECT_EQ(payload_rows(), 2u);
+    EXPECT_EQ(node.outcome(0, id_at(0, 15)), input_of(15));
+    EXPECT_EQ(node.outcome(0, id_at(0, 17)), input_of(17));
+  }));
+  node.node.loop->run_for(std::chrono::hours(7));
+  ASSERT_TRUE(node.run([&] { EXPECT_EQ(payload_rows(), 0u); }));
   node.stop();
 }
 
