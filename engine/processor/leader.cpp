@@ -1,5 +1,6 @@
 #include "engine/processor/leader.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/base/match.h"
@@ -11,6 +12,10 @@ namespace perdure::processor {
 namespace {
 
 constexpr Duration busy_pause = std::chrono::milliseconds(10);
+// Partitions take over together, at a start or a failover. A long scan of the live rows would take
+// the CPU and the disk threads from those that do not serve yet, so it pauses once.
+constexpr std::size_t scanned_before_pause_bytes = 32 << 10;
+constexpr Duration long_scan_pause = std::chrono::milliseconds(500);
 
 }  // namespace
 
@@ -57,19 +62,30 @@ Result<void> Leader::derive() {
   TRY_VOID(start_likely_running());
   const tables::KeyRange all = tables::all_of(tables::Kind::live);
   std::string from = all.from;
+  std::size_t scanned = 0;
+  bool paused = false;
   while (true) {
+    Duration pause = busy_pause;
     touched_.emplace();
     auto scan = store_.scan(from, all.to);
     if (!scan && scan.error().code != Code::retry_later) return std::unexpected(scan.error());
     while (scan) {
-      auto rows = (*scan)->next(bounds_.scan_bytes);
+      auto rows = (*scan)->next(paused ? bounds_.scan_bytes
+                                       : std::min(bounds_.scan_bytes, scanned_before_pause_bytes));
       if (!rows && rows.error().code != Code::retry_later) return std::unexpected(rows.error());
       if (!rows) break;
       if (rows->empty()) return touched_.reset(), Result<void>();
       TRY_VOID(start_running(*rows));
       from = rows->back().first + '\0';
+      for (const auto& [key, value] : *rows) scanned += key.size() + value.size();
+      if (paused || scanned < scanned_before_pause_bytes) continue;
+      paused = true;
+      pause = long_scan_pause;
+      break;
     }
-    TRY_VOID(world_.fibers.sleep_until(world_.fibers.now() + busy_pause));
+    if (scan) scan->reset();
+    touched_.reset();
+    TRY_VOID(world_.fibers.sleep_until(world_.fibers.now() + pause));
   }
 }
 
