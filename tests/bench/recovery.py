@@ -16,6 +16,7 @@ import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent / "side_by_side"))
+from machine import peak_mb
 from servers import DATA, Server, alone_on_the_machine, begin_load, load, running
 
 IN_FLIGHT = 256
@@ -61,13 +62,14 @@ def measure(kind: str, args: argparse.Namespace) -> bool:
         empty = disk_megabytes(server.folder)
         fill(server, "schedule", args.timers)
         fill(server, "add", args.requests, keys=args.keys, dump_expected=expected)
+        peak = peak_mb(server.process.pid)
         times = []
         for _ in range(args.restarts):
             kill_under_load(server)
             times.append(restart_milliseconds(server))
         found = load(server.address("ingress"), "readback", 64, expected=expected, seconds=RESTART_SECONDS_MAX)
-    print(f"{kind}: {empty:.0f} MB when empty; {args.requests} adds, {args.timers} timers, kill -9, first correct response "
-          f"after {statistics.median(times):.0f} ms ({min(times):.0f} to {max(times):.0f}), {found['readback_done']} keys "
+    print(f"{kind}: {empty:.0f} MB when empty; {args.requests} adds, {args.timers} timers, peak RSS {peak:.0f} MB; "
+          f"kill -9, first correct response after {statistics.median(times):.0f} ms ({min(times):.0f} to {max(times):.0f}), {found['readback_done']} keys "
           f"read back: {found['readback_bad']} wrong, {found['readback_lost']} lost", flush=True)
     return bool(found["readback_done"] > 0 and found["readback_bad"] == 0)
 
