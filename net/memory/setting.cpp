@@ -76,6 +76,25 @@ std::string why_memory_is_too_small(const Serve& serve, std::uint64_t total) {
                      bytes_as_text(memory_min_for_request(*request, shards)));
 }
 
+// A server that was given no `memory` may have been upgraded from a release that took the default
+// size in any container, so it keeps as much of that size as can work.
+MemoryOverrides with_largest_request(MemoryOverrides overrides, std::uint64_t total, Serve& serve) {
+  constexpr std::uint64_t step = 1 << 20;
+  if (serve.settings.memory_bytes || overrides.request_bytes_max) return overrides;
+  const std::uint32_t shards = serve.settings.process.shards;
+  const std::uint64_t usual = node::Options().request_bytes_max;
+  std::uint64_t bytes = usual;
+  while (bytes > step && memory_min_for_request(bytes, shards) > total) bytes -= step;
+  if (bytes < usual) {
+    serve.warnings.push_back(fmt::format(
+        "with {} of memory, 'request-bytes-max' is {}; its usual default of {} needs {}",
+        bytes_as_text(total), bytes_as_text(bytes), bytes_as_text(usual),
+        bytes_as_text(memory_min_for_request(usual, shards))));
+  }
+  overrides.request_bytes_max = bytes;
+  return overrides;
+}
+
 void adopt_memory_plan(Settings& settings, MemoryPlan plan) {
   settings.memory_bytes = plan.total_bytes;
   settings.node.request_bytes_max = plan.request_bytes_max;
@@ -137,8 +156,10 @@ Result<void> apply_memory(Serve& serve, AvailableMemory available) {
         bytes_as_text(total), available.is_cgroup_limit ? "cgroup allows" : "machine has",
         available.bytes >> 20));
   }
-  adopt_memory_plan(settings, divide_memory(std::max(total, memory_min_for_shards(shards)), shards,
-                                            memory_overrides_of(serve)));
+  const std::uint64_t divided = std::max(total, memory_min_for_shards(shards));
+  const MemoryOverrides overrides =
+      with_largest_request(memory_overrides_of(serve), divided, serve);
+  adopt_memory_plan(settings, divide_memory(divided, shards, overrides));
   if (settings.memory->shared_out_bytes() > settings.memory->total_bytes) {
     serve.warnings.push_back(fmt::format(
         "with the given 'dirty-bytes-max' or 'concurrent-*-max', the budgets add up to {}MiB, but "

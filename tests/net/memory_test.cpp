@@ -154,13 +154,20 @@ TEST(MemorySetting, ASmallCgroupLowersTheShardsAndNeverStopsTheStart) {
   const Serve fits = with({}, {.bytes = 160 * mib, .is_cgroup_limit = true}).value();
   EXPECT_EQ(fits.settings.memory_bytes, 160 * mib);
   EXPECT_EQ(fits.settings.process.shards, 4U);
-  EXPECT_EQ(fits.warnings, Words());
+  ASSERT_EQ(fits.warnings.size(), 1U);
+  EXPECT_TRUE(fits.warnings[0].contains("'request-bytes-max' is 4MiB"));
   const Serve tiny = with({}, {.bytes = 64 * mib, .is_cgroup_limit = true}).value();
   EXPECT_TRUE(tiny.warnings.at(0).contains("at least 128MiB"));
   const Serve large_requests =
       with({{"request-bytes-max", "32MiB"}}, {.bytes = 256 * mib, .is_cgroup_limit = true}).value();
   EXPECT_EQ(large_requests.settings.node.request_bytes_max, 32 * mib);
   EXPECT_TRUE(large_requests.warnings.at(0).contains("requests of 32MiB"));
+}
+
+TEST(MemorySetting, AnUpgradeInAGibibyteKeepsTheRequestSize) {
+  const Serve serve = with({}, {.bytes = gib, .is_cgroup_limit = true}).value();
+  EXPECT_EQ(serve.settings.node.request_bytes_max, node::Options().request_bytes_max);
+  EXPECT_EQ(serve.warnings, Words());
 }
 
 TEST(MemorySetting, OtherSettingsOverrideTheirShare) {
