@@ -32,8 +32,6 @@ class FailoverRun {
     const LoadedCluster::Shape shape = draw_settings();
     if (cluster_.form(shape) &&
         cluster_.experiment().chaos({.nodes = cluster_.fleet().names()}, milliseconds(0))) {
-      // A client's rate follows from this latency, and most records in flight are on one disk only.
-      cluster_.universe().weather.disk_sync = {sync_time_ / 2, sync_time_ / 2};
       for (std::uint64_t round = 0; round < rounds_ && run_round(round); ++round) {
       }
     }
@@ -61,7 +59,7 @@ class FailoverRun {
         setting("limit.checkpoint_log_bytes", dice.log_between(32 << 10, 8 << 20), 1);
     clients_ = setting("workload.clients", dice.log_between(8, 64), 1);
     rounds_ = setting("limit.failover_rounds", 2, 1);
-    sync_time_ = experiment.setting_ms("limit.sync_ms", milliseconds(dice.between(4, 16)));
+    sync_time_ = experiment.setting_ms("limit.sync_ms", milliseconds(dice.between(4, 10)));
     stall_ = experiment.setting_ms("limit.harmless_stall_ms", milliseconds(dice.between(0, 300)));
     bound_ = experiment.setting_ms("limit.failover_within_ms", milliseconds(1200));
     only_freezes_ = setting("limit.only_freezes", 0, 0) != 0;
@@ -76,9 +74,19 @@ class FailoverRun {
     Host& victim = dice.below(2) == 0 ? cluster_.metadata_leader() : any_host(dice);
     const bool led_metadata = &victim == &cluster_.metadata_leader();
     const auto failure = static_cast<Failure>(only_freezes_ ? 0 : dice.below(5) % 3);
+    // Slow syncs keep the rate low while every client has a request in flight.
+    faults::Latency& disk_sync = cluster_.universe().weather.disk_sync;
+    disk_sync = {sync_time_ / 2, sync_time_ / 2};
     cluster_.start_clients(clients_, &victim);
     if (round == 0 && !tolerates_a_stall(any_host(dice))) return false;
     if (!cluster_.run_for(milliseconds(dice.between(100, 400)))) return false;
+    // With fast disks the followers lag, and a takeover can begin before its node has suspected the
+    // victim. Such a rate is affordable only briefly.
+    if (dice.below(2) == 0) {
+      disk_sync = faults::Weather().disk_sync;
+      if (!cluster_.run_for(milliseconds(dice.between(20, 40)))) return false;
+      cluster_.set_think_time(milliseconds(100));
+    }
 
     // A takeover that is under way at the failure may be completed afterwards.
     if (cluster_.fleet().unformed().empty()) forbid_takeovers_by(victim);

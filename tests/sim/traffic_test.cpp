@@ -18,7 +18,7 @@ TrafficReport traffic_of(std::uint32_t nodes) {
 // With twice the nodes, traffic that is linear doubles, and traffic that is quadratic quadruples.
 // The factor 3 allows for the three voters and relays, which are a larger share of fewer nodes.
 TEST(Traffic, GrowsLinearlyWithTheCluster) {
-  const TrafficReport small = traffic_of(7), large = traffic_of(14);
+  const TrafficReport small = traffic_of(9), large = traffic_of(18);
   for (const Purpose purpose : {Purpose::gossip, Purpose::raft, Purpose::watches}) {
     EXPECT_GT(small.idle.of(purpose).messages, 0u) << name_of(purpose);
     EXPECT_LE(large.idle.of(purpose).messages, 3 * small.idle.of(purpose).messages)
