@@ -140,14 +140,15 @@ class FailoverRun {
   void forbid_takeovers_by(const Host& victim) {
     Universe& universe = cluster_.universe();
     const Nanos until = universe.loop.now() + nanos(outage + milliseconds(500));
-    universe.recorder.observe([&universe, &victim, until](const TraceEvent& event) {
-      if (event.name != "log.chains.extended" || event.at > until || event.host != victim.name())
-        return;
-      universe.loop.report(
-          {.check = "false-failover",
-           .subject = "return",
-           .detail = victim.name() + " returned and took a log back by an outdated placement"});
-    });
+    universe.recorder.watch(
+        [&universe, &victim, until](std::string_view host, std::string_view mark) {
+          if (mark != "log.chains.extended" || host != victim.name() || universe.loop.now() > until)
+            return;
+          universe.loop.report(
+              {.check = "false-failover",
+               .subject = "return",
+               .detail = victim.name() + " returned and took a log back by an outdated placement"});
+        });
   }
 
   Host& any_host(Dice& dice) {
