@@ -5,10 +5,13 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "engine/node/rooms.h"
 #include "sim/cluster/loaded_cluster.h"
+#include "sim/cluster/node_guest.h"
 
 namespace perdure::sim {
 namespace {
@@ -88,8 +91,7 @@ class FailoverRun {
       cluster_.set_think_time(milliseconds(100));
     }
 
-    // A takeover that is under way at the failure may be completed afterwards.
-    if (cluster_.fleet().unformed().empty()) forbid_takeovers_by(victim);
+    forbid_takeovers_by(victim);
     if (failure == Failure::freeze) {
       victim.pause(nanos(outage));
     } else {
@@ -136,19 +138,28 @@ class FailoverRun {
     return false;
   }
 
-  // The controller gives a node no partition in the first second after its return.
-  void forbid_takeovers_by(const Host& victim) {
+  // The victim loses its partitions, and is given none in the first second after its return.
+  void forbid_takeovers_by(Host& victim) {
+    std::set<std::uint64_t> led;
+    for (const node::Shard::Rooms* const shard : rooms_on(victim)) {
+      for (const auto& [id, replica] : shard->replicas->all()) {
+        if (replica->partition() != nullptr && replica->partition()->leads()) led.insert(id.raw());
+      }
+    }
     Universe& universe = cluster_.universe();
     const Nanos until = universe.loop.now() + nanos(outage + milliseconds(500));
-    universe.recorder.watch(
-        [&universe, &victim, until](std::string_view host, std::string_view mark) {
-          if (mark != "log.chains.extended" || host != victim.name() || universe.loop.now() > until)
-            return;
-          universe.loop.report(
-              {.check = "false-failover",
-               .subject = "return",
-               .detail = victim.name() + " returned and took a log back by an outdated placement"});
-        });
+    universe.recorder.observe([&universe, &victim, led, until](const TraceEvent& event) {
+      const bool tried_to_lead = event.name == "processor.leader.announced" ||
+                                 (event.name == "node.replica.delayed" &&
+                                  event.text("why").contains("already has a leader"));
+      if (event.at > until || !tried_to_lead) return;
+      if (event.host != victim.name() || !led.contains(event.number("partition"))) return;
+      universe.loop.report(
+          {.check = "false-failover",
+           .subject = "return",
+           .detail = fmt::format("{} returned and took partition {} back by an outdated placement",
+                                 victim.name(), event.number("partition"))});
+    });
   }
 
   Host& any_host(Dice& dice) {
