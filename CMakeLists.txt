@@ -59,7 +59,7 @@ room(engine/ops        ON engine/base engine/io engine/wire engine/rpc engine/ra
 room(engine/node       ON engine/base engine/io engine/wire engine/rpc engine/wal engine/log engine/tables engine/processor
                           engine/invoker engine/ingress engine/admin engine/membership engine/metadata engine/registry
                           engine/cluster engine/routing engine/reads engine/replica engine/backup engine/scrub engine/ops
-                          engine/jobs engine/console engine/telemetry engine/reshard)
+                          engine/jobs engine/console engine/telemetry engine/reshard engine/query)
 # floor 5: hosts, each ignorant of the other; what both need is in host.  Handlers in C++ know
 # the service protocol, not the engine; sdk/serve makes a program of them
 generate_build_info(build_info_source)

@@ -18,6 +18,8 @@ void lower_limit(Int& limit, std::uint64_t affordable, std::uint64_t least) {
 wal::Options within_budget(wal::Options options, const Budgets& budgets, std::size_t streams) {
   if (!budgets.log_bytes) return options;
   const std::uint64_t bytes = *budgets.log_bytes / std::max<std::size_t>(streams, 1);
+  constexpr std::uint64_t batch_bytes_min = 1 << 20;
+  lower_limit(options.batch_bytes_max, bytes / 12, batch_bytes_min);
   lower_limit(options.memory_bytes, bytes / 3, options.batch_bytes_max);
   lower_limit(options.unsynced_bytes_max, bytes / 3, std::uint64_t{2} * options.batch_bytes_max);
   lower_limit(options.read_windows, bytes / 4 / options.read_window_bytes, 2);

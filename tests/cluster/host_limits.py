@@ -214,8 +214,9 @@ def idle_connections(binary, folder):
         node.stop()
         node.shards, node.arguments = 2, ["--replication", "2", "--backup-interval", "1h"]
         node.start()
-        for setting in ("--replication", "--shards", "--backup-interval"):
+        for setting in ("--replication", "--backup-interval"):
             yield f"{setting} is reported as ineffective", log_says(node, "settings.warning", setting)
+        yield "--shards takes effect", log_says(node, "reshard.committed")
     finally:
         node.kill()
 
