@@ -99,14 +99,15 @@ Fleet::Fleet(Experiment& experiment, const FleetShape& shape, const node::Option
       return std::make_unique<CloseTrace>(universe, host, group, below);
     };
     const std::uint32_t upgraded_in = shape.upgraded_in.empty() ? 0 : shape.upgraded_in[i];
-    // Most upgrades begin two feature levels back, where the last release is.
-    const std::uint32_t levels_behind = upgraded_in > 0 && shape.upgraded_in[0] > 1 ? 2 : 1;
-    host.start([&universe, &host, own, closer, first = i == 0, upgraded_in, levels_behind,
+    // Most upgrades begin at the oldest release that is supported, and the others one level back.
+    const std::uint32_t old_features =
+        upgraded_in > 0 && shape.upgraded_in[0] > 1 ? wire::births : own.features - 1;
+    host.start([&universe, &host, own, closer, first = i == 0, upgraded_in, old_features,
                 changes = shape.restarts_change_settings,
                 prepare](std::span<const io::World> worlds) -> std::unique_ptr<Guest> {
       node::Options this_time = own;
       if (first && host.wipes() == 0) this_time.join.clear();  // its first disk makes the cluster
-      if (host.incarnation() < upgraded_in) this_time.features -= levels_behind;
+      if (host.incarnation() < upgraded_in) this_time.features = old_features;
       if (changes) change_settings(universe, host, this_time);
       if (prepare && !prepare(host, this_time)) return std::make_unique<Guest>();
       return node_guest(host, this_time, closer)(worlds);
