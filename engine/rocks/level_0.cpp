@@ -28,6 +28,7 @@ std::vector<std::string> level_0_merge_inputs(rocksdb::DB& db, rocksdb::ColumnFa
   }
   const std::vector<rocksdb::SstFileMetaData>& files = metadata.levels.front().files;
   std::vector<std::uint64_t> sizes;
+  sizes.reserve(files.size());
   for (const auto& file : files) sizes.push_back(file.size);
   std::vector<std::string> names;
   for (const auto& file : std::span(files).first(newest_files_to_merge(sizes, bytes_below))) {

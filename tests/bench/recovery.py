@@ -69,7 +69,8 @@ def measure(kind: str, args: argparse.Namespace) -> bool:
             times.append(restart_milliseconds(server))
         found = load(server.address("ingress"), "readback", 64, expected=expected, seconds=RESTART_SECONDS_MAX)
     print(f"{kind}: {empty:.0f} MB when empty; {args.requests} adds, {args.timers} timers, peak RSS {peak:.0f} MB; "
-          f"kill -9, first correct response after {statistics.median(times):.0f} ms ({min(times):.0f} to {max(times):.0f}), {found['readback_done']} keys "
+          f"kill -9, first correct response after {statistics.median(times):.0f} ms "
+          f"({min(times):.0f} to {max(times):.0f}), {found['readback_done']} keys "
           f"read back: {found['readback_bad']} wrong, {found['readback_lost']} lost", flush=True)
     return bool(found["readback_done"] > 0 and found["readback_bad"] == 0)
 
@@ -88,7 +89,8 @@ def main() -> int:
                         help="set an environment variable for the servers")
     parser.add_argument("--rounds", type=positive, default=1, help="how many times each server is set up (default: 1)")
     parser.add_argument("--restarts", type=positive, default=5, help="kills in each round (default: 5)")
-    parser.add_argument("--requests", type=positive, default=200_000, help="adds before the first kill (default: 200000)")
+    parser.add_argument("--requests", type=positive, default=200_000,
+                        help="adds before the first kill (default: 200000)")
     parser.add_argument("--keys", type=positive, default=10_000, help="objects that the adds go to (default: 10000)")
     parser.add_argument("--timers", type=int, default=0, help="invocations that are scheduled for later (default: 0)")
     args = parser.parse_args()

@@ -60,7 +60,9 @@ class FailingDisk final : public io::Disk {
  private:
   template <class Operation>
   auto call(Operation operation) -> decltype(operation()) {
-    if (countdown_ == 0 || --countdown_ > 0) return operation();
+    if (countdown_ == 0) return operation();
+    --countdown_;
+    if (countdown_ > 0) return operation();
     switch (fault_) {
       case Fault::without_effect: break;
       case Fault::after_effect: (void)operation(); break;

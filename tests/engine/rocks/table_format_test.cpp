@@ -22,6 +22,7 @@ class TableFormat : public testing::TestWithParam<bool> {
  protected:
   void ingest(std::size_t rows) {
     std::vector<std::string> keys;
+    keys.reserve(rows);
     for (std::size_t number = 0; number < rows; ++number) keys.push_back(key_of(number));
     io::Run run;
     for (const std::string& key : keys) run.changes.push_back({.key = key, .value = key});
