@@ -146,6 +146,13 @@ void check_what_is_kept(Experiment& experiment, const LogArena& arena) {
   const auto chains = arena.registers.chains;
   const Nanos looked = universe.loop.now() + nanos(2 * log_sweep_every + seconds(2));
   universe.run_until(looked, [] { return false; });
+  const auto holds_too_much = [&arena](const auto& node_and_stream) {
+    const auto& stream = node_and_stream.second;
+    return stream->disk_bytes() > 4 * stream->live_bytes() + 8 * arena.wal.segment_bytes;
+  };
+  // The last sweep may have just retired files, which the WAL keeps for reuse during a burst.
+  universe.run_until(looked + nanos(2 * arena.wal.burst_memory + seconds(1)),
+                     [&] { return std::ranges::none_of(arena.streams, holds_too_much); });
   const auto report = [&](std::string_view subject, NodeId node, std::string detail) {
     experiment.report({.check = "log-disk-kept",
                        .subject = std::string(subject),
@@ -161,8 +168,7 @@ void check_what_is_kept(Experiment& experiment, const LogArena& arena) {
           "loglet", node,
           fmt::format("loglet {} is still stored, but no chain refers to it", state.loglet.raw()));
     }
-    const std::uint64_t most = 4 * stream->live_bytes() + 8 * arena.wal.segment_bytes;
-    if (stream->disk_bytes() > most) {
+    if (holds_too_much(std::pair(node, stream))) {
       report("bytes", node,
              fmt::format("the WAL files hold {} bytes, of which only {} are live",
                          stream->disk_bytes(), stream->live_bytes()));
