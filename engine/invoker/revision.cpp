@@ -3,12 +3,16 @@
 #include <algorithm>
 #include <optional>
 
+#include "engine/wire/traffic_split.h"
+
 namespace perdure::invoker {
 
 const wire::Deployment* deployment_for(const wire::Replay& replay, const wire::Schema& schema) {
   if (replay.deployment) return schema.find_deployment(*replay.deployment);
   const wire::Service* service = schema.find_service(replay.target.service);
-  return service != nullptr ? schema.find_deployment(service->deployment) : nullptr;
+  if (service == nullptr) return nullptr;
+  return schema.find_deployment(
+      wire::choose_deployment(schema, *service, replay.id, replay.target));
 }
 
 Revision::Revision(const wire::Target& target, const wire::Schema& schema,

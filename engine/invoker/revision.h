@@ -8,7 +8,7 @@
 
 namespace perdure::invoker {
 
-// The pinned deployment, or else the newest one of the service. Null if the schema has none.
+// The pinned deployment, or else the service's choice for it. Null if the schema has none.
 const wire::Deployment* deployment_for(const wire::Replay&, const wire::Schema&);
 
 // A handler as one revision of its service declares it. Points into the schema.

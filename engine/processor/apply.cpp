@@ -107,22 +107,7 @@ Verdict fence(const wire::RequestProducer& request, WallTime at, tables::Partiti
 void apply_command(Context& context, const wire::Command& command) {
   match(
       command.body, [](const std::monostate&) { UNREACHABLE(); },
-      [&](const wire::Invoke& c) { on(context, c); }, [&](const wire::Pin& c) { on(context, c); },
-      [&](const wire::Entry& c) { on(context, c); },
-      [&](const wire::CompleteRun& c) { on(context, c); },
-      [&](const wire::Suspend& c) { on(context, c); }, [&](const wire::End& c) { on(context, c); },
-      [&](const wire::Pause& c) { on(context, c); }, [&](const wire::Fail& c) { on(context, c); },
-      [&](const wire::Respond& c) { on(context, c); },
-      [&](const wire::Signal& c) { on(context, c); },
-      [&](const wire::Cancel& c) { on(context, c); }, [&](const wire::Kill& c) { on(context, c); },
-      [&](const wire::Resume& c) { on(context, c); },
-      [&](const wire::Attach& c) { on(context, c); }, [&](const wire::Purge& c) { on(context, c); },
-      [&](const wire::PatchState& c) { on(context, c); },
-      [&](const wire::Fire& c) { on(context, c); },
-      [&](const wire::TruncateOutbox& c) { on(context, c); },
-      [&](const wire::AnnounceLeader& c) { on(context, c); },
-      [&](const wire::RecordFailure& c) { on(context, c); },
-      [&](const wire::SealIndex& c) { on(context, c); });
+      [&](const auto& body) { on(context, body); });
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 // starts from the rows, and comes to the same.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -60,8 +61,18 @@ struct LeaderAnnounced {
   std::uint64_t incarnation = 0;
   std::uint32_t features = 0;
 };
+// A row of a kind that the leader keeps a view of was written or erased.
+struct RowChanged {
+  std::string key;
+  std::optional<std::string> value;  // absent: erased
+};
+// An invocation that has a slot of flow control has called a handler, and may wait for it.
+struct Called {
+  wire::InvocationId caller;
+  std::uint32_t completion_id = 0;
+};
 using Change = std::variant<Run, Stored, Stopped, Completed, OutboxGrew, TimerAdded, TimerRemoved,
-                            WillExpire, LeaderAnnounced>;
+                            WillExpire, LeaderAnnounced, RowChanged, Called>;
 
 // What became of the record as a whole.
 enum class Verdict {

@@ -29,5 +29,12 @@ void on(Context&, const wire::TruncateOutbox&);
 void on(Context&, const wire::AnnounceLeader&);
 void on(Context&, const wire::RecordFailure&);
 void on(Context&, const wire::SealIndex&);
+void on(Context&, const wire::Enqueue&);
+void on(Context&, const wire::Dispatch&);
+void on(Context&, const wire::RequestPermit&);
+void on(Context&, const wire::GrantPermit&);
+void on(Context&, const wire::PermitGranted&);
+void on(Context&, const wire::ReleasePermit&);
+void on(Context&, const wire::MarkRate&);
 
 }  // namespace perdure::processor

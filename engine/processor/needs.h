@@ -3,12 +3,19 @@
 // What a partition's leader needs of others, in its own words.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
 #include "engine/base/ids.h"
 #include "engine/base/result.h"
+#include "engine/base/time.h"
 #include "engine/wire/ids.h"
+
+namespace perdure::wire {
+struct Schema;
+}
 
 namespace perdure::processor {
 
@@ -31,6 +38,27 @@ class Handlers {
   virtual void applied(const wire::InvocationId&) = 0;
   virtual void drop_partition(PartitionId) = 0;  // this node leads it no longer
   virtual void completed(const Completed&) {}    // after stop()
+
+  // The latest schema that this node has seen, valid until the caller parks. Null: there is none.
+  virtual const wire::Schema* schema() { return nullptr; }
+  // Parks until schema() has every change that was made before this call.
+  virtual Result<void> catch_up_schema(Instant /*deadline*/) { return {}; }
+
+  // --- for flow control ---
+  struct Capacity {
+    std::size_t limit = SIZE_MAX;  // of attempts on this shard
+    std::size_t used = 0;          // attempts that run or wait for their turn
+  };
+  virtual Capacity capacity() const { return {}; }
+  // Like start(), for an invocation that has waited its turn in a lane already.
+  virtual void start_dispatched(PartitionId partition, const wire::InvocationId& id) {
+    start(partition, id);
+  }
+  // Asks the handler to suspend, if it has been silent since `before` and runs no step. Returns
+  // whether it was asked.
+  virtual bool suspend_if_idle(const wire::InvocationId&, Instant /*before*/) { return false; }
+  // The partition's leader has so many lanes and slots in memory.
+  virtual void report_flow(PartitionId, std::size_t /*lanes*/, std::size_t /*slots*/) {}
 };
 
 class Outbound {

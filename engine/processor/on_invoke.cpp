@@ -73,6 +73,7 @@ void begin(Context& context, const wire::Invoke& invoke) {
   row.random_seed = invoke.random_seed;
   row.idempotency_key = invoke.idempotency_key;
   row.traceparent = invoke.traceparent;
+  row.trigger = invoke.trigger;
   if (context.uses(wire::births)) row.born = context.partition.applied;
   if (context.uses(wire::release_3)) {
     row.restarted_from = invoke.restarted_from;

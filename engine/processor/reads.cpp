@@ -176,6 +176,13 @@ class Gather {
   void command(const wire::AnnounceLeader&) {}
   void command(const wire::RecordFailure& c) { have(tables::live_key(c.id)); }
   void command(const wire::SealIndex& c);
+  void command(const wire::Enqueue& c) { looks_at_lock(c.id); }
+  void command(const wire::Dispatch& c) { have(tables::live_key(c.id)); }
+  void command(const wire::RequestPermit&) {}
+  void command(const wire::GrantPermit& c) { have(tables::permit_key(c.id, c.ticket)); }
+  void command(const wire::PermitGranted& c) { have(tables::live_key(c.id)); }
+  void command(const wire::ReleasePermit&) {}
+  void command(const wire::MarkRate&) {}
 
   const Owner& owner_;
   tables::Store& store_;
@@ -329,21 +336,7 @@ void Gather::to_others(const wire::Entry& entry) {
 // --- the record ------------------------------------------------------------------------------
 
 void Gather::command(const wire::Command& c) {
-  match(
-      c.body, [](const std::monostate&) {}, [&](const wire::Invoke& c_) { command(c_); },
-      [&](const wire::Pin& c_) { command(c_); }, [&](const wire::Entry& c_) { command(c_); },
-      [&](const wire::CompleteRun& c_) { command(c_); },
-      [&](const wire::Suspend& c_) { command(c_); }, [&](const wire::End& c_) { command(c_); },
-      [&](const wire::Pause& c_) { command(c_); }, [&](const wire::Fail& c_) { command(c_); },
-      [&](const wire::Respond& c_) { command(c_); }, [&](const wire::Signal& c_) { command(c_); },
-      [&](const wire::Cancel& c_) { command(c_); }, [&](const wire::Kill& c_) { command(c_); },
-      [&](const wire::Resume& c_) { command(c_); }, [&](const wire::Attach& c_) { command(c_); },
-      [&](const wire::Purge& c_) { command(c_); }, [&](const wire::PatchState& c_) { command(c_); },
-      [&](const wire::Fire& c_) { command(c_); },
-      [&](const wire::TruncateOutbox& c_) { command(c_); },
-      [&](const wire::AnnounceLeader& c_) { command(c_); },
-      [&](const wire::RecordFailure& c_) { command(c_); },
-      [&](const wire::SealIndex& c_) { command(c_); });
+  match(c.body, [](const std::monostate&) {}, [&](const auto& body) { command(body); });
 }
 
 void Gather::record(const wire::Record& record) {

@@ -20,6 +20,7 @@
 //   16-17 see history.h
 //   20    outbox     seq u64                                     OutboxRow
 //   21    timer      due ms, timer kind u8, id, completion u32   empty, or PromiseTimerRow
+//   22-25 see flow.h
 //   30    completed  bucket u32, invocation id                   CompletedRow
 //   31    kept       bucket u32, invocation id                   frames (the tail)
 //   32    long_kept  bucket u32, invocation id                   empty

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "engine/base/interval_set.h"
+#include "engine/tables/flow.h"
 #include "engine/tables/keys.h"
 #include "engine/wire/command.h"
 
@@ -52,6 +53,7 @@ struct PartitionRow {
   // Of large payloads (payloads.h).
   std::uint64_t payload_bytes_min = 0;  // as the leader announced it; 0: none is large
   std::uint64_t last_payload = 0;       // the highest number that was used
+  std::uint64_t last_ticket = 0;        // of flow control (flow.h)
   // 8 was the version of a schema.
   static constexpr auto fields =
       wire::list(wire::field(1, "applied", &PartitionRow::applied),
@@ -71,7 +73,8 @@ struct PartitionRow {
                  wire::field(16, "is_indexed", &PartitionRow::is_indexed),
                  wire::field(17, "indexed_through", &PartitionRow::indexed_through),
                  wire::field(18, "payload_bytes_min", &PartitionRow::payload_bytes_min),
-                 wire::field(19, "last_payload", &PartitionRow::last_payload));
+                 wire::field(19, "last_payload", &PartitionRow::last_payload),
+                 wire::field(20, "last_ticket", &PartitionRow::last_ticket));
 };
 
 struct Scheduled {
@@ -175,6 +178,8 @@ struct InvocationRow {
   std::string stacktrace;                       // set when the last attempt fails for good
   // The payload row that has the value of `output`, which is then empty here; 0: there is none.
   std::uint64_t output_payload = 0;
+  std::optional<FlowState> flow = {};  // absent: it has never been in a lane
+  std::optional<wire::Trigger> trigger = {};
   static constexpr auto fields =
       wire::list(wire::one_of("status", &InvocationRow::status, 1, 2, 3, 4),
                  wire::field(5, "target", &InvocationRow::target),
@@ -197,7 +202,9 @@ struct InvocationRow {
                  wire::field(23, "restarted_from", &InvocationRow::restarted_from),
                  wire::field(24, "output_type", &InvocationRow::output_type),
                  wire::field(25, "stacktrace", &InvocationRow::stacktrace),
-                 wire::field(26, "output_payload", &InvocationRow::output_payload));
+                 wire::field(26, "output_payload", &InvocationRow::output_payload),
+                 wire::field(27, "flow", &InvocationRow::flow),
+                 wire::field(28, "trigger", &InvocationRow::trigger));
 };
 
 // Of a completed invocation, by id: where the rest is, and until when it counts.

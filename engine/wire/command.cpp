@@ -28,7 +28,14 @@ std::string_view name_of(const Command& command) {
       [](const TruncateOutbox&) -> string_view { return "TruncateOutbox"; },
       [](const AnnounceLeader&) -> string_view { return "AnnounceLeader"; },
       [](const RecordFailure&) -> string_view { return "RecordFailure"; },
-      [](const SealIndex&) -> string_view { return "SealIndex"; });
+      [](const SealIndex&) -> string_view { return "SealIndex"; },
+      [](const Enqueue&) -> string_view { return "Enqueue"; },
+      [](const Dispatch&) -> string_view { return "Dispatch"; },
+      [](const RequestPermit&) -> string_view { return "RequestPermit"; },
+      [](const GrantPermit&) -> string_view { return "GrantPermit"; },
+      [](const PermitGranted&) -> string_view { return "PermitGranted"; },
+      [](const ReleasePermit&) -> string_view { return "ReleasePermit"; },
+      [](const MarkRate&) -> string_view { return "MarkRate"; });
 }
 
 }  // namespace perdure::wire

@@ -26,6 +26,7 @@
 #include <variant>
 #include <vector>
 
+#include "engine/wire/flow_commands.h"
 #include "engine/wire/invocation.h"
 
 namespace perdure::wire {
@@ -58,6 +59,7 @@ struct Invoke {
   std::string traceparent;
   std::optional<Inherited> inherited;  // then it has no headers and no input of its own
   std::optional<InvocationId> restarted_from;
+  std::optional<Trigger> trigger = {};
   static constexpr auto fields = list(
       field(1, "id", &Invoke::id), field(2, "target", &Invoke::target),
       field(3, "headers", &Invoke::headers), field(4, "input", &Invoke::input),
@@ -67,7 +69,7 @@ struct Invoke {
       field(10, "idempotency_key", &Invoke::idempotency_key),
       field(11, "random_seed", &Invoke::random_seed),
       field(12, "traceparent", &Invoke::traceparent), field(13, "inherited", &Invoke::inherited),
-      field(14, "restarted_from", &Invoke::restarted_from));
+      field(14, "restarted_from", &Invoke::restarted_from), field(15, "trigger", &Invoke::trigger));
 };
 
 // --- steps of a running handler, proposed by the leader's invoker --------------------
@@ -254,6 +256,7 @@ enum class TimerKind : std::uint8_t {
   start = 0,    // a delayed invocation is due
   sleep = 1,    // a Sleep entry's completion is due
   promise = 2,  // a promise expires, unless its workflow has started
+  retry = 3,    // an invocation that gave up its slot after a failure joins its lane again
 };
 // A timer that the table holds is due.  No row, no effect.
 struct Fire {
@@ -303,11 +306,13 @@ struct AnnounceLeader {
 struct Command {
   std::variant<std::monostate, Invoke, Pin, Entry, CompleteRun, Suspend, End, Pause, Fail, Respond,
                Signal, Cancel, Kill, Resume, Attach, Purge, PatchState, Fire, TruncateOutbox,
-               AnnounceLeader, RecordFailure, SealIndex>
+               AnnounceLeader, RecordFailure, SealIndex, Enqueue, Dispatch, RequestPermit,
+               GrantPermit, PermitGranted, ReleasePermit, MarkRate>
       body;
   // A number once given to a command is never given to another: 20 was UpdateSchema.
-  static constexpr auto fields = list(one_of("is", &Command::body, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10,
-                                             11, 12, 13, 14, 15, 16, 17, 18, 19, 21, 22));
+  static constexpr auto fields =
+      list(one_of("is", &Command::body, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17,
+                  18, 19, 21, 22, 23, 24, 25, 26, 27, 28, 29));
 };
 std::string_view name_of(const Command&);  // "Invoke"
 

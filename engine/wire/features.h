@@ -13,6 +13,8 @@
 //     4   release_4: the times of journal entries, the failures of attempts, the index of
 //         completed invocations, and W3C tracestate
 //     5   release_5: large payloads in rows of their own
+//     6   release_6: scopes, flow control, schedules, state expiry, traffic splits, Kafka
+//         subscriptions, and serverless deployments
 //
 //     a node starts ──► its entry says what its build knows
 //     all of them know 2 ──► the nodes configuration says: 2 is in use   (membership/nodes.h)
@@ -26,7 +28,7 @@
 
 namespace perdure::wire {
 
-inline constexpr std::uint32_t features_known = 5;  // by this build
+inline constexpr std::uint32_t features_known = 6;  // by this build
 
 // Those that somebody asks for, by name.
 inline constexpr std::uint32_t births = 2;
@@ -35,5 +37,6 @@ inline constexpr std::uint32_t kept_results = 2;
 inline constexpr std::uint32_t release_3 = 3;
 inline constexpr std::uint32_t release_4 = 4;
 inline constexpr std::uint32_t release_5 = 5;
+inline constexpr std::uint32_t release_6 = 6;
 
 }  // namespace perdure::wire

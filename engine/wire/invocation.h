@@ -29,12 +29,26 @@ struct Target {
   ServiceType service_type = ServiceType::service;
   HandlerType handler_type = HandlerType::plain;
   std::string service, key, handler;  // key is empty for services
+  // Empty: none. A scope is a part of an object's name; a limit key ("a" or "a/b") is not, and
+  // needs a scope. Both need `release_6`.
+  std::string scope = {}, limit_key = {};
   static constexpr auto fields =
       list(field(1, "service_type", &Target::service_type),
            field(2, "handler_type", &Target::handler_type), field(3, "service", &Target::service),
-           field(4, "key", &Target::key), field(5, "handler", &Target::handler));
+           field(4, "key", &Target::key), field(5, "handler", &Target::handler),
+           field(6, "scope", &Target::scope), field(7, "limit_key", &Target::limit_key));
 
   std::string text() const;  // "Svc/handler" or "Obj/key/handler"
+};
+
+enum class TriggerKind : std::uint8_t { subscription = 0, schedule = 1 };
+
+// What started an invocation that neither a client nor a handler asked for. Needs `release_6`.
+struct Trigger {
+  TriggerKind kind = TriggerKind::subscription;
+  std::string name;  // a subscription's id as text, or a schedule's name
+  static constexpr auto fields =
+      list(field(1, "kind", &Trigger::kind), field(2, "name", &Trigger::name));
 };
 
 // An invocation that waits for something of another: "tell `invocation`, by a

@@ -31,6 +31,8 @@ struct Replay {
   std::string traceparent;  // empty: not traced
   // More state entries, only if StateSelection::may_encode was set. See encode_state().
   std::string encoded_state = {};
+  InvocationId id = {};
+  bool has_slot = false;  // of flow control, which it gives up while it waits for a retry
 };
 
 struct StateView {

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/wire/flow_rules.h"
 #include "engine/wire/invocation.h"
 
 namespace perdure::wire {
@@ -122,9 +123,10 @@ struct Schema {
   std::uint64_t version = 0;            // 0: nothing was ever registered
   std::vector<Deployment> deployments;  // by id, which is by age
   std::vector<Service> services;        // by name; what new invocations see
+  FlowRules flow = {};
   static constexpr auto fields =
       list(field(1, "version", &Schema::version), field(2, "deployments", &Schema::deployments),
-           field(3, "services", &Schema::services));
+           field(3, "services", &Schema::services), field(4, "flow", &Schema::flow));
 
   const Service* find_service(std::string_view name) const;
   const Deployment* find_deployment(DeploymentId) const;
