@@ -68,6 +68,12 @@ class Registry {
   // Returns those of `ids` that existed.  This default removes them one at a time.
   virtual OrRefused<std::vector<wire::DeploymentId>> remove_all(
       const std::vector<wire::DeploymentId>& ids);
+  // See schema_edit.h. This default refuses.
+  virtual OrRefused<wire::Schema> edit(std::string_view feature,
+                                       const std::function<OrRefused<void>(wire::Schema&)>&) {
+    return std::unexpected(
+        Refused{.status = 501, .message = "This server does not have " + std::string(feature)});
+  }
 };
 
 // Where an invocation is in its life, as far as the verbs care.

@@ -27,6 +27,11 @@ class AdminRegistry final : public admin::Registry {
       const std::vector<wire::DeploymentId>&) override;
   admin::OrRefused<wire::Schema> modify(std::string_view service,
                                         const admin::ServicePatch&) override;
+  admin::OrRefused<wire::Schema> edit(
+      std::string_view feature,
+      const std::function<admin::OrRefused<void>(wire::Schema&)>& apply) override {
+    return spread(registry_.edit(feature, apply));
+  }
 
  private:
   // Parks until all shards have seen that version, or a moment has passed: one that is

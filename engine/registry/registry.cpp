@@ -172,4 +172,20 @@ OrSchemaError<wire::Schema> Registry::modify(std::string_view service, const Ser
   return change([&](const wire::Schema& schema) { return modify_service(schema, service, patch); });
 }
 
+OrSchemaError<wire::Schema> Registry::edit(
+    std::string_view feature, const std::function<OrSchemaError<void>(wire::Schema&)>& apply) {
+  if (!wait_for_features(wire::release_6)) {
+    return refuse(
+        409, "",
+        std::string(feature) + " needs feature level 6; upgrade every node, then try again");
+  }
+  return change([&](const wire::Schema& before) -> OrSchemaError<wire::Schema> {
+    wire::Schema after = before;
+    if (auto applied = apply(after); !applied) return std::unexpected(std::move(applied.error()));
+    CHECK(after.version == before.version);
+    if (wire::encode(after) != wire::encode(before)) ++after.version;
+    return after;
+  });
+}
+
 }  // namespace perdure::registry

@@ -61,6 +61,9 @@ class Registry {
   OrSchemaError<wire::Schema> remove_all(const std::vector<wire::DeploymentId>& ids,
                                          std::vector<wire::DeploymentId>& removed);
   OrSchemaError<wire::Schema> modify(std::string_view service, const ServicePatch&);
+  // For the parts of the schema that need `release_6`; see engine/admin/schema_edit.h.
+  OrSchemaError<wire::Schema> edit(std::string_view feature,
+                                   const std::function<OrSchemaError<void>(wire::Schema&)>& apply);
   // Parks until there is a newer one than that version.
   Result<wire::Schema> wait_newer(std::uint64_t version, Instant deadline);
 
