@@ -31,8 +31,9 @@ namespace perdure::cluster {
 struct JoinOptions;
 }
 namespace perdure::io {
+class Kafka;
 class Memory;
-}
+}  // namespace perdure::io
 namespace perdure::replica {
 struct ReplicaOptions;
 }
@@ -132,6 +133,7 @@ struct Options {
   io::Memory* memory = nullptr;  // outlives the node; null: only the budgets limit memory
   // Called on any shard with the features that the cluster has enabled; may be empty.
   std::function<void(std::uint32_t)> on_features;
+  io::Kafka* kafka = nullptr;  // outlives the node; null: the node consumes no subscriptions
 
   // Modules below engine/node each take only the settings that they use.
   operator cluster::JoinOptions() const;
