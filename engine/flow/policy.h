@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/tables/rows.h"
 #include "engine/wire/flow_commands.h"
 #include "engine/wire/schema.h"
 
@@ -48,5 +49,15 @@ wire::PermitGroup group_of(const wire::Schema& schema, const wire::InvocationId&
 
 // False if no invocation of this target can be held back, whichever its id is.
 bool may_hold_back(const wire::Schema& schema, const wire::Target& target);
+
+// Whether an attempt may begin with the slot and the permit that the invocation has, if any.
+// Otherwise it must join its lane. Precondition: it does not wait in a lane or for a permit.
+bool may_attempt(const wire::Schema& schema, const wire::InvocationId& id,
+                 const tables::InvocationRow& row);
+
+// Of an invocation with a slot: whether others may wait for that slot, and whether `callee` may.
+bool has_concurrency_limit(const wire::Schema& schema, const tables::InvocationRow& row);
+bool shares_concurrency_limit(const wire::Schema& schema, const tables::InvocationRow& caller,
+                              const wire::Target& callee);
 
 }  // namespace perdure::flow

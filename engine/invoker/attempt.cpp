@@ -36,6 +36,7 @@ std::uint64_t bytes_in(const Replay& replay) {
 }
 
 constexpr std::size_t server_name_bytes_max = 100;
+constexpr std::chrono::milliseconds slot_kept_for_retry = std::chrono::seconds(1);
 constexpr std::uint64_t some_state_bytes = 32;
 constexpr std::uint64_t small_message_bytes = 64 << 10;
 
@@ -98,6 +99,7 @@ ConversationEnd Attempt::journey() {
     return why;
   }
   observer_.begin(live_->partition, id_, *replay);
+  has_slot_ = replay->has_slot;
   if (!deployment) {
     if (std::optional<AttemptFailure> why = look_for_deployment(*replay)) return std::move(*why);
     deployment = deployment_for(*replay, shared_.schemas.current());
@@ -388,6 +390,10 @@ AttemptEnd Attempt::conclude_failure(AttemptFailure why) {
         why.next_retry_delay ? again->delay : with_jitter(again->delay, shared_.world.random);
     if (charged_) live_->last_options = std::make_unique<wire::EffectiveOptions>(handler_options_);
     live_->next_retry = shared_.world.clock.wall() + delay;
+    if (!has_slot_ || delay < slot_kept_for_retry) return RetryAt{.at = now() + delay};
+    last.front().body = wire::Enqueue{.id = id_, .retry_at = live_->next_retry};
+    if (propose(std::move(last))) return RetryAt{.at = io::never};  // until it is dispatched
+    if (!live_ || lost_leadership_) return GivenUp();
     return RetryAt{.at = now() + delay};
   }
   if (std::holds_alternative<PauseNow>(decision)) {

@@ -111,6 +111,7 @@ class Attempt {
 
   // Known once the journal is read.
   std::uint32_t version_ = 0;
+  bool has_slot_ = false;  // of flow control
   wire::ProtocolMode mode_ = wire::ProtocolMode::bidi_stream;
   wire::EffectiveOptions handler_options_;
   std::optional<Conversation> conversation_;

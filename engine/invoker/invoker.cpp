@@ -61,9 +61,18 @@ Invoker::~Invoker() = default;
 // --- what the processor says -------------------------------------------------------------
 
 void Invoker::start(PartitionId partition, const wire::InvocationId& id) {
+  start(partition, id, false);
+}
+
+void Invoker::start_dispatched(PartitionId partition, const wire::InvocationId& id) {
+  start(partition, id, true);
+}
+
+void Invoker::start(PartitionId partition, const wire::InvocationId& id, bool is_dispatched) {
   const auto [found, is_new] = live_.try_emplace(
       id, Live{.partition = partition, .id = id, .retry = RetryState(world_.clock.steady())});
   Live& live = found->second;
+  if (is_new || live.phase == Phase::waiting) live.is_dispatched = is_dispatched;
   if (is_new) return enqueue(live);
   if (live.phase == Phase::waiting) return static_cast<void>(retry_now(id));
   live.to_pause = false;
@@ -124,6 +133,11 @@ void Invoker::take_pause_back(const wire::InvocationId& id) {
   if (Live* live = find_live(id)) live->to_pause = false;
 }
 
+bool Invoker::suspend_if_idle(const wire::InvocationId& id, Instant before) {
+  const Live* live = find_live(id);
+  return live != nullptr && live->attempt != nullptr && live->attempt->suspend_if_idle(before);
+}
+
 bool Invoker::retry_now(const wire::InvocationId& id) {
   Live* live = find_live(id);
   if (!live || live->phase != Phase::waiting) return false;
@@ -143,6 +157,7 @@ void Invoker::shut_down() {
   queue_.clear();
   retries_.clear();
   running_.clear();
+  dispatched_ = 0;
   fibers_.stop();
 }
 
@@ -151,8 +166,19 @@ void Invoker::shut_down() {
 void Invoker::enqueue(Live& live) {
   live.phase = Phase::queued;
   live.next_retry.reset();
-  queue_.push_back(live.id);
+  if (live.is_dispatched) ++dispatched_;
+  const std::size_t place = std::min(place_in_queue(live), queue_.size());
+  queue_.insert(queue_.begin() + static_cast<std::ptrdiff_t>(place), live.id);
   begin_queued();
+}
+
+// Never the first place, which sort_queue() may be reading.
+std::size_t Invoker::place_in_queue(const Live& live) const {
+  return live.is_dispatched ? 2 * dispatched_ - 1 : SIZE_MAX;
+}
+
+void Invoker::leave_queue(Live& live) {
+  if (std::exchange(live.is_dispatched, false)) --dispatched_;
 }
 
 void Invoker::begin_queued() {
@@ -210,7 +236,9 @@ void Invoker::sort_queue() {
     const wire::Deployment* deployment =
         replay ? deployment_for(*replay, shared_.schemas.current()) : nullptr;
     queue_.pop_front();
-    shared_.shares.wait(deployment ? deployment->id : wire::DeploymentId(), id);
+    const Live* live = find_queued(id);
+    shared_.shares.wait(deployment ? deployment->id : wire::DeploymentId(), id,
+                        live != nullptr ? place_in_queue(*live) : SIZE_MAX);
     begin_queued();
     if (sorted % sorted_between_yields == 0) world_.fibers.yield();
   }
@@ -218,6 +246,7 @@ void Invoker::sort_queue() {
 }
 
 void Invoker::begin(Live& live) {
+  leave_queue(live);
   live.phase = Phase::running;
   live.token = ++tokens_;
   live.retry_at.reset();
@@ -286,6 +315,7 @@ void Invoker::take_off(Live& live) {
     live.attempt = nullptr;
     free_slot(live);
   }
+  if (live.phase == Phase::queued) leave_queue(live);
   if (live.phase == Phase::waiting) retries_.erase({*live.retry_at, live.id});
   live.phase = Phase::settling;
   live.retry_at.reset();
@@ -383,6 +413,7 @@ void Invoker::check_invariants() const {
   std::size_t running = 0;
   for (const auto& [id, live] : live_) {
     if (live.phase == Phase::running) ++running;
+    IMPLIES(live.is_dispatched, live.phase == Phase::queued);
     IMPLIES(live.attempt != nullptr, live.phase == Phase::running);
     IMPLIES(live.phase == Phase::running, live.wanted);
     IMPLIES(live.share.has_value(), live.phase == Phase::running);

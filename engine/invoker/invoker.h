@@ -77,6 +77,9 @@ class Invoker {
   Invoker& operator=(const Invoker&) = delete;
 
   void start(PartitionId, const wire::InvocationId&);
+  // The same for an invocation that flow control has dispatched. Such invocations get every second
+  // slot, however many others wait.
+  void start_dispatched(PartitionId, const wire::InvocationId&);
   void stored(const wire::InvocationId&, std::uint32_t index, std::string_view frames);
   void applied(const wire::InvocationId&);
   void stop(const wire::InvocationId&);
@@ -87,6 +90,9 @@ class Invoker {
   // is.  start() and a cancel take the wish back, too.  False: no handler runs that could be asked.
   bool ask_to_pause(const wire::InvocationId&);
   void take_pause_back(const wire::InvocationId&);
+
+  // See Attempt::suspend_if_idle().
+  bool suspend_if_idle(const wire::InvocationId&, Instant before);
 
   // A person does not want to wait for the next retry.  False: it waits for none.
   bool retry_now(const wire::InvocationId&);
@@ -100,6 +106,10 @@ class Invoker {
                                     std::size_t limit) const;
   std::size_t in_flight() const { return running_.size(); }
   std::size_t queued() const { return queue_.size() + shared_.shares.waiting(); }
+  std::size_t queued_dispatched() const { return dispatched_; }
+  std::size_t attempts_max() const { return options_.attempts_max; }
+  // Invocations are queued because slots or memory are used up.
+  bool is_saturated() const { return starved(); }
   std::size_t retrying() const { return retries_.size(); }
   std::size_t backlog() const { return live_.size(); }  // invocations in any phase
   std::uint64_t bytes_held() const { return shared_.bytes_held; }
@@ -111,7 +121,10 @@ class Invoker {
 
   Live* find_live(const wire::InvocationId&);
   Live* find_queued(const wire::InvocationId&);
+  void start(PartitionId, const wire::InvocationId&, bool is_dispatched);
   void enqueue(Live&);
+  void leave_queue(Live&);
+  std::size_t place_in_queue(const Live&) const;
   void begin_queued();
   bool begin_next();
   void begin(Live&);
@@ -146,6 +159,7 @@ class Invoker {
   std::set<std::pair<Instant, wire::InvocationId>> retries_;
   std::vector<Live*> running_;  // in no order
   std::size_t reading_ = 0;     // their journals; some of them may have been stopped
+  std::size_t dispatched_ = 0;  // queued, with Live::is_dispatched
   std::uint64_t tokens_ = 0;
   Instant next_ask_;  // to suspend
   bool watching_ = false;

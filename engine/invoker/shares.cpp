@@ -31,7 +31,14 @@ bool Shares::has_slot(Load load, std::size_t own, std::size_t active) const {
 }
 
 void Shares::wait(wire::DeploymentId deployment, const wire::InvocationId& invocation) {
-  shares_[deployment].queue.push_back(invocation);
+  wait(deployment, invocation, SIZE_MAX);
+}
+
+void Shares::wait(wire::DeploymentId deployment, const wire::InvocationId& invocation,
+                  std::size_t ahead_max) {
+  std::deque<wire::InvocationId>& queue = shares_[deployment].queue;
+  queue.insert(queue.begin() + static_cast<std::ptrdiff_t>(std::min(ahead_max, queue.size())),
+               invocation);
   ++waiting_;
 }
 

@@ -49,6 +49,8 @@ class Shares {
   bool open_to_all(Load) const;
 
   void wait(wire::DeploymentId, const wire::InvocationId&);
+  // The same, but behind at most `ahead_max` others.
+  void wait(wire::DeploymentId, const wire::InvocationId&, std::size_t ahead_max);
   // Removes and returns the waiting invocation that may begin next, if any may.
   std::optional<Admitted> admit(Load);
   std::size_t waiting() const { return waiting_; }

@@ -1,5 +1,6 @@
 #include "engine/node/handlers.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace perdure::node {
@@ -14,8 +15,40 @@ std::unexpected<Error> not_here() {
 void InvokerHandlers::drop_partition(PartitionId partition) {
   std::erase_if(deferred_, [partition](const auto& entry) { return entry.second == partition; });
   invoker_.drop_partition(partition);
+  report_flow(partition, {});
   if (telemetry_) telemetry_->drop_partition(partition);
   report_backlog();
+}
+
+processor::Handlers::Capacity InvokerHandlers::capacity() const {
+  const std::size_t limit = invoker_.attempts_max();
+  const std::size_t used = invoker_.in_flight() + invoker_.queued();
+  return {.limit = limit,
+          .used = is_paused_ || invoker_.is_saturated() ? std::max(used, limit) : used,
+          .dispatched = invoker_.queued_dispatched()};
+}
+
+void InvokerHandlers::start_dispatched(PartitionId partition, const wire::InvocationId& id) {
+  if (is_paused_) return start(partition, id);
+  invoker_.start_dispatched(partition, id);
+  report_backlog();
+  checkpointer_.look();
+}
+
+void InvokerHandlers::report_flow(PartitionId partition, const FlowLoad& load) {
+  lanes_ += load.lanes;
+  lanes_ -= std::exchange(flow_[partition], load).lanes;
+}
+
+processor::Handlers::FlowLoad InvokerHandlers::flow_load() const {
+  FlowLoad sum;
+  for (const auto& [partition, load] : flow_) {
+    sum.waiting += load.waiting;
+    sum.lanes += load.lanes;
+    sum.slots += load.slots;
+    sum.permit_requests += load.permit_requests;
+  }
+  return sum;
 }
 
 void InvokerHandlers::completed(const processor::Completed& change) {

@@ -18,8 +18,8 @@ namespace perdure::node {
 class InvokerHandlers final : public processor::Handlers {
  public:
   InvokerHandlers(invoker::Invoker& invoker, replica::Checkpointer& checkpointer,
-                  telemetry::Telemetry* telemetry = nullptr)
-      : invoker_(invoker), checkpointer_(checkpointer), telemetry_(telemetry) {}
+                  telemetry::Telemetry* telemetry = nullptr, invoker::Schemas* schemas = nullptr)
+      : invoker_(invoker), checkpointer_(checkpointer), telemetry_(telemetry), schemas_(schemas) {}
 
   void start(PartitionId partition, const wire::InvocationId& id) override {
     if (is_paused_) {
@@ -50,10 +50,24 @@ class InvokerHandlers final : public processor::Handlers {
   void completed(const processor::Completed& change) override;
   void drop_partition(PartitionId partition) override;
 
+  const wire::Schema* schema() override { return schemas_ ? &schemas_->current() : nullptr; }
+  Result<void> catch_up_schema(Instant deadline) override {
+    return schemas_ ? schemas_->catch_up(deadline) : Result<void>();
+  }
+  Capacity capacity() const override;
+  void start_dispatched(PartitionId partition, const wire::InvocationId& id) override;
+  bool suspend_if_idle(const wire::InvocationId& id, Instant before) override {
+    return invoker_.suspend_if_idle(id, before);
+  }
+  void report_flow(PartitionId partition, const FlowLoad& load) override;
+  FlowLoad flow_load() const;  // of all partitions that this shard leads
+
   // While the cluster is paused, invocations wait here instead of starting.
   void set_paused(bool paused);
   // The number of invocations that run, or wait for an attempt.
   std::size_t backlog() const { return invoker_.backlog() + deferred_.size(); }
+  // The lanes of flow control. Each takes about as much memory as an invocation of the backlog.
+  std::size_t lanes() const { return lanes_; }
 
  private:
   void report_backlog() {
@@ -63,6 +77,9 @@ class InvokerHandlers final : public processor::Handlers {
   invoker::Invoker& invoker_;
   replica::Checkpointer& checkpointer_;
   telemetry::Telemetry* const telemetry_;
+  invoker::Schemas* const schemas_;
+  std::map<PartitionId, FlowLoad> flow_;
+  std::size_t lanes_ = 0;
   bool is_paused_ = false;
   std::map<wire::InvocationId, PartitionId> deferred_;
 };

@@ -103,6 +103,13 @@ void serve_log_verbs(Shard::Rooms& r) { ops::serve_log_verbs(log_sources(r)); }
 ops::ShardView view_of(const Shard::Rooms& r) {
   ops::ShardView view;
   if (r.ingress) view.requests = r.ingress->requests();
+  if (r.handlers) {
+    const processor::Handlers::FlowLoad flow = r.handlers->flow_load();
+    view.flow_waiting = flow.waiting;
+    view.flow_lanes = flow.lanes;
+    view.flow_slots = flow.slots;
+    view.flow_permit_requests = flow.permit_requests;
+  }
   if (r.invoker) {
     view.running = r.invoker->in_flight();
     view.queued = r.invoker->queued();

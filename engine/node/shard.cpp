@@ -99,7 +99,7 @@ void open_partitions(Shard::Rooms& r) {
 // While memory is short but not used up, invocations get through one at a time, as at the ingress.
 bool is_overloaded(Shard::Rooms& r, bool is_send) {
   const std::size_t backlog = r.handlers->backlog();
-  if (is_backlog_full(r.options.budgets, backlog, is_send)) return true;
+  if (is_backlog_full(r.options.budgets, backlog + r.handlers->lanes(), is_send)) return true;
   if (r.world.trace.rarely("node.overloaded")) return true;
   io::Memory* const memory = r.options.memory;
   return memory && memory->is_short() && (backlog > 0 || !memory->reserve(0));
@@ -114,7 +114,8 @@ Result<void> open_replicas(Shard::Rooms& r) {
         return std::ranges::any_of(r.wals, [](const auto& w) { return w.second->is_full(); });
       },
       checkpointer_pause(r.options));
-  r.handlers = std::make_unique<InvokerHandlers>(*r.invoker, *r.checkpointer, r.telemetry.get());
+  r.handlers = std::make_unique<InvokerHandlers>(*r.invoker, *r.checkpointer, r.telemetry.get(),
+                                                 r.schema.get());
   r.handlers->set_paused(r.state->is_paused());
   r.state->on_change([&r] { r.handlers->set_paused(r.state->is_paused()); });
   r.partitions.refuse_when([&r](bool is_send) { return is_overloaded(r, is_send); });

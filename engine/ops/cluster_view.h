@@ -77,6 +77,7 @@ struct ShardView {
   std::optional<std::chrono::milliseconds> backup_lag;   // absent without backups
   std::uint64_t retrying = 0;
   std::vector<StreamView> streams = {};
+  std::uint64_t flow_waiting = 0, flow_lanes = 0, flow_slots = 0, flow_permit_requests = 0;
   static constexpr auto fields = wire::list(
       wire::field(1, "partitions", &ShardView::partitions),
       wire::field(2, "requests", &ShardView::requests),
@@ -85,7 +86,11 @@ struct ShardView {
       wire::field(6, "log_live_bytes", &ShardView::log_live_bytes),
       wire::field(20, "backup_lag", &ShardView::backup_lag),
       wire::field(21, "retrying", &ShardView::retrying),
-      wire::field(22, "streams", &ShardView::streams));
+      wire::field(22, "streams", &ShardView::streams),
+      wire::field(23, "flow_waiting", &ShardView::flow_waiting),
+      wire::field(24, "flow_lanes", &ShardView::flow_lanes),
+      wire::field(25, "flow_slots", &ShardView::flow_slots),
+      wire::field(26, "flow_permit_requests", &ShardView::flow_permit_requests));
 };
 using ShardViews = std::map<io::ShardAddress, ShardView>;
 

@@ -49,6 +49,10 @@ ShardView together(const NodeFacts& node) {
     all.running += view->running;
     all.queued += view->queued;
     all.retrying += view->retrying;
+    all.flow_waiting += view->flow_waiting;
+    all.flow_lanes += view->flow_lanes;
+    all.flow_slots += view->flow_slots;
+    all.flow_permit_requests += view->flow_permit_requests;
     all.log_disk_bytes += view->log_disk_bytes;
     all.log_live_bytes += view->log_live_bytes;
     all.backup_lag = std::max(all.backup_lag, view->backup_lag);
@@ -105,6 +109,12 @@ std::string gauges_text(const NodeFacts& facts) {
   gauges.add("state", "running", node.running);
   gauges.add("state", "queued", node.queued);
   gauges.add("state", "retrying", node.retrying);
+  gauges.only("flow_waiting", "Invocations that wait in a lane of flow control.",
+              node.flow_waiting);
+  gauges.only("flow_lanes", "Lanes of flow control that are not empty.", node.flow_lanes);
+  gauges.only("flow_slots", "Invocations that have a slot of flow control.", node.flow_slots);
+  gauges.only("flow_permit_requests", "Requests for a permit of a cluster limit that wait.",
+              node.flow_permit_requests);
   gauges.only("requests", "Ingress requests that are being served.", node.requests);
   gauges.only("log_disk_bytes", "The size of the log's files.", node.log_disk_bytes);
   gauges.only("log_live_bytes", "The size of the untrimmed records in the log's files.",

@@ -26,6 +26,9 @@ struct Bounds {
   std::size_t payload_bytes_min = 2u << 10;
   std::size_t reader_bytes = 32u << 20;  // of each generation of rows pinned for the invoker
   std::size_t append_bytes = 16u << 20;  // appended to the log and not committed yet
+  std::size_t lane_entries = 256;      // waiting invocations in memory, of one lane of flow control
+  std::size_t waiting_entries = 8192;  // of all lanes; beyond that, each keeps only a few
+  std::size_t dispatched = 256;        // invocations, and permits, by one record
 };
 
 }  // namespace perdure::processor

@@ -18,6 +18,7 @@ namespace perdure::processor {
 
 struct Run {  // an attempt is due: it has just begun, or goes on
   wire::InvocationId id;
+  bool is_dispatched = false;  // It has waited in a lane of flow control.
 };
 struct Stored {  // its journal grew by these frames, commands and notifications alike
   wire::InvocationId id;
@@ -69,7 +70,7 @@ struct RowChanged {
 // An invocation that has a slot of flow control has called a handler, and may wait for it.
 struct Called {
   wire::InvocationId caller;
-  std::uint32_t completion_id = 0;
+  std::optional<wire::Target> callee = {};  // absent: it has open calls from earlier attempts
 };
 using Change = std::variant<Run, Stored, Stopped, Completed, OutboxGrew, TimerAdded, TimerRemoved,
                             WillExpire, LeaderAnnounced, RowChanged, Called>;

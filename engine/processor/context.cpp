@@ -4,6 +4,7 @@
 
 #include "engine/base/match.h"
 #include "engine/processor/fan_out.h"
+#include "engine/processor/flow_rows.h"
 #include "engine/processor/future.h"
 #include "engine/processor/history.h"
 #include "engine/processor/indexing.h"
@@ -125,7 +126,7 @@ bool Context::is_outdated(const Live& live) const {
 Live* Context::attempted(const wire::InvocationId& id) {
   Live* found = live(id);
   if (!found || !std::holds_alternative<tables::Active>(found->row.status)) return nullptr;
-  return is_outdated(*found) ? nullptr : found;
+  return is_outdated(*found) || tables::waits_in_flow(found->row) ? nullptr : found;
 }
 
 Live& Context::begin(const wire::InvocationId& id) {
@@ -278,8 +279,8 @@ void Context::admit(Live& live) {
     }
     lock.hold(live.id, at);
   }
-  row.times.running = at;
-  changes.list.push_back(Run{.id = live.id});
+  (row.target.scope.empty() ? row.times.running : row.times.queued) = at;
+  run_or_enqueue(*this, live);
 }
 
 bool Context::queued(const Live& live) {
@@ -299,7 +300,7 @@ void Context::resume(Live& live) {
     for (tables::NamedSignal& signal : row.journal.named_signals) signal.heard = true;
   }
   forget_cancel(row.journal);
-  changes.list.push_back(Run{.id = live.id});
+  run_or_enqueue(*this, live);
 }
 
 void Context::leave_lock(Live& live) {
@@ -349,6 +350,7 @@ void Context::finish(Live& live, wire::Outcome outcome, Keep wish) {
   }
   for (const auto& waiter : row.waiters) respond(waiter, as_result(outcome));
   leave_lock(live);
+  leave_flow(*this, live);
   Origin origin = origin_of(row, at);
   const WallTime kept_until =
       wish == Keep::nothing

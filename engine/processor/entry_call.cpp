@@ -37,6 +37,8 @@ void call(Context& context, Live& live, const wire::CallCommand& call, const wir
                                .notification = wire::MessageType::call_completion,
                                .completion_id = call.result_completion_id,
                                .born = live.row.born};
+  if (live.row.flow)
+    context.changes.list.push_back(Called{.caller = live.id, .callee = callee.target});
   context.send(callee.id, {.body = std::move(invoke)});
 }
 

@@ -33,6 +33,14 @@ Leader::Leader(const Parts& parts, const tables::PartitionRow& row, Failed faile
               row.outbox_head, row.outbox_next, bounds_),
       expiry_(parts.world, parts.store, parts.proposer, bounds_),
       indexer_(parts.world, parts.store, parts.proposer, bounds_, row),
+      dispatcher_({.world = parts.world,
+                   .partition = parts.partition,
+                   .store = parts.store,
+                   .handlers = parts.handlers,
+                   .proposer = parts.proposer,
+                   .bounds = bounds_},
+                  row),
+      has_flow_control_(row.features >= wire::release_6),
       likely_running_(parts.likely_running) {}
 
 Leader::~Leader() { CHECK(fibers_.size() == 0); }
@@ -43,6 +51,7 @@ void Leader::start() {
   guard("outbox", [this] { return outbox_.run(fibers_); });
   guard("expiry", [this] { return expiry_.run(); });
   if (indexer_.is_enabled()) guard("indexer", [this] { return indexer_.run(); });
+  if (has_flow_control_) guard("dispatcher", [this] { return dispatcher_.run(); });
 }
 
 // A service ends when it is cancelled, when the leadership is over, or because it cannot
@@ -109,7 +118,7 @@ Result<void> Leader::start_running(const tables::Scan::Rows& rows) {
   for (const auto& [key, value] : rows) {
     TRY(row, wire::decode<tables::InvocationRow>(value));
     const wire::InvocationId id = tables::id_in_live(key);
-    if (!std::holds_alternative<tables::Active>(row.status)) continue;
+    if (!std::holds_alternative<tables::Active>(row.status) || tables::waits_in_flow(row)) continue;
     Candidate candidate{.id = id, .lock = {}};
     if (row.target.handler_type == wire::HandlerType::exclusive) {
       candidate.lock = tables::lock_key(tables::object_of(id, row.target)).str();
@@ -148,6 +157,7 @@ void Leader::tell(const Change& change) {
       change,
       [&](const Run& c) {
         if (touched_) touched_->insert(c.id);
+        if (c.is_dispatched) return handlers_.start_dispatched(partition_, c.id);
         handlers_.start(partition_, c.id);
       },
       [&](const Stored& c) { handlers_.stored(c.id, c.first, c.frames); },
@@ -159,6 +169,8 @@ void Leader::tell(const Change& change) {
       [&](const TimerAdded& c) { timers_.added(c.timer); },
       [&](const TimerRemoved& c) { timers_.removed(c.timer); },
       [&](const WillExpire& c) { expiry_.will_expire(c.bucket); },
+      [&](const RowChanged& c) { dispatcher_.changed(c); },
+      [&](const Called& c) { dispatcher_.called(c); },
       [](const LeaderAnnounced&) {});  // the partition's own business
 }
 

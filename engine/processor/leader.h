@@ -8,6 +8,7 @@
 //     outbox rows    ─► Outbox
 //     hours of expiry─► Expiry
 //     index tail     ─► Indexer
+//     flow rows      ─► Dispatcher
 //     who waits for an outcome waits here, by invocation, in memory
 //
 // A service that fails for good (its rows cannot be read) ends the leadership: broken()
@@ -23,6 +24,7 @@
 
 #include "engine/processor/bounds.h"
 #include "engine/processor/changes.h"
+#include "engine/processor/dispatcher.h"
 #include "engine/processor/expiry.h"
 #include "engine/processor/indexer.h"
 #include "engine/processor/outbox.h"
@@ -55,6 +57,8 @@ class Leader {
   void start();  // its fibers
   void follow(const Changes& changes);
   void hold_outbox_truncation(Instant until) { outbox_.hold_truncation(until); }
+  // Null until the partition uses `release_6`.
+  const Dispatcher* dispatcher() const { return has_flow_control_ ? &dispatcher_ : nullptr; }
   Result<InvocationStatus> await_completion(const wire::InvocationId&, Instant deadline);
   // Parks: whoever waits is told to go elsewhere, all fibers end.
   void end(const Error& why);
@@ -81,6 +85,8 @@ class Leader {
   Outbox outbox_;
   Expiry expiry_;
   Indexer indexer_;
+  Dispatcher dispatcher_;
+  const bool has_flow_control_;
   std::multimap<wire::InvocationId, Waiting*> waiting_;
   std::set<wire::InvocationId> likely_running_;
   std::optional<std::set<wire::InvocationId>> touched_;  // while deriving: rows not as scanned

@@ -48,6 +48,7 @@ class Handlers {
   struct Capacity {
     std::size_t limit = SIZE_MAX;  // of attempts on this shard
     std::size_t used = 0;          // attempts that run or wait for their turn
+    std::size_t dispatched = 0;    // those of start_dispatched() that wait
   };
   virtual Capacity capacity() const { return {}; }
   // Like start(), for an invocation that has waited its turn in a lane already.
@@ -57,8 +58,13 @@ class Handlers {
   // Asks the handler to suspend, if it has been silent since `before` and runs no step. Returns
   // whether it was asked.
   virtual bool suspend_if_idle(const wire::InvocationId&, Instant /*before*/) { return false; }
-  // The partition's leader has so many lanes and slots in memory.
-  virtual void report_flow(PartitionId, std::size_t /*lanes*/, std::size_t /*slots*/) {}
+  struct FlowLoad {
+    std::uint64_t waiting = 0;          // invocations in lanes
+    std::uint64_t lanes = 0;            // each takes memory
+    std::uint64_t slots = 0;            // invocations that run, or wait for a permit
+    std::uint64_t permit_requests = 0;  // that this partition has not granted yet
+  };
+  virtual void report_flow(PartitionId, const FlowLoad&) {}
 };
 
 class Outbound {

@@ -2,13 +2,15 @@
 // has not begun ends here; another is told, and woken up to hear it.
 #include "engine/base/match.h"
 #include "engine/processor/commands.h"
+#include "engine/processor/flow_rows.h"
 
 namespace perdure::processor {
 
 void on(Context& context, const wire::Cancel& cancel) {
   Live* live = context.live(cancel.id);
   if (!live) return;
-  if (std::holds_alternative<tables::Scheduled>(live->row.status) || context.queued(*live)) {
+  if (std::holds_alternative<tables::Scheduled>(live->row.status) || context.queued(*live) ||
+      waits_for_first_slot(live->row)) {
     return context.finish(*live, canceled(), Keep::nothing);
   }
   context.notify(*live, wire::MessageType::signal_notification,

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "engine/processor/commands.h"
+#include "engine/processor/flow_rows.h"
 #include "engine/processor/promise_expiry.h"
 
 namespace perdure::processor {
@@ -24,6 +25,10 @@ void wake(Context& context, const tables::Timer& timer) {
   context.complete(*live, wire::MessageType::sleep_completion, timer.completion_id, wire::Void{});
 }
 
+void retry(Context& context, const tables::Timer& timer) {
+  if (Live* live = context.live(timer.id)) end_backoff(context, *live);
+}
+
 }  // namespace
 
 void on(Context& context, const wire::Fire& fire) {
@@ -38,6 +43,7 @@ void on(Context& context, const wire::Fire& fire) {
     case wire::TimerKind::start: return begin(context, timer);
     case wire::TimerKind::sleep: return wake(context, timer);
     case wire::TimerKind::promise: return expire_promise(context, timer, value);
+    case wire::TimerKind::retry: return retry(context, timer);
   }
 }
 

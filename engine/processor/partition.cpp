@@ -18,10 +18,6 @@ constexpr std::size_t likely_running_max = 4096;
 // Replay shares its thread with requests of other shards and nodes, which may be starting too.
 constexpr std::size_t replayed_per_turn = 64;
 
-Error elsewhere() {
-  return {.code = Code::retry_elsewhere, .detail = "this node is not the partition's leader"};
-}
-
 bool empty(const tables::Reads& reads) { return reads.keys.empty() && reads.ranges.empty(); }
 
 // Most invocations begin and end between two checkpoints. Without what they leave in memory, the
@@ -55,6 +51,10 @@ std::size_t discounted_bytes(const wire::Record& record) {
 }
 
 }  // namespace
+
+Error Partition::elsewhere() {
+  return {.code = Code::retry_elsewhere, .detail = "this node is not the partition's leader"};
+}
 
 Partition::Partition(const Parts& parts, const Options& options)
     : world_(parts.world),
@@ -223,6 +223,9 @@ Result<Submitted> Partition::submit(std::string bytes, wire::Record record, Inst
                                     const wire::InvocationId* unseen) {
   if (!leads() || log_ended()) return std::unexpected(elsewhere());
   TRY_VOID(check_submitted(record));
+  if (features_ < wire::release_6 && needs_release_6(record)) {
+    return fail(Code::retry_later, "the partition does not use feature level 6 yet");
+  }
   if (leaves_it_to_the_handler(record)) return Submitted{.lsn = applied_};
   TRY_VOID(admit(record, bytes.size()));
   if (unseen) {
@@ -592,59 +595,6 @@ void Partition::break_down(const Error& why) {
   forget_pending({.code = Code::failed, .detail = "the partition stopped: " + why.detail});
   step_down(elsewhere());
   applied_grew_.notify_all();
-}
-
-// --- questions -----------------------------------------------------------------------------------
-
-Result<void> Partition::confirm(Instant deadline) {
-  if (!leads()) return std::unexpected(elsewhere());
-  const Result<Lsn> at = append_own({}, std::nullopt);
-  const Result<void> applied = at ? wait_applied(*at, deadline) : std::unexpected(at.error());
-  if (!applied && applied.error().code == Code::fenced) return std::unexpected(elsewhere());
-  return applied;
-}
-
-Result<void> Partition::catch_up(Lsn lsn, Instant deadline) {
-  while (applied_ < lsn && !broken_) TRY_VOID(applied_grew_.wait(deadline));
-  if (broken_) return fail(Code::failed, "the partition stopped: " + broken_->detail);
-  return {};
-}
-
-void Partition::hold_outbox_truncation(Instant until) {
-  if (leader_) leader_->hold_outbox_truncation(until);
-}
-
-Result<InvocationStatus> Partition::status(const wire::InvocationId& id) {
-  if (!leads()) return std::unexpected(elsewhere());
-  return reader_.status(id, world_.clock.wall());
-}
-
-Result<Past> Partition::past(const wire::InvocationId& id) {
-  if (!leads()) return std::unexpected(elsewhere());
-  return reader_.past(id, world_.clock.wall());
-}
-
-Result<InvocationStatus> Partition::await_completion(const wire::InvocationId& id,
-                                                     Instant deadline) {
-  if (!reader_.is_known_to_live(id)) {
-    TRY(now, status(id));
-    if (now.state == State::absent) return fail(Code::not_found, "there is no such invocation");
-    if (now.state == State::completed) return now;
-  }
-  if (!leads()) return std::unexpected(elsewhere());
-  return leader_->await_completion(id, deadline);
-}
-
-Result<Replay> Partition::replay(const wire::InvocationId& id, std::uint64_t state_bytes_max) {
-  if (!leads()) return fail(Code::fenced, "this node is no longer the partition's leader");
-  return reader_.replay(id, state_bytes_max);
-}
-
-Result<Replay> Partition::replay(const wire::InvocationId& id, const wire::SelectState& select) {
-  if (!leads()) return fail(Code::fenced, "this node is no longer the partition's leader");
-  Result<Replay> replay = reader_.replay(id, select);
-  reader_.release_excess();
-  return replay;
 }
 
 // --- checkpoints

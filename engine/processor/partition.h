@@ -189,6 +189,7 @@ class Partition final : private log::Observer, private Proposer {
     std::optional<wire::InvocationId> about;
   };
 
+  static Error elsewhere();
   void committed(Lsn last) override;
   void ended(const Error& why) override;
   Result<Lsn> propose(std::vector<wire::Command>&& commands) override;

@@ -6,6 +6,7 @@
 
 #include "engine/base/match.h"
 #include "engine/io/admission.h"
+#include "engine/processor/flow_rows.h"
 #include "engine/tables/lock.h"
 #include "engine/tables/scan.h"
 
@@ -18,7 +19,9 @@ State state_of(const tables::InvocationRow& row, bool queued) {
   return match(
       row.status, [](const std::monostate&) { return State::absent; },
       [](const tables::Scheduled&) { return State::scheduled; },
-      [&](const tables::Active&) { return queued ? State::queued : State::running; },
+      [&](const tables::Active&) {
+        return queued || waits_for_first_slot(row) ? State::queued : State::running;
+      },
       [](const tables::Suspended&) { return State::suspended; },
       [](const tables::Paused&) { return State::paused; });
 }
@@ -107,7 +110,7 @@ Result<State> Reader::live(const wire::InvocationId& id, bool with_journal,
 Result<bool> Reader::runs(const wire::InvocationId& id) {
   tables::InvocationRow row;
   TRY(state, live(id, false, row));
-  return state == State::running;
+  return state == State::running && !tables::waits_in_flow(row);
 }
 
 bool Reader::is_known_to_live(const wire::InvocationId& id) {
@@ -294,10 +297,19 @@ Result<Replay> Reader::replay(const wire::InvocationId& id, std::uint64_t state_
 }
 
 Result<Replay> Reader::replay(const wire::InvocationId& id, const wire::SelectState& select) {
+  return replay(id, select, nullptr);
+}
+
+Result<Replay> Reader::replay(const wire::InvocationId& id, const wire::SelectState& select,
+                              const Admit& admit) {
   tables::InvocationRow row;
   TRY(state, live(id, true, row));
-  if (state != State::running) return fail(Code::not_found, "the invocation is not running");
+  if (state != State::running || tables::waits_in_flow(row))
+    return fail(Code::not_found, "the invocation is not running");
+  if (admit && !admit(row)) return fail(Code::conflict, "the invocation needs a slot");
   Replay replay;
+  replay.id = id;
+  replay.has_slot = row.flow.has_value();
   TRY(frames, journal(id, row.journal));
   TRY(is_whole, resolve(frames));
   if (!is_whole) return fail(Code::not_found, "the invocation is no longer running");

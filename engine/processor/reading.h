@@ -4,6 +4,7 @@
 // rows have left memory; what each returns was true at one moment while it ran.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -62,6 +63,9 @@ class Reader {
   // Errors: not_found when it is not to run (absent, ended, queued, waiting); the store's.
   Result<Replay> replay(const wire::InvocationId&, std::uint64_t state_bytes_max);
   Result<Replay> replay(const wire::InvocationId&, const wire::SelectState&);
+  // The same, unless `admit` refuses the live row: then the error is conflict.
+  using Admit = std::function<bool(const tables::InvocationRow&)>;
+  Result<Replay> replay(const wire::InvocationId&, const wire::SelectState&, const Admit& admit);
   // Should an attempt at it run now?
   Result<bool> runs(const wire::InvocationId&);
   // True: it has begun and not ended.  False: it has not, or that is not in memory.  Never parks.

@@ -11,6 +11,19 @@ bool begins_work(const wire::Record& record) {
   });
 }
 
+bool needs_release_6(const wire::Record& record) {
+  return std::ranges::any_of(record.commands, [](const wire::Command& command) {
+    if (const auto* invoke = std::get_if<wire::Invoke>(&command.body)) {
+      return !invoke->target.scope.empty() || invoke->trigger.has_value();
+    }
+    if (const auto* patch = std::get_if<wire::PatchState>(&command.body)) {
+      return !patch->target.scope.empty();
+    }
+    constexpr std::size_t commands_of_release_5 = 21;
+    return command.body.index() > commands_of_release_5;
+  });
+}
+
 Result<void> check_submitted(const wire::Record& record) {
   if (record.commands.empty()) return fail(Code::invalid, "the submitted record has no commands");
   if (std::holds_alternative<wire::SelfProducer>(record.producer)) {

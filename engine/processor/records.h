@@ -12,6 +12,8 @@ namespace perdure::processor {
 
 // False: it only helps to finish work that has begun, and is taken even when there is little room.
 bool begins_work(const wire::Record& record);
+// Whether it has a command or a field that a partition may apply only from `release_6` on.
+bool needs_release_6(const wire::Record& record);
 
 // Whether anybody but the partition's own leader may submit it.  Error: invalid.
 Result<void> check_submitted(const wire::Record& record);

@@ -54,6 +54,7 @@ struct PartitionRow {
   std::uint64_t payload_bytes_min = 0;  // as the leader announced it; 0: none is large
   std::uint64_t last_payload = 0;       // the highest number that was used
   std::uint64_t last_ticket = 0;        // of flow control (flow.h)
+  std::uint64_t waiting = 0;            // the number of its waiting rows
   // 8 was the version of a schema.
   static constexpr auto fields =
       wire::list(wire::field(1, "applied", &PartitionRow::applied),
@@ -74,7 +75,8 @@ struct PartitionRow {
                  wire::field(17, "indexed_through", &PartitionRow::indexed_through),
                  wire::field(18, "payload_bytes_min", &PartitionRow::payload_bytes_min),
                  wire::field(19, "last_payload", &PartitionRow::last_payload),
-                 wire::field(20, "last_ticket", &PartitionRow::last_ticket));
+                 wire::field(20, "last_ticket", &PartitionRow::last_ticket),
+                 wire::field(21, "waiting", &PartitionRow::waiting));
 };
 
 struct Scheduled {
@@ -206,6 +208,15 @@ struct InvocationRow {
                  wire::field(27, "flow", &InvocationRow::flow),
                  wire::field(28, "trigger", &InvocationRow::trigger));
 };
+
+// Whether an attempt has stored anything.
+inline bool has_run(const InvocationRow& row) {
+  return row.deployment.has_value() || row.journal.commands > 1;
+}
+// Whether flow control keeps it from running, although it may be Active and hold its lock.
+inline bool waits_in_flow(const InvocationRow& row) {
+  return row.flow && row.flow->stage != FlowStage::running;
+}
 
 // Of a completed invocation, by id: where the rest is, and until when it counts.
 struct EndedRow {

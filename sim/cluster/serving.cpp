@@ -77,6 +77,9 @@ processor::Bounds draw_bounds(Experiment& experiment) {
   bounds.index_fill_batch = few(1, 8);
   bounds.window_bytes = few(64, 1 << 20);
   bounds.reader_bytes = few(64, 1 << 20);
+  bounds.lane_entries = few(1, 8);
+  bounds.waiting_entries = few(1, 32);
+  bounds.dispatched = few(1, 16);
   return bounds;
 }
 

@@ -1,0 +1,365 @@
+#include "engine/flow/scheduler.h"
+
+#include <algorithm>
+
+#include "engine/base/check.h"
+#include "engine/flow/policy.h"
+#include "engine/wire/queue_id.h"
+
+namespace perdure::flow {
+namespace {
+
+constexpr std::size_t few_entries = 4;
+constexpr std::size_t open_requests_max = 256;  // of one group, from one partition
+constexpr std::size_t slots_per_reserved_attempt = 8;
+constexpr std::size_t guaranteed_part = 16;  // of a shard's attempts, for each scope
+constexpr std::size_t looks_per_command = 16;
+
+// The resources that a lane can wait for.
+constexpr const char* until_resumed = "pause";
+std::string slots_of(const std::string& counter) { return "slots:" + counter; }
+std::string rate_of(const std::string& counter) { return "rule:" + counter; }
+std::string share_of(const std::string& scope) { return "share:" + scope; }
+std::string requests_of(const wire::PermitGroup& group) {
+  return "requests:" + wire::encode(group);
+}
+
+// Otherwise a lane holds invocations of several queues, of which only some may be paused.
+bool is_one_queue(const wire::Target& target) {
+  return !target.scope.empty() && target.service_type == wire::ServiceType::service;
+}
+
+}  // namespace
+
+struct Scheduler::Round {
+  const wire::Schema& schema;
+  WallTime now;
+  Capacity capacity;
+  std::vector<wire::Command>& commands;
+  std::size_t commands_end = 0;
+  std::size_t looks_left = 0;  // Many lanes may be blocked one after the other.
+
+  bool is_over() const { return commands.size() >= commands_end || looks_left == 0; }
+};
+
+// --- rows ---------------------------------------------------------------------------------------
+
+Scheduler::Lanes::iterator Scheduler::lane_named(std::string_view lane) {
+  const auto known = lanes_.find(lane);
+  if (known != lanes_.end()) return known;
+  Result<tables::Lane> decoded = tables::lane_in(lane);
+  CHECK(decoded.has_value());
+  const auto made = lanes_.emplace(lane, LaneState{.lane = std::move(*decoded)}).first;
+  make_ready(made);
+  return made;
+}
+
+void Scheduler::found(std::string_view lane) { lane_named(lane)->second.has_more = true; }
+
+void Scheduler::added(std::string_view lane, Entry entry) {
+  LaneState& state = lane_named(lane)->second;
+  CHECK(entry.ticket > state.last_added);
+  state.last_added = entry.ticket;
+  const std::size_t entries_max = entries_ < bounds_.all_entries ? bounds_.lane_entries : 1;
+  state.has_more |= state.entries.size() >= entries_max;
+  if (state.has_more) return;
+  state.next_ticket = entry.ticket + 1;
+  state.entries.insert(state.entries.begin(), std::move(entry));
+  ++entries_;
+}
+
+void Scheduler::removed(std::string_view lane, std::uint64_t ticket) {
+  const auto found = lanes_.find(lane);
+  if (found == lanes_.end()) return;
+  LaneState& state = found->second;
+  const auto entry =
+      std::ranges::lower_bound(state.entries, ticket, std::greater<>(), &Entry::ticket);
+  if (entry == state.entries.end() || entry->ticket != ticket) return;
+  state.entries.erase(entry);
+  --entries_;
+  if (state.waits_in == nullptr) return;
+  // A lane with a new head may be blocked no longer, and an empty one is erased when it is served.
+  const bool was_head = state.entries.empty() || state.entries.back().ticket > ticket;
+  if (!was_head || state.waits_in == &ready_) return;
+  state.waits_in->remove(state.lane.scope, state.place);
+  if (state.waits_in->empty()) blocked_.erase(state.resource);
+  make_ready(found);
+}
+
+void Scheduler::put_slot(const wire::InvocationId& id, tables::SlotRow row) {
+  count(row, true);
+  erase_slot(id);
+  if (const auto decided = decided_.extract(row.ticket)) count(decided.mapped(), false);
+  slots_.emplace(id, std::move(row));
+}
+
+void Scheduler::erase_slot(const wire::InvocationId& id) {
+  const auto slot = slots_.find(id);
+  if (slot == slots_.end()) return;
+  count(slot->second, false);
+  slots_.erase(slot);
+}
+
+void Scheduler::applied() {
+  for (const auto& [ticket, slot] : std::exchange(decided_, {})) count(slot, false);
+}
+
+void Scheduler::count(const tables::SlotRow& slot, bool is_taken) {
+  const auto change = [&](const std::string& resource) {
+    if (is_taken) {
+      ++usage_[resource];
+      return;
+    }
+    if (--usage_.at(resource) == 0) usage_.erase(resource);
+    open(resource);
+  };
+  change(share_of(slot.scope));
+  for (const std::string& counter : counters_of(slot.scope, slot.limit_key)) {
+    change(slots_of(counter));
+  }
+  if (slot.requesting) change(requests_of(*slot.requesting));
+}
+
+std::size_t Scheduler::usage(const std::string& resource) const {
+  const auto found = usage_.find(resource);
+  return found == usage_.end() ? 0 : found->second;
+}
+
+std::vector<std::pair<wire::InvocationId, std::string>> Scheduler::running() const {
+  std::vector<std::pair<wire::InvocationId, std::string>> result;
+  for (const auto& [id, slot] : slots_) {
+    if (!slot.requesting) result.emplace_back(id, slot.scope);
+  }
+  return result;
+}
+
+// --- refills ------------------------------------------------------------------------------------
+
+std::optional<Scheduler::Refill> Scheduler::next_refill() {
+  if (refills_.empty()) return std::nullopt;
+  Refill refill{.lane = std::move(refills_.front())};
+  refills_.pop_front();
+  const LaneState& state = lanes_.at(refill.lane);
+  refill.from_ticket = state.next_ticket;
+  refill.entries_max = entries_ < bounds_.all_entries ? bounds_.lane_entries
+                                                      : std::min(few_entries, bounds_.lane_entries);
+  refill.last_added = state.last_added;
+  return refill;
+}
+
+void Scheduler::refilled(const Refill& refill, std::vector<Entry> entries, bool is_all) {
+  const auto lane = lanes_.find(refill.lane);
+  CHECK(lane != lanes_.end());
+  LaneState& state = lane->second;
+  CHECK(state.entries.empty());
+  CHECK(state.waits_in == nullptr);
+  if (!entries.empty()) state.next_ticket = entries.back().ticket + 1;
+  const bool grew_meanwhile =
+      state.last_added > refill.last_added && state.last_added >= state.next_ticket;
+  state.has_more = !is_all || grew_meanwhile;
+  entries_ += entries.size();
+  std::ranges::reverse(entries);
+  state.entries = std::move(entries);
+  make_ready(lane);
+}
+
+// --- where a lane waits -------------------------------------------------------------------------
+
+void Scheduler::make_ready(Lanes::iterator lane) {
+  LaneState& state = lane->second;
+  state.waits_in = &ready_;
+  state.place = ready_.push(state.lane.scope, lane->first);
+}
+
+void Scheduler::block(Lanes::iterator lane, const std::string& resource) {
+  LaneState& state = lane->second;
+  state.resource = resource;
+  state.waits_in = &blocked_[resource];
+  state.place = state.waits_in->push(state.lane.scope, lane->first);
+}
+
+void Scheduler::open(const std::string& resource) {
+  if (blocked_.contains(resource) && is_opened_.insert(resource).second)
+    opened_.push_back(resource);
+}
+
+std::optional<WallTime> Scheduler::next_opening() const {
+  if (openings_.empty()) return std::nullopt;
+  return openings_.begin()->first;
+}
+
+void Scheduler::open_by_time(const Round& round) {
+  const bool stepped_back = round.now < std::exchange(last_now_, round.now);
+  while (!openings_.empty() && (stepped_back || openings_.begin()->first <= round.now)) {
+    open(openings_.begin()->second);
+    openings_.erase(openings_.begin());
+  }
+  // Other partitions and invocations without a slot free attempts too, and report nothing.
+  std::erase_if(short_of_capacity_, [&](const std::string& scope) {
+    if (!blocked_.contains(share_of(scope))) return true;
+    if (!has_share(scope, round)) return false;
+    open(share_of(scope));
+    return true;
+  });
+}
+
+// --- decisions ----------------------------------------------------------------------------------
+
+void Scheduler::decide(const wire::Schema& schema, WallTime now, Capacity capacity,
+                       std::size_t commands_max, std::vector<wire::Command>& commands) {
+  CHECK(decided_.empty());
+  if (std::exchange(schema_version_, schema.version) != schema.version) {
+    for (auto& [resource, turns] : std::exchange(blocked_, {})) {
+      while (!turns.empty()) make_ready(lanes_.find(turns.pop()));
+    }
+  }
+  const std::size_t accepted =
+      dispatched_waiting_max - std::min(capacity.dispatched, dispatched_waiting_max);
+  Round round{.schema = schema,
+              .now = now,
+              .capacity = capacity,
+              .commands = commands,
+              .commands_end = commands.size() + std::min(commands_max, accepted),
+              .looks_left = commands_max * looks_per_command};
+  open_by_time(round);
+  while (!round.is_over() && (!opened_.empty() || !ready_.empty())) {
+    // Lanes that were blocked have waited longer, so they come first.
+    if (!opened_.empty()) serve_opened(round);
+    if (!round.is_over() && !ready_.empty()) serve(ready_.pop(), round);
+  }
+}
+
+void Scheduler::serve_opened(Round& round) {
+  const std::string resource = std::move(opened_.front());
+  opened_.pop_front();
+  is_opened_.erase(resource);
+  const auto waiting = blocked_.find(resource);
+  if (waiting == blocked_.end() || !is_available(resource, round)) return;
+  const std::string& lane = waiting->second.pop();
+  if (waiting->second.empty()) blocked_.erase(waiting);
+  if (serve(lane, round) != resource) open(resource);
+}
+
+std::string Scheduler::serve(const std::string& name, Round& round) {
+  --round.looks_left;
+  const auto lane = lanes_.find(name);
+  LaneState& state = lane->second;
+  state.waits_in = nullptr;
+  std::string missing = state.entries.empty() ? std::string() : try_dispatch(state, round);
+  if (!missing.empty()) {
+    block(lane, missing);
+  } else if (!state.entries.empty()) {
+    make_ready(lane);
+  } else if (state.has_more) {
+    refills_.push_back(lane->first);
+  } else {
+    lanes_.erase(lane);
+  }
+  return missing;
+}
+
+std::string Scheduler::try_dispatch(LaneState& state, Round& round) {
+  const tables::Lane& lane = state.lane;
+  const wire::FlowRules& rules = round.schema.flow;
+  const Entry& head = state.entries.back();
+  const wire::Target target = tables::target_of(lane, head.row);
+  const wire::PermitGroup group =
+      group_of(round.schema, head.row.id, target, lane.deployment, !lane.has_started);
+  const GroupLimits limits = limits_of(rules, group);
+  if (limits.is_paused) return until_resumed;
+  wire::Dispatch dispatch{.id = head.row.id, .ticket = head.ticket};
+  if (is_queue_paused(rules, head.row.id, target)) {
+    if (is_one_queue(target) || !lane.paused_queue.empty()) return until_resumed;
+    dispatch.action = wire::DispatchAction::set_aside;
+    dispatch.paused_queue = wire::queue_id(head.row.id, target);
+  } else {
+    if (std::string missing = missing_for(lane, group, limits, round); !missing.empty()) {
+      return missing;
+    }
+    take_slot(lane, head, limits.needs_permit() ? std::optional(group) : std::nullopt, round);
+    if (limits.needs_permit()) dispatch.action = wire::DispatchAction::request_permit;
+    dispatch.deployment = group.deployment;
+    dispatch.schema_version = round.schema.version;
+  }
+  round.commands.push_back({.body = std::move(dispatch)});
+  state.entries.pop_back();
+  --entries_;
+  return {};
+}
+
+std::string Scheduler::missing_for(const tables::Lane& lane, const wire::PermitGroup& group,
+                                   const GroupLimits& limits, const Round& round) {
+  for (const std::string& counter : counters_of(lane.scope, lane.limit_key)) {
+    if (!has_slot(counter, round)) return slots_of(counter);
+    if (!lane.has_started && !has_rate(counter, round)) return rate_of(counter);
+  }
+  if (limits.needs_permit() && !may_request(group, limits)) return requests_of(group);
+  if (has_share(lane.scope, round)) return {};
+  short_of_capacity_.insert(lane.scope);
+  return share_of(lane.scope);
+}
+
+void Scheduler::take_slot(const tables::Lane& lane, const Entry& head,
+                          std::optional<wire::PermitGroup> requesting, Round& round) {
+  for (const std::string& counter : counters_of(lane.scope, lane.limit_key)) {
+    const wire::LimitRule* rule = rule_for(round.schema.flow, counter);
+    if (rule == nullptr || !rule->limits.rate || lane.has_started) continue;
+    rates_.take(rate_of(counter), *rule->limits.rate, round.now);
+  }
+  tables::SlotRow slot{.ticket = head.ticket,
+                       .scope = lane.scope,
+                       .limit_key = lane.limit_key,
+                       .requesting = std::move(requesting)};
+  count(slot, true);
+  decided_.emplace(head.ticket, std::move(slot));
+  ++round.capacity.used;
+}
+
+// --- resources ----------------------------------------------------------------------------------
+
+// A lane that was taken from its place for nothing would lose its turn.
+bool Scheduler::is_available(const std::string& resource, const Round& round) {
+  const std::string name = resource.substr(resource.find(':') + 1);
+  if (resource == slots_of(name)) return has_slot(name, round);
+  if (resource == rate_of(name)) return has_rate(name, round);
+  if (resource == share_of(name)) {
+    if (has_share(name, round)) return true;
+    short_of_capacity_.insert(name);
+    return false;
+  }
+  const Result<wire::PermitGroup> group = wire::decode<wire::PermitGroup>(name);
+  CHECK(group.has_value());
+  return may_request(*group, limits_of(round.schema.flow, *group));
+}
+
+bool Scheduler::has_slot(const std::string& counter, const Round& round) const {
+  const wire::LimitRule* rule = rule_for(round.schema.flow, counter);
+  if (rule == nullptr || !rule->limits.concurrency) return true;
+  return usage(slots_of(counter)) < *rule->limits.concurrency;
+}
+
+bool Scheduler::has_rate(const std::string& counter, const Round& round) {
+  const wire::LimitRule* rule = rule_for(round.schema.flow, counter);
+  if (rule == nullptr || !rule->limits.rate) return true;
+  const auto until = rates_.blocked_until(rate_of(counter), *rule->limits.rate, round.now);
+  if (until) openings_.emplace(*until, rate_of(counter));
+  return !until;
+}
+
+// More open requests than can be granted at once would only lengthen the wait of other scopes.
+bool Scheduler::may_request(const wire::PermitGroup& group, const GroupLimits& limits) const {
+  const std::size_t useful =
+      std::min(limits.concurrency.value_or(UINT32_MAX), limits.burst.value_or(UINT32_MAX));
+  return usage(requests_of(group)) < std::min(useful, open_requests_max);
+}
+
+// Beyond its guaranteed part, a scope leaves one attempt free for every eight slots that it has.
+bool Scheduler::has_share(const std::string& scope, const Round& round) const {
+  const Capacity& capacity = round.capacity;
+  const std::size_t own = usage(share_of(scope));
+  if (own < std::max<std::size_t>(capacity.limit / guaranteed_part, 1)) return true;
+  return capacity.limit - std::min(capacity.used, capacity.limit) >
+         own / slots_per_reserved_attempt + 1;
+}
+
+}  // namespace perdure::flow

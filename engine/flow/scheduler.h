@@ -1,0 +1,148 @@
+// Decides which waiting invocations of a partition get a slot. It mirrors the partition's slot rows
+// and the head of each lane, and does no I/O. docs/design/flow_control.md gives the reasons.
+//
+//                   ┌──────────── dispatched one ────────────┐
+//     new lane ─► ready ─► its head is looked at ─► blocked on a resource ─► the resource opens
+//                   ▲          │ only on disk
+//                   └─ refill ◄┘
+//
+// Invariants:
+//   - A lane waits in one place: among the ready lanes, for one resource, or for a refill.
+//   - A slot counts from the moment it is decided until its row is erased, or until its Dispatch
+//     was applied without effect.
+//   - A decision takes time in proportion to the lanes that it dispatches or blocks. Blocked lanes
+//     are looked at again only when their resource opens or the schema changes.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "engine/flow/policy.h"
+#include "engine/flow/rates.h"
+#include "engine/flow/turns.h"
+#include "engine/tables/flow.h"
+#include "engine/wire/schema.h"
+
+namespace perdure::flow {
+
+// The attempts of the shard, over all its partitions.
+struct Capacity {
+  std::size_t limit = SIZE_MAX;
+  std::size_t used = 0;        // that run or wait in the invoker
+  std::size_t dispatched = 0;  // that came from a lane and wait in the invoker
+};
+
+// With this many in Capacity::dispatched, nothing more is dispatched.
+inline constexpr std::size_t dispatched_waiting_max = 256;
+
+class Scheduler {
+ public:
+  struct Bounds {
+    std::size_t lane_entries = 256;  // in memory, of one lane
+    std::size_t all_entries = 8192;  // beyond that, a lane keeps only a few
+  };
+  struct Entry {
+    std::uint64_t ticket = 0;
+    tables::WaitingRow row;
+  };
+  // Asks for up to `entries_max` rows of a lane, from a ticket on.
+  struct Refill {
+    std::string lane;
+    std::uint64_t from_ticket = 0;
+    std::size_t entries_max = 0;
+    std::uint64_t last_added = 0;  // when it was asked for
+  };
+
+  Scheduler(Rates& rates, const Bounds& bounds) : rates_(rates), bounds_(bounds) {}
+
+  // --- rows; a lane is named by tables::lane_prefix() ---
+  void found(std::string_view lane);  // It has rows from before this leader.
+  void added(std::string_view lane, Entry entry);
+  void removed(std::string_view lane, std::uint64_t ticket);
+  void put_slot(const wire::InvocationId& id, tables::SlotRow row);
+  void erase_slot(const wire::InvocationId& id);
+
+  // Each refill must be answered by refilled(). `is_all`: the lane had no further rows.
+  std::optional<Refill> next_refill();
+  void refilled(const Refill& refill, std::vector<Entry> entries, bool is_all);
+
+  // Appends up to `commands_max` commands. The caller proposes them all, and calls applied() once
+  // it has reported the rows that they changed.
+  void decide(const wire::Schema& schema, WallTime now, Capacity capacity, std::size_t commands_max,
+              std::vector<wire::Command>& commands);
+  void applied();
+
+  // Whether decide() or next_refill() has something to look at although nothing has changed.
+  bool has_work() const { return !ready_.empty() || !opened_.empty() || !refills_.empty(); }
+  // When a rate allows a blocked lane to go on.
+  std::optional<WallTime> next_opening() const;
+  bool waits_for_capacity() const { return !short_of_capacity_.empty(); }
+  bool waits_for_capacity(const std::string& scope) const {
+    return short_of_capacity_.contains(scope);
+  }
+
+  std::size_t lanes() const { return lanes_.size(); }
+  std::size_t slots() const { return slots_.size(); }
+  std::vector<std::pair<wire::InvocationId, std::string>> running() const;  // with their scopes
+
+ private:
+  struct LaneState {
+    tables::Lane lane;
+    std::vector<Entry> entries;     // its first rows, the head last
+    std::uint64_t next_ticket = 0;  // Rows before it are in `entries`, or gone.
+    std::uint64_t last_added = 0;
+    bool has_more = false;      // on disk
+    Turns* waits_in = nullptr;  // null while it is looked at, or waits for a refill
+    Turns::Place place = 0;
+    std::string resource;  // if it is blocked
+  };
+  using Lanes = std::map<std::string, LaneState, std::less<>>;
+  struct Round;
+
+  Lanes::iterator lane_named(std::string_view lane);
+  void make_ready(Lanes::iterator lane);
+  void block(Lanes::iterator lane, const std::string& resource);
+  void open(const std::string& resource);
+  void open_by_time(const Round& round);
+  void serve_opened(Round& round);
+  // Returns the resource on which it has blocked the lane, or nothing.
+  std::string serve(const std::string& lane, Round& round);
+  std::string try_dispatch(LaneState& state, Round& round);
+  std::string missing_for(const tables::Lane& lane, const wire::PermitGroup& group,
+                          const GroupLimits& limits, const Round& round);
+  void take_slot(const tables::Lane& lane, const Entry& head,
+                 std::optional<wire::PermitGroup> requesting, Round& round);
+  bool is_available(const std::string& resource, const Round& round);
+  bool has_slot(const std::string& counter, const Round& round) const;
+  bool has_rate(const std::string& counter, const Round& round);
+  bool may_request(const wire::PermitGroup& group, const GroupLimits& limits) const;
+  bool has_share(const std::string& scope, const Round& round) const;
+  void count(const tables::SlotRow& slot, bool is_taken);
+  std::size_t usage(const std::string& resource) const;
+
+  Rates& rates_;
+  const Bounds bounds_;
+  Lanes lanes_;
+  std::size_t entries_ = 0;
+  Turns ready_;
+  std::map<std::string, Turns> blocked_;  // by resource; none is empty
+  std::deque<std::string> opened_;        // resources that may have become available
+  std::set<std::string> is_opened_;
+  std::set<std::pair<WallTime, std::string>> openings_;
+  std::set<std::string> short_of_capacity_;  // scopes
+  std::deque<std::string> refills_;
+  std::map<wire::InvocationId, tables::SlotRow> slots_;
+  std::map<std::uint64_t, tables::SlotRow> decided_;  // and not applied yet, by ticket
+  std::map<std::string, std::size_t> usage_;          // by resource
+  std::uint64_t schema_version_ = 0;
+  WallTime last_now_;
+};
+
+}  // namespace perdure::flow

@@ -1,0 +1,214 @@
+#include "engine/processor/flow_rows.h"
+
+#include <utility>
+
+#include "engine/base/bytes.h"
+#include "engine/processor/commands.h"
+
+namespace perdure::processor {
+namespace {
+
+using tables::FlowStage;
+
+void put_watched(Context& context, const tables::Key& key, std::string value) {
+  context.changes.list.push_back(RowChanged{.key = key.str(), .value = value});
+  context.store.put(key, std::move(value));
+}
+
+void erase_watched(Context& context, const tables::Key& key) {
+  context.changes.list.push_back(RowChanged{.key = key.str(), .value = std::nullopt});
+  context.store.erase(key);
+}
+
+tables::Key waiting_key_of(const tables::InvocationRow& row) {
+  CHECK(row.flow.has_value());
+  return tables::waiting_key(tables::lane_prefix(tables::lane_of(row.target, *row.flow)),
+                             row.flow->ticket);
+}
+
+tables::Timer retry_timer(const Live& live, WallTime due) {
+  return {.due = due, .kind = wire::TimerKind::retry, .id = live.id};
+}
+
+// Partition 0 has the lowest partition keys.
+void send_to_permit_partition(Context& context, wire::Command command) {
+  static_assert(tables::permit_partition.raw() == 0);
+  context.send_by_outbox(wire::InvocationId(), std::move(command));
+}
+
+tables::FlowState& flow_state(Context& context, Live& live) {
+  tables::InvocationRow& row = context.change(live);
+  if (!row.flow) row.flow = tables::FlowState{.has_started = tables::has_run(row)};
+  return *row.flow;
+}
+
+void join_lane(Context& context, Live& live, std::string paused_queue = {}) {
+  tables::FlowState& flow = flow_state(context, live);
+  CHECK(flow.stage == FlowStage::idle);
+  flow.stage = FlowStage::waiting;
+  flow.ticket = ++context.partition.last_ticket;
+  ++context.partition.waiting;
+  flow.deployment = live.row.deployment;
+  flow.paused_queue = std::move(paused_queue);
+  flow.since = context.at;
+  const wire::Target& target = live.row.target;
+  put_watched(context, waiting_key_of(live.row),
+              wire::encode(tables::WaitingRow{.id = live.id,
+                                              .service_type = target.service_type,
+                                              .handler_type = target.handler_type,
+                                              .key = target.key}));
+}
+
+void put_slot(Context& context, Live& live, std::optional<wire::PermitGroup> requesting) {
+  tables::FlowState& flow = flow_state(context, live);
+  flow.stage = requesting ? FlowStage::requesting : FlowStage::running;
+  flow.since = context.at;
+  put_watched(context, tables::slot_key(live.id),
+              wire::encode(tables::SlotRow{.ticket = flow.ticket,
+                                           .scope = live.row.target.scope,
+                                           .limit_key = live.row.target.limit_key,
+                                           .requesting = std::move(requesting)}));
+}
+
+void run_in_slot(Context& context, Live& live) {
+  put_slot(context, live, std::nullopt);
+  flow_state(context, live).has_started = true;
+  live.row.resumed = context.partition.applied;  // What earlier attempts proposed no longer counts.
+  if (live.row.times.running == WallTime()) live.row.times.running = context.at;
+  context.changes.list.push_back(Run{.id = live.id, .is_dispatched = true});
+  if (!live.row.open_calls.empty()) context.changes.list.push_back(Called{.caller = live.id});
+}
+
+Live* with_ticket(Context& context, const wire::InvocationId& id, std::uint64_t ticket) {
+  Live* live = context.live(id);
+  if (live == nullptr || !live->row.flow || live->row.flow->ticket != ticket) return nullptr;
+  return live;
+}
+
+}  // namespace
+
+void run_or_enqueue(Context& context, Live& live) {
+  tables::InvocationRow& row = context.change(live);
+  if (!row.flow && row.target.scope.empty()) {
+    context.changes.list.push_back(Run{.id = live.id});
+    return;
+  }
+  // A Suspend whose future is complete already resumes the invocation, which keeps its slot.
+  if (row.flow && row.flow->stage == FlowStage::running) {
+    context.changes.list.push_back(Run{.id = live.id});
+    if (!row.open_calls.empty()) context.changes.list.push_back(Called{.caller = live.id});
+    return;
+  }
+  join_lane(context, live);
+}
+
+void leave_flow(Context& context, Live& live) {
+  if (!live.row.flow) return;
+  tables::FlowState& flow = flow_state(context, live);
+  switch (flow.stage) {
+    case FlowStage::idle: break;
+    case FlowStage::waiting:
+      CHECK(context.partition.waiting > 0);
+      --context.partition.waiting;
+      erase_watched(context, waiting_key_of(live.row));
+      break;
+    case FlowStage::requesting:
+    case FlowStage::running: erase_watched(context, tables::slot_key(live.id)); break;
+    case FlowStage::backing_off: context.remove_timer(retry_timer(live, flow.retry_at)); break;
+  }
+  if (flow.has_permit) {
+    send_to_permit_partition(context,
+                             {.body = wire::ReleasePermit{.id = live.id, .ticket = flow.ticket}});
+  }
+  flow = {.ticket = flow.ticket, .has_started = flow.has_started, .since = context.at};
+}
+
+void end_backoff(Context& context, Live& live) {
+  if (!live.row.flow || live.row.flow->stage != FlowStage::backing_off) return;
+  leave_flow(context, live);
+  join_lane(context, live);
+}
+
+bool waits_for_first_slot(const tables::InvocationRow& row) {
+  return std::holds_alternative<tables::Active>(row.status) && tables::waits_in_flow(row) &&
+         row.flow && !row.flow->has_started;
+}
+
+void on(Context& context, const wire::Enqueue& enqueue) {
+  Live* live = context.attempted(enqueue.id);
+  if (live == nullptr || context.queued(*live)) return;
+  leave_flow(context, *live);
+  if (!enqueue.retry_at) {
+    if (!tables::has_run(live->row)) live->row.times.running = {};
+    join_lane(context, *live);
+    context.changes.list.push_back(Stopped{.id = live->id});
+    return;
+  }
+  // The invoker is not stopped: it keeps the count of failures, and waits for the next Run.
+  tables::FlowState& flow = flow_state(context, *live);
+  flow.stage = FlowStage::backing_off;
+  flow.retry_at = *enqueue.retry_at;
+  context.add_timer(retry_timer(*live, flow.retry_at));
+}
+
+void on(Context& context, const wire::Dispatch& dispatch) {
+  Live* live = with_ticket(context, dispatch.id, dispatch.ticket);
+  if (live == nullptr || flow_state(context, *live).stage != FlowStage::waiting) return;
+  leave_flow(context, *live);
+  if (dispatch.action == wire::DispatchAction::set_aside) {
+    return join_lane(context, *live, dispatch.paused_queue);
+  }
+  tables::FlowState& flow = flow_state(context, *live);
+  flow.deployment = dispatch.deployment;
+  if (dispatch.action == wire::DispatchAction::run) return run_in_slot(context, *live);
+  flow.has_permit = true;
+  wire::RequestPermit request{.id = live->id,
+                              .ticket = flow.ticket,
+                              .group = {.service = live->row.target.service,
+                                        .handler = live->row.target.handler,
+                                        .deployment = dispatch.deployment,
+                                        .is_start = !flow.has_started},
+                              .schema_version = dispatch.schema_version};
+  put_slot(context, *live, request.group);
+  send_to_permit_partition(context, {.body = std::move(request)});
+}
+
+void on(Context& context, const wire::RequestPermit& request) {
+  put_watched(context, tables::permit_key(request.id, request.ticket),
+              wire::encode(tables::PermitRow{.request = request}));
+}
+
+void on(Context& context, const wire::GrantPermit& grant) {
+  const tables::Key key = tables::permit_key(grant.id, grant.ticket);
+  const std::string* bytes = context.store.get(key);
+  if (bytes == nullptr) return;
+  Result<tables::PermitRow> row = wire::decode<tables::PermitRow>(*bytes);
+  CHECK(row.has_value());
+  row->is_granted = true;
+  put_watched(context, key, wire::encode(*row));
+  context.send_by_outbox(grant.id,
+                         {.body = wire::PermitGranted{.id = grant.id, .ticket = grant.ticket}});
+}
+
+void on(Context& context, const wire::PermitGranted& granted) {
+  Live* live = with_ticket(context, granted.id, granted.ticket);
+  if (live == nullptr || !live->row.flow || !live->row.flow->has_permit) {
+    // The release is usually on its way already, unless a recovery has lost the invocation.
+    return send_to_permit_partition(
+        context, {.body = wire::ReleasePermit{.id = granted.id, .ticket = granted.ticket}});
+  }
+  if (live->row.flow->stage == FlowStage::requesting) run_in_slot(context, *live);
+}
+
+void on(Context& context, const wire::ReleasePermit& release) {
+  erase_watched(context, tables::permit_key(release.id, release.ticket));
+}
+
+void on(Context& context, const wire::MarkRate& mark) {
+  if (mark.full_at_us == 0) return context.store.erase(tables::rate_key(mark.counter));
+  std::string value;
+  put_be(value, mark.full_at_us);
+  context.store.put(tables::rate_key(mark.counter), std::move(value));
+}
+
+}  // namespace perdure::processor

@@ -1,0 +1,87 @@
+// What a Partition answers from its rows.
+#include "engine/io/clock.h"
+#include "engine/processor/leader.h"
+#include "engine/processor/partition.h"
+#include "engine/wire/schema.h"
+
+namespace perdure::processor {
+namespace {
+
+constexpr Duration admission_pause = std::chrono::milliseconds(2);
+
+}  // namespace
+
+Result<void> Partition::confirm(Instant deadline) {
+  if (!leads()) return std::unexpected(elsewhere());
+  const Result<Lsn> at = append_own({}, std::nullopt);
+  const Result<void> applied = at ? wait_applied(*at, deadline) : std::unexpected(at.error());
+  if (!applied && applied.error().code == Code::fenced) return std::unexpected(elsewhere());
+  return applied;
+}
+
+Result<void> Partition::catch_up(Lsn lsn, Instant deadline) {
+  while (applied_ < lsn && !broken_) TRY_VOID(applied_grew_.wait(deadline));
+  if (broken_) return fail(Code::failed, "the partition stopped: " + broken_->detail);
+  return {};
+}
+
+void Partition::hold_outbox_truncation(Instant until) {
+  if (leader_) leader_->hold_outbox_truncation(until);
+}
+
+Result<InvocationStatus> Partition::status(const wire::InvocationId& id) {
+  if (!leads()) return std::unexpected(elsewhere());
+  return reader_.status(id, world_.clock.wall());
+}
+
+Result<Past> Partition::past(const wire::InvocationId& id) {
+  if (!leads()) return std::unexpected(elsewhere());
+  return reader_.past(id, world_.clock.wall());
+}
+
+Result<InvocationStatus> Partition::await_completion(const wire::InvocationId& id,
+                                                     Instant deadline) {
+  if (!reader_.is_known_to_live(id)) {
+    TRY(now, status(id));
+    if (now.state == State::absent) return fail(Code::not_found, "there is no such invocation");
+    if (now.state == State::completed) return now;
+  }
+  if (!leads()) return std::unexpected(elsewhere());
+  return leader_->await_completion(id, deadline);
+}
+
+Result<Replay> Partition::replay(const wire::InvocationId& id, std::uint64_t state_bytes_max) {
+  return replay(id,
+                [=](const Replay&) { return wire::StateSelection{.bytes_max = state_bytes_max}; });
+}
+
+// Every attempt begins here, so this is where an invocation that lacks a slot is sent to its lane.
+Result<Replay> Partition::replay(const wire::InvocationId& id, const wire::SelectState& select) {
+  const Reader::Admit admit = [this, &id](const tables::InvocationRow& row) {
+    const Dispatcher* dispatcher = leader_ ? leader_->dispatcher() : nullptr;
+    return dispatcher == nullptr || dispatcher->may_attempt(id, row);
+  };
+  const auto schema_version = [this] {
+    const wire::Schema* schema = handlers_.schema();
+    return schema != nullptr ? schema->version : 0;
+  };
+  while (leads()) {
+    if (leader_->dispatcher() == nullptr || leader_->dispatcher()->has_current_schema()) {
+      const std::uint64_t version = schema_version();
+      Result<Replay> replay = reader_.replay(id, select, admit);
+      reader_.release_excess();
+      // The attempt must not choose its deployment by another schema than the one that admitted it.
+      if (replay && version != schema_version()) continue;
+      if (replay || replay.error().code != Code::conflict) return replay;
+      std::vector<wire::Command> commands;
+      commands.push_back({.body = wire::Enqueue{.id = id}});
+      const Result<Lsn> proposed = append_own(std::move(commands), std::nullopt);
+      if (proposed) return fail(Code::not_found, "the invocation waits for a slot");
+      if (proposed.error().code != Code::retry_later) return std::unexpected(proposed.error());
+    }
+    TRY_VOID(world_.fibers.sleep_until(world_.fibers.now() + admission_pause));
+  }
+  return fail(Code::fenced, "this node is no longer the partition's leader");
+}
+
+}  // namespace perdure::processor
