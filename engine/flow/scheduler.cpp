@@ -49,7 +49,8 @@ Scheduler::Lanes::iterator Scheduler::lane_named(std::string_view lane) {
   if (known != lanes_.end()) return known;
   Result<tables::Lane> decoded = tables::lane_in(lane);
   CHECK(decoded.has_value());
-  const auto made = lanes_.emplace(lane, LaneState{.lane = std::move(*decoded)}).first;
+  const auto made =
+      lanes_.emplace(lane, LaneState{.lane = std::move(*decoded), .last_turn = ++turns_}).first;
   make_ready(made);
   return made;
 }
@@ -179,8 +180,9 @@ void Scheduler::block(Lanes::iterator lane, const std::string& resource) {
 }
 
 void Scheduler::open(const std::string& resource) {
-  if (blocked_.contains(resource) && is_opened_.insert(resource).second)
-    opened_.push_back(resource);
+  const auto waiting = blocked_.find(resource);
+  if (waiting == blocked_.end() || !is_opened_.insert(resource).second) return;
+  opened_.emplace(lanes_.at(waiting->second.front()).last_turn, resource);
 }
 
 std::optional<WallTime> Scheduler::next_opening() const {
@@ -230,8 +232,7 @@ void Scheduler::decide(const wire::Schema& schema, WallTime now, Capacity capaci
 }
 
 void Scheduler::serve_opened(Round& round) {
-  const std::string resource = std::move(opened_.front());
-  opened_.pop_front();
+  const std::string resource = std::move(opened_.extract(opened_.begin()).value().second);
   is_opened_.erase(resource);
   const auto waiting = blocked_.find(resource);
   if (waiting == blocked_.end() || !is_available(resource, round)) return;
@@ -282,6 +283,7 @@ std::string Scheduler::try_dispatch(LaneState& state, Round& round) {
     dispatch.schema_version = round.schema.version;
   }
   round.commands.push_back({.body = std::move(dispatch)});
+  state.last_turn = ++turns_;
   state.entries.pop_back();
   --entries_;
   return {};

@@ -101,7 +101,8 @@ class Scheduler {
     bool has_more = false;      // on disk
     Turns* waits_in = nullptr;  // null while it is looked at, or waits for a refill
     Turns::Place place = 0;
-    std::string resource;  // if it is blocked
+    std::uint64_t last_turn = 0;  // when it was made, or last dispatched one
+    std::string resource;         // if it is blocked
   };
   using Lanes = std::map<std::string, LaneState, std::less<>>;
   struct Round;
@@ -133,7 +134,8 @@ class Scheduler {
   std::size_t entries_ = 0;
   Turns ready_;
   std::map<std::string, Turns> blocked_;  // by resource; none is empty
-  std::deque<std::string> opened_;        // resources that may have become available
+  // Resources that may have become available, by the last turn of the lane that is next for each.
+  std::set<std::pair<std::uint64_t, std::string>> opened_;
   std::set<std::string> is_opened_;
   std::set<std::pair<WallTime, std::string>> openings_;
   std::set<std::string> short_of_capacity_;  // scopes
@@ -141,6 +143,7 @@ class Scheduler {
   std::map<wire::InvocationId, tables::SlotRow> slots_;
   std::map<std::uint64_t, tables::SlotRow> decided_;  // and not applied yet, by ticket
   std::map<std::string, std::size_t> usage_;          // by resource
+  std::uint64_t turns_ = 0;
   std::uint64_t schema_version_ = 0;
   WallTime last_now_;
 };

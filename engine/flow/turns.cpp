@@ -25,6 +25,11 @@ void Turns::remove(const std::string& scope, Place place) {
   scopes_.erase(found);
 }
 
+const std::string& Turns::front() const {
+  CHECK(!empty());
+  return *order_.begin()->second->second.lanes.begin()->second;
+}
+
 const std::string& Turns::pop() {
   CHECK(!empty());
   const Scopes::iterator scope = order_.begin()->second;

@@ -15,7 +15,8 @@ class Turns {
   // `lane` is a lane's prefix, which must outlive its stay.
   Place push(const std::string& scope, const std::string& lane);
   void remove(const std::string& scope, Place place);
-  // Removes and returns the next lane. Precondition: !empty().
+  // The next lane, which pop() also removes. Precondition: !empty().
+  const std::string& front() const;
   const std::string& pop();
   bool empty() const { return order_.empty(); }
 

@@ -166,6 +166,7 @@ class Script {
   Body outside(const Command& c);
   Body step(const Command& c);
   Body housekeeping(const Command& c);
+  Body flow_control(const Command& c);
   wire::Invoke invoke(const Command& c);
   std::string kept_entries(const wire::InvocationId& of, std::uint32_t count);
   wire::Entry entry(const Command& c);
@@ -210,7 +211,8 @@ std::string Script::kept_entries(const wire::InvocationId& of, std::uint32_t cou
 }
 
 wire::Invoke Script::invoke(const Command& c) {
-  const wire::Target target = target_from(c.words[1]);
+  wire::Target target = target_from(c.words[1]);
+  target.scope = field_or(c, "scope", "");
   wire::Invoke made{
       .id = names_.id(c.words[0], &target), .target = target, .input = field_or(c, "input", "")};
   if (has(c, "waiter")) made.waiter = waiter(c.fields.at("waiter"));
@@ -297,6 +299,8 @@ Script::Body Script::housekeeping(const Command& c) {
     wire::Fire fire{.due = time_from(c.fields.at("due")), .id = id(c.words[0])};
     if (c.words[1] == "start") {
       fire.kind = wire::TimerKind::start;
+    } else if (c.words[1] == "retry") {
+      fire.kind = wire::TimerKind::retry;
     } else {
       fire.kind = has(c, "promise") ? wire::TimerKind::promise : wire::TimerKind::sleep;
       fire.completion_id = number(c.words[1]);
@@ -326,7 +330,23 @@ Script::Body Script::housekeeping(const Command& c) {
   return announce;
 }
 
+Script::Body Script::flow_control(const Command& c) {
+  by_leader_ = true;
+  const wire::InvocationId who = id(c.words[0]);
+  const std::uint64_t ticket = number(field_or(c, "ticket", "0"));
+  if (c.verb == "granted") return wire::PermitGranted{.id = who, .ticket = ticket};
+  if (c.verb == "enqueue") {
+    wire::Enqueue enqueue{.id = who};
+    if (has(c, "retry")) enqueue.retry_at = time_from(c.fields.at("retry"));
+    return enqueue;
+  }
+  using enum wire::DispatchAction;
+  return wire::Dispatch{
+      .id = who, .ticket = ticket, .action = has(c, "permit") ? request_permit : run};
+}
+
 Script::Body Script::body(const Command& c) {
+  if (c.verb == "enqueue" || c.verb == "dispatch" || c.verb == "granted") return flow_control(c);
   for (const auto* verb : {"invoke", "cancel", "kill", "pause", "resume", "attach", "output-of",
                            "signal", "respond", "patch"}) {
     if (c.verb == verb) return outside(c);

@@ -102,6 +102,10 @@ class RowText {
       return "payload " + std::to_string(tables::payload_number_in(key)) + " expires in hour " +
              std::to_string(tables::bucket_in_payload_expiry(key) - 1'000'000);
     }
+    if (kind == tables::waiting_kind) return "waiting " + std::to_string(tables::ticket_in(key));
+    if (kind == tables::slot_kind) return "slot " + names_.name(tables::id_in_slot_or_permit(key));
+    if (kind == tables::permit_kind)
+      return "permit " + names_.name(tables::id_in_slot_or_permit(key));
     return "?";
   }
 
@@ -187,6 +191,10 @@ class RowText {
       text += (s.heard ? " heard=" : " signal=") + s.name;
     }
     if (row.deployment) text += " pinned=v" + std::to_string(row.protocol_version);
+    if (row.flow) {
+      constexpr const char* stages[] = {"idle", "waiting", "requesting", "running", "backing-off"};
+      text += std::string(" flow=") + stages[static_cast<int>(row.flow->stage)];
+    }
     if (row.output.index() != 0) text += " output=" + show(row.output);
     if (row.output_payload != 0) text += " in payload " + std::to_string(row.output_payload);
     for (const auto& c : row.open_calls) text += " calls=" + names_.name(c.callee);
@@ -292,6 +300,10 @@ inline std::string show(const processor::Change& change, const Names& names) {
       [&](const processor::WillExpire& c) {
         return "expires hour " + std::to_string(std::int64_t{c.bucket} - 1'000'000);
       },
+      [&](const processor::RowChanged& c) {
+        return (c.value ? "watch " : "forget ") + text.name(c.key);
+      },
+      [&](const processor::Called& c) { return "watch caller " + names.name(c.caller); },
       [&](const processor::LeaderAnnounced& c) {
         return "leader n" + std::to_string(c.node.raw()) + " epoch " +
                std::to_string(c.epoch.raw()) +
