@@ -47,14 +47,23 @@ void Invocation::cancel() {
   attempt_.replay().cancel(whom);
 }
 
+Client Client::in_scope(std::string_view scope) const {
+  Client scoped = *this;
+  scoped.scope_ = scope;
+  return scoped;
+}
+
 CallRequest Client::request(std::string_view handler, std::string parameter,
                             const RequestHeaders& headers,
-                            const std::optional<std::string>& idempotency_key) const {
+                            const std::optional<std::string>& idempotency_key,
+                            const std::optional<std::string>& limit_key) const {
   CallRequest made{.service = service_,
                    .handler = std::string(handler),
                    .key = key_,
                    .parameter = std::move(parameter),
-                   .idempotency_key = idempotency_key};
+                   .idempotency_key = idempotency_key,
+                   .scope = scope_,
+                   .limit_key = limit_key};
   for (const auto& [name, value] : headers) made.headers.push_back({name, value});
   return made;
 }
@@ -65,13 +74,15 @@ Invocation Client::send_bytes(std::string_view handler, std::string parameter,
   if (options.delay > Duration::zero()) {
     at = attempt_.wall() + std::chrono::ceil<std::chrono::milliseconds>(options.delay);
   }
-  const CompletionId id = attempt_.replay().send(
-      request(handler, std::move(parameter), options.headers, options.idempotency_key), at);
+  const CompletionId id =
+      attempt_.replay().send(request(handler, std::move(parameter), options.headers,
+                                     options.idempotency_key, options.limit_key),
+                             at);
   return Invocation(attempt_, id);
 }
 
 wire::WorkflowTarget Client::workflow() const {
-  return {.workflow_name = service_, .workflow_key = key_};
+  return {.workflow_name = service_, .workflow_key = key_, .scope = scope_};
 }
 
 // --- the context ---

@@ -49,11 +49,13 @@ using RequestHeaders = std::vector<std::pair<std::string, std::string>>;
 struct CallOptions {
   std::optional<std::string> idempotency_key = {};
   RequestHeaders headers = {};
+  std::optional<std::string> limit_key = {};  // "a" or "a/b"; needs Client::in_scope()
 };
 struct SendOptions {
   Duration delay = Duration::zero();
   std::optional<std::string> idempotency_key = {};
   RequestHeaders headers = {};
+  std::optional<std::string> limit_key = {};  // "a" or "a/b"; needs Client::in_scope()
 };
 
 // The same draws in every attempt, other ones in every invocation.  Not for secrets.
@@ -117,11 +119,14 @@ class Client {
   Client(Attempt& attempt, std::string_view service, std::string_view key)
       : attempt_(attempt), service_(service), key_(key) {}
 
+  // The same service, object or workflow in a scope. A callee does not inherit its caller's scope.
+  Client in_scope(std::string_view scope) const;
+
   // On its way at once; await() the answer, or do not.
   template <class T, class In = Nothing>
   Call<T> call(std::string_view handler, const In& input = {}, const CallOptions& options = {}) {
-    const Replay::Called ids = attempt_.replay().call(
-        request(handler, to_bytes(input), options.headers, options.idempotency_key));
+    const Replay::Called ids = attempt_.replay().call(request(
+        handler, to_bytes(input), options.headers, options.idempotency_key, options.limit_key));
     attempt_.calls(ids);
     return Call<T>(attempt_, ids);
   }
@@ -143,13 +148,15 @@ class Client {
  private:
   CallRequest request(std::string_view handler, std::string parameter,
                       const RequestHeaders& headers,
-                      const std::optional<std::string>& idempotency_key) const;
+                      const std::optional<std::string>& idempotency_key,
+                      const std::optional<std::string>& limit_key) const;
   Invocation send_bytes(std::string_view handler, std::string parameter,
                         const SendOptions& options);
   wire::WorkflowTarget workflow() const;
 
   Attempt& attempt_;
   std::string service_, key_;
+  std::optional<std::string> scope_;
 };
 
 // Somebody outside completes it, by its id.
@@ -178,6 +185,9 @@ class Context {
   // Of the request; lower-case names.
   std::optional<std::string> header(std::string_view name) const;
   RequestHeaders headers() const;
+  // Absent if the invocation has none, and before protocol version 7.
+  const std::optional<std::string>& scope() const { return attempt_.start().scope; }
+  const std::optional<std::string>& limit_key() const { return attempt_.start().limit_key; }
 
   // --- steps ---
 

@@ -106,6 +106,11 @@ in_command(const Replay::Attachable& whom) {
   return std::get<wire::WorkflowTarget>(whom);
 }
 
+bool is_scoped(const Replay::Attachable& whom) {
+  const auto* workflow = std::get_if<wire::WorkflowTarget>(&whom);
+  return workflow != nullptr && workflow->scope.has_value();
+}
+
 bool succeeded(const wire::NotificationResult& result) {
   return !std::holds_alternative<wire::Failure>(result);
 }
@@ -335,7 +340,17 @@ CompletionId Replay::sleep(WallTime wake_up, std::string_view name) {
   return id;
 }
 
+// An older server would ignore the scope, and call the unscoped object of the same key.
+void Replay::require_version_7(bool uses_scope) {
+  if (!uses_scope || version_ >= 7) return;
+  fail_attempt(protocol_violation,
+               "scopes and limit keys need service protocol version 7, but the invocation uses "
+               "version " +
+                   std::to_string(version_));
+}
+
 Replay::Called Replay::call(const CallRequest& request) {
+  require_version_7(request.scope || request.limit_key);
   const Called ids{.invocation_id = next_completion(), .result = next_completion()};
   step(MessageType::call_command,
        wire::CallCommand{.service_name = request.service,
@@ -344,12 +359,15 @@ Replay::Called Replay::call(const CallRequest& request) {
                          .headers = request.headers,
                          .key = request.key,
                          .idempotency_key = request.idempotency_key,
+                         .scope = request.scope,
+                         .limit_key = request.limit_key,
                          .invocation_id_notification_idx = ids.invocation_id,
                          .result_completion_id = ids.result});
   return ids;
 }
 
 CompletionId Replay::send(const CallRequest& request, std::optional<WallTime> at) {
+  require_version_7(request.scope || request.limit_key);
   const CompletionId id = next_completion();
   step(MessageType::one_way_call_command,
        wire::OneWayCallCommand{.service_name = request.service,
@@ -359,6 +377,8 @@ CompletionId Replay::send(const CallRequest& request, std::optional<WallTime> at
                                .headers = request.headers,
                                .key = request.key,
                                .idempotency_key = request.idempotency_key,
+                               .scope = request.scope,
+                               .limit_key = request.limit_key,
                                .invocation_id_notification_idx = id},
        [](wire::OneWayCallCommand& now, const wire::OneWayCallCommand& then) {
          if (now.invoke_time != 0) now.invoke_time = then.invoke_time;
@@ -454,6 +474,7 @@ CompletionId Replay::complete_promise(std::string_view key, const Answer& answer
 }
 
 CompletionId Replay::attach(const Attachable& whom) {
+  require_version_7(is_scoped(whom));
   const CompletionId id = next_completion();
   step(MessageType::attach_invocation_command,
        wire::AttachCommand{.target = in_command(whom), .result_completion_id = id});
@@ -461,6 +482,7 @@ CompletionId Replay::attach(const Attachable& whom) {
 }
 
 CompletionId Replay::output_of(const Attachable& whom) {
+  require_version_7(is_scoped(whom));
   const CompletionId id = next_completion();
   step(MessageType::get_invocation_output_command,
        wire::AttachCommand{.target = in_command(whom), .result_completion_id = id});

@@ -58,6 +58,7 @@ struct CallRequest {
   std::string parameter;
   std::vector<wire::KeyValue> headers;
   std::optional<std::string> idempotency_key;
+  std::optional<std::string> scope = {}, limit_key = {};  // need protocol version 7
 };
 
 class Replay {
@@ -161,6 +162,7 @@ class Replay {
   void hear(const wire::FrameView&);
   void hear_notification(std::string_view payload);
   void violated(std::string_view what);
+  void require_version_7(bool uses_scope);
   void mismatch(std::string_view ours, wire::MessageType our_type);
   void suspend(const wire::Future& tree);
   void put_error(wire::ErrorMessage);
