@@ -133,6 +133,8 @@ class Schemas {
  public:
   virtual ~Schemas() = default;
   virtual const wire::Schema& current() const = 0;
+  // Whether every node of the cluster knows scopes.
+  virtual bool allows_scopes() const { return true; }
 };
 
 struct Options {

@@ -9,6 +9,8 @@
 //     without one               the same, with a drawn key: results of plain calls can be
 //                               found again by their id, and a retry of ours finds its own
 //     other workflow handlers   an ULID: nobody can ask for it twice
+//
+// A scope is a further part of each name, and decides the partition (engine/wire/scope.h).
 #pragma once
 
 #include <cstdint>
@@ -18,19 +20,13 @@
 
 #include "engine/wire/ids.h"
 #include "engine/wire/schema.h"
+#include "engine/wire/scope.h"
 
 namespace perdure::ingress {
 
-struct IdempotentCall {
-  std::string_view service;
-  std::optional<std::string_view> key;  // absent for plain services
-  std::string_view handler;
-  std::string_view idempotency_key;
-  std::string_view scope = {};  // empty: none
-};
-wire::InvocationId idempotent_id(const IdempotentCall&);
-wire::InvocationId workflow_id(std::string_view service, std::string_view key,
-                               std::string_view scope = {});
+using wire::idempotent_id;
+using wire::IdempotentCall;
+using wire::workflow_id;
 
 // The chance and time a name may need; drawn once, so that a retry has the same.
 struct Chance {
@@ -43,7 +39,8 @@ struct Name {
   std::optional<std::string> idempotency_key;  // the caller's or the drawn one
 };
 Name name_invocation(const wire::Service&, const wire::Handler&, std::string_view key,
-                     const std::string* idempotency_key, const Chance&);
+                     const std::string* idempotency_key, const Chance&,
+                     std::string_view scope = {});
 
 // Of a call of a plain service without an idempotency key.
 std::uint64_t drawn_partition_key(const wire::Service&, const Chance&);

@@ -1,18 +1,13 @@
 #include "engine/ingress/request.h"
 
-#include <algorithm>
-#include <set>
 #include <utility>
 
-#include "engine/base/growth.h"
 #include "engine/base/match.h"
-#include "engine/ingress/input_rules.h"
 #include "engine/ingress/reads.h"
-#include "engine/ingress/target_body.h"
+#include "engine/ingress/request_common.h"
 #include "engine/io/admission.h"
 #include "engine/io/clock.h"
 #include "engine/io/fibers.h"
-#include "engine/io/memory.h"
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
 #include "engine/telemetry/telemetry.h"
@@ -20,89 +15,9 @@
 #include "engine/wire/id_text.h"
 #include "engine/wire/json.h"
 #include "engine/wire/new_invocation.h"
-#include "engine/wire/time_text.h"
 
 namespace perdure::ingress {
 namespace {
-
-constexpr std::string_view idempotency_key_header = "idempotency-key";
-constexpr std::size_t small_body_bytes = 64 << 10;
-// A large body is copied so many times on its way to the handler and back.
-constexpr std::uint64_t body_copies = 8;
-constexpr std::size_t unreserved_body_bytes = 2 << 10;  // The limit on requests covers these.
-constexpr const char* memory_is_short = "the server is short of memory, retry later";
-constexpr std::size_t target_bytes_max = 1 << 20;  // JSON that we read takes many times its size
-
-Refusal bad(std::string message) { return {.status = 400, .message = std::move(message)}; }
-
-// Not told to the handler: they concern only this hop, or us.
-bool is_ours(std::string_view name) {
-  return name == "connection" || name == "host" || name == idempotency_key_header ||
-         name == "idempotency-expires";
-}
-
-bool is_visible_ascii(std::string_view value) {
-  return std::ranges::all_of(value, [](char c) { return c == '\t' || (c >= ' ' && c <= '~'); });
-}
-Refusal bad_header(std::string_view name) {
-  return bad("bad header " + std::string(name) + ": its value is not visible ASCII");
-}
-
-// The first value of each name, after the path; an error names what cannot be forwarded.
-std::variant<Refusal, std::vector<wire::KeyValue>> forwarded(const io::Headers& headers,
-                                                             std::string ingress_path) {
-  std::vector<wire::KeyValue> out;
-  out.reserve(headers.size() + 1);
-  out.push_back({.key = "x-restate-ingress-path", .value = std::move(ingress_path)});
-  constexpr std::size_t few = 64;  // beyond, looking through the list would take too long
-  std::set<std::string_view> seen;
-  for (const io::Header& header : headers) {
-    if (is_ours(header.name)) continue;
-    if (headers.size() > few) {
-      if (!seen.insert(header.name).second) continue;
-    } else if (std::ranges::find(out, header.name, &wire::KeyValue::key) != out.end()) {
-      continue;
-    }
-    if (!is_visible_ascii(header.value)) return bad_header(header.name);
-    out.push_back({.key = header.name, .value = header.value});
-  }
-  return out;
-}
-
-// Clients may send any bytes here, and handlers' SDKs cannot read a message with a text that is no
-// UTF-8.
-std::string ingress_path(const RequestTarget& target) {
-  std::string path(target.path);
-  if (target.query) path.append("?").append(*target.query);
-  return wire::utf8_text(std::move(path));
-}
-
-bool is_worth_retrying(Code code) {
-  return code == Code::retry_later || code == Code::retry_elsewhere || code == Code::fenced ||
-         code == Code::full || code == Code::timed_out || code == Code::failed;
-}
-// After these nothing of the submission can be in the log.
-bool is_surely_refused(Code code) {
-  return code == Code::retry_later || code == Code::retry_elsewhere || code == Code::full;
-}
-
-// A body that has just begun is refused at half the limit, and one that is complete at all of it.
-// With one limit for all, many large bodies would displace each other and none would be finished.
-std::size_t bodies_limit(const Options& options, std::size_t arrived, std::size_t announced) {
-  if (arrived >= announced) return options.bodies_bytes_max;
-  const std::size_t half = options.bodies_bytes_max / 2;
-  return half + half * arrived / announced;
-}
-
-bool is_overload(const Error& error) { return error.detail == overloaded().detail; }
-
-std::unexpected<Error> unknown_outcome() {
-  return fail(Code::retry_later,
-              "the partition is not available: the request may have been accepted, retry it only "
-              "if it is idempotent");
-}
-
-Reply unavailable(const Error& error) { return refused({.status = 503, .message = error.detail}); }
 
 Distance near_enough(const Options& options, const Partitions& partitions, std::size_t requests) {
   if (requests < options.leave_shard_from || partitions.are_others_as_busy())
@@ -253,68 +168,6 @@ std::optional<Reply> Request::result(const Invocation& invocation, Admitted admi
   return answered(invocation.id, std::move(*admitted.answer), invocation.form);
 }
 
-// What can be refused before the body is read.
-std::optional<Refusal> Request::check_head(const route::Call& found) const {
-  const std::string* key = io::find_header(request_.headers, idempotency_key_header);
-  if (key && !is_visible_ascii(*key)) return bad_header(idempotency_key_header);
-  if (key && found.handler->type == wire::HandlerType::workflow) {
-    return bad(
-        "cannot use the idempotency key with workflow handlers. The handler invocation will "
-        "already be idempotent by the workflow key itself.");
-  }
-  if (found.scope) {
-    const std::string wrong = wrong_scope(*found.scope);
-    return bad(wrong.empty() ? "scoped invocations require vqueues to be enabled"
-                             : "bad scope value: " + wrong);
-  }
-  if (request_.method != "GET" && request_.method != "POST") {
-    return Refusal{.status = 405, .message = "method not allowed"};
-  }
-  return std::nullopt;
-}
-
-std::optional<Refusal> Request::check_body(const route::Call& found,
-                                           const std::string& body) const {
-  const std::string* content_type = io::find_header(request_.headers, "content-type");
-  if (content_type && !is_visible_ascii(*content_type)) return bad_header("content-type");
-  const auto wrong = wrong_input(
-      found.handler->input,
-      content_type ? std::optional<std::string_view>(*content_type) : std::nullopt, body.empty());
-  if (wrong) return bad("input validation error: " + *wrong);
-  return std::nullopt;
-}
-
-std::optional<Refusal> Request::check_limit_key() const {
-  const std::string* header = io::find_header(request_.headers, "x-restate-limit-key");
-  std::optional<std::string> key;
-  if (header) {
-    key = *header;
-  } else if (target_.query) {
-    key = query_parameter(*target_.query, "limit-key");
-  }
-  if (!key || key->empty()) return std::nullopt;
-  if (const std::string wrong = wrong_limit_key(*key); !wrong.empty()) {
-    return bad("invalid limit-key: " + wrong);
-  }
-  return bad("limit-key requires a scope to be set");
-}
-
-std::variant<Refusal, std::optional<WallTime>> Request::due() const {
-  if (!target_.query) return std::nullopt;
-  const auto text = query_parameter(*target_.query, "delay");
-  if (!text) return std::nullopt;
-  const auto delay = wire::duration_from_text(*text);
-  if (!delay) {
-    return bad("bad delay query parameter, must be a ISO8601 duration: " + delay.error().detail);
-  }
-  const WallTime due = needs_.clock.wall() + *delay;
-  if (due > wire::instant_text_max) {
-    return bad(
-        "bad delay query parameter, must be a ISO8601 duration: it ends after the year 9999");
-  }
-  return due;
-}
-
 // Any name is as good as another to a plain call, but not any partition: each shard on the way
 // costs a message and a wake-up.  Sends are spread, as they leave work behind.
 Chance Request::draw_name(const route::Call& found) const {
@@ -323,7 +176,7 @@ Chance Request::draw_name(const route::Call& found) const {
   Chance chance{.at = needs_.clock.wall(),
                 .high = random.draw("ingress.name"),
                 .low = random.draw("ingress.name")};
-  if (near_enough_ == Distance::beyond || found.send ||
+  if (near_enough_ == Distance::beyond || found.send || found.scope ||
       found.service->type != wire::ServiceType::service ||
       io::find_header(request_.headers, idempotency_key_header)) {
     return chance;
@@ -340,32 +193,11 @@ Chance Request::draw_name(const route::Call& found) const {
   return nearest;
 }
 
-// What the client says of the invocation, unless something is wrong with it.
-std::variant<Refusal, wire::Invoke> Request::checked(const route::Call& found,
-                                                     std::string input) const {
-  if (const auto refusal = check_head(found)) return *refusal;
-  if (const auto refusal = check_body(found, input)) return *refusal;
-  auto headers = forwarded(request_.headers, ingress_path(target_));
-  if (const auto* refusal = std::get_if<Refusal>(&headers)) return *refusal;
-  const auto due_or_refusal = due();
-  if (const auto* refusal = std::get_if<Refusal>(&due_or_refusal)) return *refusal;
-  const auto& delayed_until = std::get<std::optional<WallTime>>(due_or_refusal);
-  if (const auto refusal = check_limit_key()) return *refusal;
-  if (delayed_until && !found.send) {
-    return bad(
-        "cannot use the delay query parameter with calls. The delay is supported only with sends");
-  }
-  return wire::Invoke{.headers = std::move(std::get<std::vector<wire::KeyValue>>(headers)),
-                      .input = std::move(input),
-                      .due = delayed_until};
-}
-
 // What we say of it ourselves.
 void Request::complete(wire::Invoke& invoke, const route::Call& found, Name name) const {
   const wire::Service& service = *found.service;
   const wire::Handler& handler = *found.handler;
   invoke.id = name.id;
-  invoke.target = wire::target_of(service, handler, found.key);
   invoke.retention = wire::retention_of(service, handler, options_.handler_defaults,
                                         name.idempotency_key.has_value());
   invoke.idempotency_key = std::move(name.idempotency_key);
@@ -380,8 +212,8 @@ std::variant<Refusal, Request::Invocation> Request::invocation(const route::Call
 
   const wire::Handler& handler = *found.handler;
   const std::string* idempotency_key = io::find_header(request_.headers, idempotency_key_header);
-  Name name =
-      name_invocation(*found.service, handler, found.key, idempotency_key, draw_name(found));
+  Name name = name_invocation(*found.service, handler, found.key, idempotency_key, draw_name(found),
+                              invoke.target.scope);
   const bool once = handler.type == wire::HandlerType::workflow;
   Invocation invocation{.id = name.id,
                         .form = {.content_type = handler.output.content_type,
@@ -391,8 +223,9 @@ std::variant<Refusal, Request::Invocation> Request::invocation(const route::Call
                         .once = once};
   complete(invoke, found, std::move(name));
   span_.starts(invoke);
-  // A send and an idempotency key both ask for an invocation that is recorded.
-  if (needs_.reads != nullptr && !found.send && !idempotency_key) {
+  // A send and an idempotency key both ask for an invocation that is recorded. So does a scope,
+  // because only the leader applies its limits.
+  if (needs_.reads != nullptr && !found.send && !idempotency_key && !found.scope) {
     invocation.read_mode = wire::read_mode_of(*found.service, handler);
   }
   const bool tries_follower = invocation.read_mode != wire::ReadMode::leader;
@@ -420,85 +253,6 @@ void Request::prepare_submission(Invocation& invocation, wire::Record record) co
   invocation.fleeting =
       std::get<wire::Invoke>(record.commands[0].body).retention.completion < while_we_try;
   invocation.record = std::move(record);
-}
-
-// --- attach, output, lookup --------------------------------------------------------------
-
-std::optional<Reply> Request::retrieve(const wire::InvocationId& id, Ask ask) {
-  if (is_memory_short()) return shed(memory_is_short);
-  switch (ask) {
-    case Ask::attach: return attach(id);
-    case Ask::output: return output(id);
-    case Ask::lookup: return looked_up(id);
-    case Ask::status: return status(id);
-  }
-  UNREACHABLE();
-}
-
-std::optional<Reply> Request::attach(const wire::InvocationId& id) {
-  Result<Answer> answer = await(id);
-  if (!answer && answer.error().code == Code::cancelled) return std::nullopt;
-  if (!answer && answer.error().code == Code::not_found) return failed(id, 404, "not found");
-  if (!answer) return unavailable(answer.error());
-  const OutputForm form = form_of(*answer);
-  return answered(id, std::move(*answer), form);
-}
-
-template <class AskPartition>
-std::optional<Reply> Request::look_up(AskPartition ask) {
-  const Instant give_up = now() + options_.give_up_after;
-  Duration span = options_.retry_pause;
-  for (;;) {
-    const Instant deadline = std::min(give_up, now() + options_.try_for);
-    Result<Reply> answer = ask(deadline);
-    if (answer) return std::move(*answer);
-    switch (answer.error().code) {
-      case Code::cancelled: return std::nullopt;
-      case Code::not_found: return refused({.status = 404, .message = "invocation not found"});
-      case Code::conflict:
-        return refused(
-            {.status = 470, .message = "the invocation exists but has not completed yet"});
-      default: break;
-    }
-    if (!is_worth_retrying(answer.error().code) || now() + span >= give_up) {
-      return unavailable(answer.error());
-    }
-    if (!pause(span)) return std::nullopt;
-  }
-}
-
-std::optional<Reply> Request::output(const wire::InvocationId& id) {
-  return look_up([&](Instant deadline) -> Result<Reply> {
-    TRY(answer, needs_.partitions.output(id, deadline));
-    const OutputForm form = form_of(answer);
-    return answered(id, std::move(answer), form);
-  });
-}
-
-std::optional<Reply> Request::status(const wire::InvocationId& id) {
-  return look_up([&](Instant deadline) -> Result<Reply> {
-    TRY(stage, needs_.partitions.stage(id, deadline));
-    if (stage != Stage::completed) return status_reply(id, stage, nullptr);
-    const Result<Answer> answer = needs_.partitions.output(id, deadline);
-    if (answer) return status_reply(id, stage, std::get_if<wire::Failure>(&answer->outcome));
-    if (answer.error().code != Code::conflict) return std::unexpected(answer.error());
-    return fail(Code::retry_later, "the invocation was purged and started again");
-  });
-}
-
-std::optional<Reply> Request::retrieve_by_body(Ask ask) {
-  auto read = read_body(target_bytes_max);
-  if (auto* instead = std::get_if<MaybeReply>(&read)) return std::move(*instead);
-  const auto target =
-      target_of_body(std::get<Body>(read).bytes,
-                     ask == Ask::lookup ? "invalid lookup body" : "invalid request body");
-  if (const auto* refusal = std::get_if<Refusal>(&target)) {
-    // The older routes keep the 500 with which Restate 1.7 rejects a malformed body.
-    return refused(ask == Ask::status ? bad(refusal->message) : *refusal);
-  }
-  read = MaybeReply();  // we may wait for days
-  body_is_gone();
-  return retrieve(std::get<wire::InvocationId>(target), ask);
 }
 
 // --- awakeables ----------------------------------------------------------------------------
@@ -529,143 +283,6 @@ std::optional<Reply> Request::awakeable(const route::Awakeable& found) {
   if (!admitted && admitted.error().code == Code::cancelled) return std::nullopt;
   if (!admitted) return unavailable(admitted.error());
   return accepted();
-}
-
-// --- what they share -------------------------------------------------------------------------
-
-std::variant<Request::Body, std::optional<Reply>> Request::read_body(std::size_t bytes_max) {
-  Body body;
-  for (;;) {
-    Result<std::string> piece = exchange_.read(now() + options_.body_silence_max);
-    if (!piece && piece.error().code == Code::timed_out) {
-      return MaybeReply(
-          refused({.status = 500, .message = "cannot read body: " + piece.error().detail}));
-    }
-    if (!piece) return MaybeReply();
-    if (piece->empty()) return body;
-    if (body.bytes.size() + piece->size() > bytes_max) {
-      return MaybeReply(refused({.status = 413, .message = "length limit exceeded"}));
-    }
-    if (!hold_body(piece->size())) {
-      return MaybeReply(shed("too many large requests are here, retry later"));
-    }
-    if (body.bytes.empty()) {
-      body.bytes = std::move(*piece);
-    } else {
-      append_piece(body.bytes, *piece, io::announced_bytes(request_));
-    }
-  }
-}
-
-// Only bytes that have arrived count, so a client cannot take memory by announcing a length.
-bool Request::hold_body(std::size_t more_bytes) {
-  body_bytes_ += more_bytes;
-  bodies_bytes_ += more_bytes;
-  const std::size_t announced = io::announced_bytes(request_);
-  const bool is_large = std::max(body_bytes_, announced) > small_body_bytes;
-  if (is_large && bodies_bytes_ > bodies_limit(options_, body_bytes_, announced)) return false;
-  if (body_bytes_ <= unreserved_body_bytes || needs_.memory == nullptr) return true;
-  const std::uint64_t wanted = body_bytes_ * body_copies;
-  if (!needs_.memory->reserve(wanted - reserved_bytes_)) return false;
-  reserved_bytes_ = wanted;
-  return true;
-}
-
-void Request::body_is_gone() {
-  bodies_bytes_ -= std::exchange(body_bytes_, 0);
-  if (reserved_bytes_ > 0) needs_.memory->release(std::exchange(reserved_bytes_, 0));
-}
-
-// While any memory is left, one request at a time gets through. Otherwise a server whose caches and
-// fragments alone make memory short would serve nothing.
-bool Request::is_memory_short() const {
-  if (!needs_.memory || !needs_.memory->is_short()) return false;
-  return bodies_bytes_ > 0 || !needs_.memory->reserve(0);
-}
-
-Reply Request::shed(std::string message) const {
-  needs_.trace.count("ingress.requests.shed");
-  return refused({.status = 429, .message = std::move(message)});
-}
-
-// Under an id of its own.  The clock of a partition's leader may have been far from ours
-// when it last looked: then we go by its time.
-Result<Admitted> Request::submit_once(Submission submission, wire::Record record) {
-  io::Random& random = needs_.random;
-  WallTime time = needs_.clock.wall();
-  for (int tries = 0; tries < 3; ++tries) {
-    record.producer = wire::RequestProducer{.high = random.draw("ingress.request"),
-                                            .low = random.draw("ingress.request"),
-                                            .first_attempt = time};
-    TRY(admitted, submit(submission, std::move(record)));
-    if (!admitted.refused_at) return admitted;
-    TRY(again, wire::decode<wire::Record>(submission.record));
-    record = std::move(again);
-    needs_.trace.event(io::Level::info, "ingress.request.renamed",
-                       {{"to_ms", admitted.refused_at->time_since_epoch().count()}});
-    time = *admitted.refused_at;
-  }
-  return fail(Code::retry_later,
-              "the clocks of the cluster's nodes disagree: it is safe to retry the request");
-}
-
-Result<Admitted> Request::submit(Submission& submission, wire::Record record) {
-  submission.record = wire::encode(record);
-  submission.decoded = &record;
-  const bool early = needs_.trace.rarely("ingress.gives_up_early");
-  Instant give_up = now() + (early ? 2 * options_.retry_pause_max : options_.give_up_after);
-  const Instant give_up_when_full = now() + options_.give_up_when_full;
-  Duration span = options_.retry_pause;
-  bool surely_refused = true;
-  for (;;) {
-    const Instant deadline = std::min(give_up, now() + options_.try_for);
-    Result<Admitted> admitted = needs_.partitions.submit(submission, deadline);
-    submission.unseen = false;
-    submission.decoded = nullptr;
-    record = {};
-    // An earlier submission may have taken effect before its id was forgotten.
-    if (admitted && admitted->refused_at && !surely_refused) return unknown_outcome();
-    if (admitted || !is_worth_retrying(admitted.error().code)) return admitted;
-    surely_refused = surely_refused && is_surely_refused(admitted.error().code);
-    if (surely_refused && is_overload(admitted.error())) return admitted;
-    const bool full = admitted.error().code == Code::full;
-    if (full) give_up = std::min(give_up, give_up_when_full);
-    if (now() + span >= give_up) {
-      needs_.trace.event(
-          io::Level::warn, "ingress.submit.given_up",
-          {{"code", name_of(admitted.error().code)}, {"detail", admitted.error().detail}});
-      if (!surely_refused) return unknown_outcome();
-      return fail(Code::retry_later, std::string(full ? "the server's disk is full"
-                                                      : "the partition is not available") +
-                                         ": the request was not accepted, it is safe to retry it");
-    }
-    TRY_VOID(pause(span));
-  }
-}
-
-// Until it has ended, however long that takes.
-Result<Answer> Request::await(const wire::InvocationId& id) {
-  Duration span = options_.retry_pause;
-  for (;;) {
-    Result<Answer> answer = needs_.partitions.await(id, now() + options_.ask_again_after);
-    if (answer || !is_worth_retrying(answer.error().code)) return answer;
-    if (answer.error().code == Code::timed_out) continue;
-    TRY_VOID(pause(span));
-  }
-}
-
-Result<void> Request::pause(Duration& span) {
-  const Instant until = now() + span;
-  span = std::min(span * 2, options_.retry_pause_max);
-  return needs_.fibers.sleep_until(until);
-}
-
-OutputForm Request::form_of(const Answer& answer) const {
-  const wire::Service* service = needs_.schemas.current().find_service(answer.service);
-  const wire::Handler* handler = service ? wire::find_handler(*service, answer.handler) : nullptr;
-  if (!handler) return {};
-  return {.content_type = handler->output.content_type,
-          .set_if_empty = handler->output.set_content_type_if_empty};
 }
 
 Instant Request::now() const { return needs_.fibers.now(); }

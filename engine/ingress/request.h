@@ -2,7 +2,8 @@
 //
 // The life of one request, in one fiber, top to bottom; ingress.h tells it in six steps.
 // The schema may change whenever the fiber parks, so what was looked up before reading
-// the body is looked up again after it.
+// the body is looked up again after it.  request.cpp has the path of a call; the files
+// request_*.cpp have its parts and the other routes.
 #pragma once
 
 #include <optional>
@@ -61,7 +62,7 @@ class Request {
   void complete(wire::Invoke&, const route::Call&, Name) const;
   std::optional<Refusal> check_head(const route::Call&) const;
   std::optional<Refusal> check_body(const route::Call&, const std::string& body) const;
-  std::optional<Refusal> check_limit_key() const;
+  std::variant<Refusal, std::string> limit_key(const route::Call&) const;  // empty: none
   // When it is to run, from ?delay=.
   std::variant<Refusal, std::optional<WallTime>> due() const;
   Chance draw_name(const route::Call&) const;

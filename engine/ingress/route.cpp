@@ -272,30 +272,4 @@ std::optional<std::string> query_parameter(std::string_view query, std::string_v
   return std::nullopt;
 }
 
-std::string wrong_scope(std::string_view scope) {
-  constexpr std::size_t bytes_max = 36;
-  if (scope.empty()) return "value cannot be empty";
-  if (scope.size() > bytes_max) {
-    return "value too long: " + std::to_string(scope.size()) + " bytes (max " +
-           std::to_string(bytes_max) + ")";
-  }
-  const bool allowed = std::ranges::all_of(scope, [](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) || c == '_' || c == '.' || c == '-';
-  });
-  return allowed ? "" : "value contains characters outside the allowed set [a-zA-Z0-9_.-]";
-}
-
-std::string wrong_limit_key(std::string_view limit_key) {
-  if (std::ranges::count(limit_key, '/') > 1) {
-    return "too many path components in the given limit-key (max 2)";
-  }
-  for (std::size_t begin = 0; begin < limit_key.size();) {  // "a/" is "a"
-    const std::size_t slash = std::min(limit_key.find('/', begin), limit_key.size());
-    const std::string wrong = wrong_scope(limit_key.substr(begin, slash - begin));
-    if (!wrong.empty()) return "invalid limit-key component: " + wrong;
-    begin = slash + 1;
-  }
-  return "";
-}
-
 }  // namespace perdure::ingress

@@ -5,7 +5,7 @@
 //
 //     /{service}/{handler}[/send]              /{object}/{key}/{handler}[/send]
 //     /restate/call|send/{service}[/{key}]/{handler}
-//     /restate/scope/{scope}/call|send/...     scopes need limits this server has not yet
+//     /restate/scope/{scope}/call|send/{service}[/{key}]/{handler}
 //     /restate/invocation/{id}/attach|output
 //     /restate/invocation/{service}[/{key}]/{handler}/{idempotency key}/attach|output
 //     /restate/workflow/{name}/{key}/attach|output
@@ -27,6 +27,7 @@
 
 #include "engine/wire/ids.h"
 #include "engine/wire/schema.h"
+#include "engine/wire/scope.h"
 
 namespace perdure::ingress {
 
@@ -75,8 +76,7 @@ Route route_of(std::string_view method, std::string_view path, const wire::Schem
 // The first value of a parameter, decoded; its name's case does not matter.
 std::optional<std::string> query_parameter(std::string_view query, std::string_view name);
 
-// Empty when a scope (or one part of a limit key) is well formed, else what is wrong.
-std::string wrong_scope(std::string_view scope);
-std::string wrong_limit_key(std::string_view limit_key);
+using wire::wrong_limit_key;
+using wire::wrong_scope;
 
 }  // namespace perdure::ingress

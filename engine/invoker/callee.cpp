@@ -4,7 +4,9 @@
 
 #include "engine/base/bytes.h"
 #include "engine/invoker/versions.h"
+#include "engine/wire/json.h"
 #include "engine/wire/new_invocation.h"
+#include "engine/wire/scope.h"
 
 namespace perdure::invoker {
 namespace {
@@ -17,19 +19,21 @@ wire::Uuid new_uuid(const Surroundings& around) {
 wire::InvocationId name(const wire::InvocationId& caller, const wire::Target& target,
                         const CallRequest& request, const Surroundings& around) {
   const bool keyed = target.service_type != wire::ServiceType::service;
-  const std::uint64_t of_key = keyed ? wire::keyed_partition_key(target.key) : 0;
   if (target.handler_type == wire::HandlerType::workflow) {
-    return {.partition_key = of_key, .uuid = wire::workflow_uuid(target.service, target.key)};
+    return wire::workflow_id(target.service, target.key, target.scope);
   }
   if (const std::optional<std::string>& once = *request.idempotency_key) {
-    const std::optional<std::string_view> key =
-        keyed ? std::optional<std::string_view>(target.key) : std::nullopt;
-    return {.partition_key =
-                keyed ? of_key
-                      : wire::unkeyed_partition_key(target.service, wire::idempotent_bucket(*once)),
-            .uuid = wire::idempotent_uuid(target.service, key, target.handler, *once)};
+    return wire::idempotent_id(
+        {.service = target.service,
+         .key = keyed ? std::optional<std::string_view>(target.key) : std::nullopt,
+         .handler = target.handler,
+         .idempotency_key = *once,
+         .scope = target.scope});
   }
-  if (keyed) return {.partition_key = of_key, .uuid = new_uuid(around)};
+  if (keyed || !target.scope.empty()) {
+    return {.partition_key = wire::partition_key_of(target.scope, target.key),
+            .uuid = new_uuid(around)};
+  }
   if (request.answered) return {.partition_key = caller.partition_key, .uuid = new_uuid(around)};
   const std::uint64_t bucket = around.random.below("invoker.bucket", wire::unkeyed_buckets);
   return {.partition_key = wire::unkeyed_partition_key(target.service, bucket),
@@ -38,6 +42,32 @@ wire::InvocationId name(const wire::InvocationId& caller, const wire::Target& ta
 
 std::string quoted(std::string_view service, std::string_view handler) {
   return std::string(service).append("/").append(handler);
+}
+
+AttemptFailure invalid_value(std::string_view what, std::string_view value, std::string_view why) {
+  constexpr std::size_t shown_bytes_max = 128;
+  return failure("RT0024", "the provided " + std::string(what) + " '" +
+                               wire::utf8_text(std::string(value.substr(0, shown_bytes_max))) +
+                               "' is invalid: " + std::string(why));
+}
+
+std::optional<AttemptFailure> check_scope(std::string_view scope, const Surroundings& around) {
+  const std::string wrong = wire::wrong_scope(scope);
+  if (!wrong.empty()) return invalid_value("scope", scope, wrong);
+  if (!around.allows_scopes) return failure("RT0024", std::string(wire::scopes_need_upgrade));
+  return std::nullopt;
+}
+
+std::optional<AttemptFailure> check_scope_and_limit_key(const CallRequest& request,
+                                                        const Surroundings& around) {
+  if (!request.scope.empty()) {
+    if (auto wrong = check_scope(request.scope, around)) return wrong;
+  }
+  if (request.limit_key.empty()) return std::nullopt;
+  const std::string wrong = wire::wrong_limit_key(request.limit_key);
+  if (!wrong.empty()) return invalid_value("limit key", request.limit_key, wrong);
+  if (request.scope.empty()) return failure("RT0024", "limit key was provided without a scope");
+  return std::nullopt;
 }
 
 }  // namespace
@@ -70,12 +100,34 @@ std::expected<wire::Callee, AttemptFailure> resolve_callee(const wire::Invocatio
         "the deployment of '" + std::string(request.service) +
             "' uses only service protocol versions that are no longer supported; upgrade its SDK");
   }
+  if (auto wrong = check_scope_and_limit_key(request, around)) {
+    return std::unexpected(std::move(*wrong));
+  }
   wire::Callee callee{.target = wire::target_of(*service, *handler, request.key)};
+  if (!request.scope.empty()) {
+    callee.target.scope = request.scope;
+    callee.target.limit_key = wire::canonical_limit_key(request.limit_key);
+  }
   callee.id = name(caller, callee.target, request, around);
   callee.retention =
       wire::retention_of(*service, *handler, around.defaults, request.idempotency_key->has_value());
   callee.random_seed = hash64(callee.id.bytes());
   return callee;
+}
+
+std::expected<std::optional<wire::Callee>, AttemptFailure> resolve_scoped_attach(
+    const wire::AttachCommand& attach, const Surroundings& around) {
+  using Resolved = std::expected<std::optional<wire::Callee>, AttemptFailure>;
+  const auto resolve = [&](const auto& target) -> Resolved {
+    if (!target.scope) return std::nullopt;
+    if (auto wrong = check_scope(*target.scope, around)) return std::unexpected(std::move(*wrong));
+    return wire::Callee{.id = wire::attached_id(target)};
+  };
+  if (const auto* workflow = std::get_if<wire::WorkflowTarget>(&attach.target)) {
+    return resolve(*workflow);
+  }
+  const auto* request = std::get_if<wire::IdempotentRequestTarget>(&attach.target);
+  return request != nullptr ? resolve(*request) : std::nullopt;
 }
 
 }  // namespace perdure::invoker

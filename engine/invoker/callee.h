@@ -10,6 +10,9 @@
 //     plain, call                   the caller's own             new
 //     plain, send                   a random bucket              new
 //
+// In a scope, the partition key is always the hash of the scope. A callee inherits neither the
+// scope nor the limit key of its caller.
+//
 // A plain call stays with its caller: both are in one partition, so call and answer
 // cross no border (docs/design/processor.md).
 #pragma once
@@ -29,17 +32,24 @@ struct Surroundings {
   const wire::EffectiveOptions& defaults;  // the server's own settings
   WallTime now;
   io::Random& random;
+  bool allows_scopes = true;
 };
 
 struct CallRequest {
   std::string_view service, handler, key;
   const std::optional<std::string>* idempotency_key = nullptr;
-  bool answered = true;  // false: a send
+  bool answered = true;                         // false: a send
+  std::string_view scope = {}, limit_key = {};  // as the handler gave them; empty: none
 };
 
 // Errors: RT0018 (no such service or handler), RT0017 (key or idempotency key do not
-// fit), RT0020 (its deployment is too old to be called).
+// fit), RT0020 (its deployment is too old to be called), RT0024 (scope or limit key).
 std::expected<wire::Callee, AttemptFailure> resolve_callee(const wire::InvocationId& caller,
                                                            const CallRequest&, const Surroundings&);
+
+// The invocation that an attach or get-output command names in a scope, if it has one. Only its id
+// is set. Error: RT0024.
+std::expected<std::optional<wire::Callee>, AttemptFailure> resolve_scoped_attach(
+    const wire::AttachCommand&, const Surroundings&);
 
 }  // namespace perdure::invoker

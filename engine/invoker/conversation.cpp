@@ -36,16 +36,14 @@ std::expected<wire::Callee, AttemptFailure> callee_of(const T& call, bool answer
   if (call.invocation_id_notification_idx == 0) {
     return std::unexpected(violation("a call has no completion id for its invocation id"));
   }
-  if (setup.version >= 7 && (call.scope || call.limit_key)) {
-    return std::unexpected(
-        failure("RT0024", "scopes and limit keys need vqueues, which are disabled"));
-  }
   return resolve_callee(setup.id,
                         {.service = call.service_name,
                          .handler = call.handler_name,
                          .key = call.key,
                          .idempotency_key = &call.idempotency_key,
-                         .answered = answered},
+                         .answered = answered,
+                         .scope = call.scope.value_or(""),
+                         .limit_key = call.limit_key.value_or("")},
                         around);
 }
 
@@ -163,6 +161,13 @@ std::optional<AttemptFailure> Conversation::hear_command(const FrameView& frame,
   } else if (std::optional<AttemptFailure> wrong =
                  check_command(type, frame.payload, setup_.target)) {
     return wrong;
+  } else if (type == MessageType::attach_invocation_command ||
+             type == MessageType::get_invocation_output_command) {
+    const auto attach = wire::decode<wire::AttachCommand>(frame.payload);
+    CHECK(attach.has_value());  // check_command() has decoded it.
+    auto callee = resolve_scoped_attach(*attach, around);
+    if (!callee) return std::move(callee.error());
+    entry.callee = std::move(*callee);
   }
   if (type == MessageType::run_command) open_runs_.insert(completion_of<RunId>(frame.payload));
   if (type == MessageType::output_command) has_output_ = true;

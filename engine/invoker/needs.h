@@ -54,6 +54,8 @@ class Schemas {
   virtual const wire::Schema& current() = 0;
   // Parks until current() includes every change that was made before this call.
   virtual Result<void> catch_up(Instant /*deadline*/) { return {}; }
+  // Whether every node of the cluster knows scopes.
+  virtual bool allows_scopes() const { return true; }
 };
 
 }  // namespace perdure::invoker

@@ -1,6 +1,7 @@
 #include "engine/node/schema_view.h"
 
 #include "engine/registry/registry.h"
+#include "engine/wire/features.h"
 
 namespace perdure::node {
 
@@ -12,6 +13,16 @@ SchemaView::SchemaView(io::World& world, metadata::Metadata& metadata)
                }),
       metadata_(metadata),
       read_ended_(world.fibers) {}
+
+SchemaView::SchemaView(io::World& world, metadata::Metadata& metadata,
+                       const cluster::ClusterState& state)
+    : SchemaView(world, metadata) {
+  state_ = &state;
+}
+
+bool SchemaView::allows_scopes() const {
+  return state_ == nullptr || state_->nodes().features >= wire::release_6;
+}
 
 Result<void> SchemaView::catch_up(Instant deadline) {
   const std::uint64_t needed = reads_begun_ + 1;  // A read that has begun may miss a change.

@@ -4,6 +4,7 @@
 // ask that every shard has caught up before he says so to a client (reached()).
 #pragma once
 
+#include "engine/cluster/cluster_state.h"
 #include "engine/ingress/ingress.h"
 #include "engine/invoker/needs.h"
 #include "engine/io/world.h"
@@ -15,6 +16,8 @@ namespace perdure::node {
 class SchemaView final : public ingress::Schemas, public invoker::Schemas {
  public:
   SchemaView(io::World& world, metadata::Metadata& metadata);
+  // `state` tells the cluster's feature level, and outlives the view.
+  SchemaView(io::World& world, metadata::Metadata& metadata, const cluster::ClusterState& state);
 
   // Parks: reads what there is, then follows.
   Result<void> open(Instant deadline) { return watched_.open(deadline); }
@@ -23,6 +26,7 @@ class SchemaView final : public ingress::Schemas, public invoker::Schemas {
   const wire::Schema& current() const override { return schema_; }
   const wire::Schema& current() override { return schema_; }
   Result<void> catch_up(Instant deadline) override;
+  bool allows_scopes() const override;
   // Parks until a schema of that version or a later one is seen.
   Result<void> reached(std::uint64_t version, Instant deadline) {
     return watched_.reached(version, deadline);
@@ -32,6 +36,7 @@ class SchemaView final : public ingress::Schemas, public invoker::Schemas {
   wire::Schema schema_;  // as watched, and with the version that the store gives it
   metadata::Watched<wire::Schema> watched_;
   metadata::Metadata& metadata_;
+  const cluster::ClusterState* state_ = nullptr;
   // Concurrent calls of catch_up() share reads of the store, which are numbered from 1.
   std::uint64_t reads_begun_ = 0;
   std::uint64_t last_read_seen_ = 0;

@@ -26,9 +26,13 @@ void one_way_call(Context&, Live&, const wire::OneWayCallCommand&, const wire::C
 void send_signal(Context&, const wire::SendSignalCommand&);
 void complete_awakeable(Context&, const wire::CompleteAwakeableCommand&);
 
+void attach(Context&, Live&, const wire::Entry&, const wire::AttachCommand&);
 void attach(Context&, Live&, wire::MessageType, const wire::AttachCommand&);
 
 // Whom an AttachInvocation or GetInvocationOutput means; nothing when it names nobody.
 std::optional<wire::InvocationId> target_of(const wire::AttachCommand&);
+// The same, also in a scope. Earlier releases ignored the command's scope, so it counts only where
+// the leader has resolved it into `entry.callee`.
+std::optional<wire::InvocationId> target_of(const wire::Entry& entry, const wire::AttachCommand&);
 
 }  // namespace perdure::processor

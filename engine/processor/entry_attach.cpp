@@ -37,12 +37,22 @@ std::optional<wire::InvocationId> target_of(const wire::AttachCommand& attach) {
       });
 }
 
+std::optional<wire::InvocationId> target_of(const wire::Entry& entry,
+                                            const wire::AttachCommand& attach) {
+  return entry.callee ? entry.callee->id : target_of(attach);
+}
+
 void attach(Context& context, Live& live, wire::MessageType type,
+            const wire::AttachCommand& command) {
+  attach(context, live, wire::Entry{.id = live.id, .type = type}, command);
+}
+
+void attach(Context& context, Live& live, const wire::Entry& entry,
             const wire::AttachCommand& attach) {
-  const bool only_if_ready = type == wire::MessageType::get_invocation_output_command;
+  const bool only_if_ready = entry.type == wire::MessageType::get_invocation_output_command;
   const auto notification = only_if_ready ? wire::MessageType::get_invocation_output_completion
                                           : wire::MessageType::attach_invocation_completion;
-  const auto id = target_of(attach);
+  const auto id = target_of(entry, attach);
   if (!id) {
     return context.complete(live, notification, attach.result_completion_id, not_found());
   }

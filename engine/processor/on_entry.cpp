@@ -81,8 +81,8 @@ void dispatch(Context& context, Live& live, const wire::Entry& entry) {
           context, live, entry, [&](const auto& m) { complete_awakeable(context, m); });
     case attach_invocation_command:
     case get_invocation_output_command:
-      return take<wire::AttachCommand>(
-          context, live, entry, [&](const auto& m) { attach(context, live, entry.type, m); });
+      return take<wire::AttachCommand>(context, live, entry,
+                                       [&](const auto& m) { attach(context, live, entry, m); });
     case get_eager_state_command:
     case get_eager_state_keys_command:
     case run_command: return keep(context, live, entry);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "engine/wire/scope.h"
+
 namespace perdure::processor {
 namespace {
 
@@ -25,7 +27,7 @@ WallTime start_promise_timer(Context& context, tables::Timer timer,
 
 wire::InvocationId run_of(const wire::InvocationId& handler, const wire::Target& target) {
   return {.partition_key = handler.partition_key,
-          .uuid = wire::workflow_uuid(target.service, target.key)};
+          .uuid = wire::workflow_id(target.service, target.key, target.scope).uuid};
 }
 
 void schedule_expiry(Context& context, const Live& writer, const std::string& name,

@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "engine/flow/policy.h"
 #include "engine/io/peers.h"
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
@@ -103,6 +104,8 @@ Result<std::optional<ingress::ReadResult>> FollowerReads::read(const wire::Invok
   CHECK(invoke.target.handler_type == wire::HandlerType::shared);
   if (parts_.state.nodes().features < wire::release_3) return fall_back(Fallback::upgrade);
   if (parts_.state.is_paused()) return fall_back(Fallback::paused);
+  // Only the leader applies limits and pauses.
+  if (flow::may_hold_back(parts_.schemas.current(), invoke.target)) return std::nullopt;
   if (is_known_to_journal(invoke.target)) return fall_back(Fallback::journal);
   const auto replica = choose_replica(parts_.partitions.partition_of(invoke.id.partition_key));
   if (!replica) return fall_back(Fallback::unavailable);

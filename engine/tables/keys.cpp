@@ -8,6 +8,7 @@ namespace perdure::tables {
 namespace {
 
 constexpr std::uint32_t tail_chunk = UINT32_MAX;
+constexpr std::uint32_t scoped_mark = UINT32_MAX;
 constexpr std::int64_t bucket_ms = 3'600'000;
 
 Key of(Kind kind) {
@@ -34,8 +35,18 @@ WallTime from_millis(std::uint64_t ms) {
 
 Key of_object(Kind kind, const ObjectName& object) {
   Key key = of(kind);
-  key.be(object.partition_key).text(object.service).text(object.key);
+  key.be(object.partition_key);
+  if (!object.scope.empty()) key.be(scoped_mark).text(object.scope);
+  key.text(object.service).text(object.key);
   return key;
+}
+
+std::string_view take_key_text(std::string_view& rest) {
+  const std::size_t size = get_be<std::uint32_t>(rest);
+  const std::string_view text = rest.substr(sizeof(std::uint32_t), size);
+  CHECK(text.size() == size);
+  rest.remove_prefix(sizeof(std::uint32_t) + size);
+  return text;
 }
 
 wire::InvocationId id_at(std::string_view key, std::size_t at) {
@@ -63,7 +74,10 @@ WallTime end_of(Bucket bucket) {
 }
 
 ObjectName object_of(const wire::InvocationId& id, const wire::Target& target) {
-  return {.partition_key = id.partition_key, .service = target.service, .key = target.key};
+  return {.partition_key = id.partition_key,
+          .service = target.service,
+          .key = target.key,
+          .scope = target.scope};
 }
 
 Key partition_row_key() { return of(Kind::partition); }
@@ -137,8 +151,20 @@ Timer timer_in(std::string_view key) {
 InBucket in_bucket(std::string_view key) {
   return {.bucket = get_be<std::uint32_t>(key.substr(1)), .id = id_at(key, 5)};
 }
+ObjectName object_in(std::string_view key) {
+  ObjectName object{.partition_key = get_be<std::uint64_t>(key.substr(1))};
+  std::string_view rest = key.substr(1 + sizeof object.partition_key);
+  if (get_be<std::uint32_t>(rest) == scoped_mark) {
+    rest.remove_prefix(sizeof scoped_mark);
+    object.scope = take_key_text(rest);
+  }
+  object.service = take_key_text(rest);
+  object.key = take_key_text(rest);
+  return object;
+}
 std::string_view state_key_in(std::string_view key, const ObjectName& object) {
-  return key.substr(1 + 8 + 4 + object.service.size() + 4 + object.key.size());
+  const std::size_t scope_bytes = object.scope.empty() ? 0 : 4 + 4 + object.scope.size();
+  return key.substr(1 + 8 + scope_bytes + 4 + object.service.size() + 4 + object.key.size());
 }
 
 }  // namespace perdure::tables

@@ -27,6 +27,9 @@
 //   33-36 see index.h
 //   37, 40 see payloads.h
 //
+// In kinds 13 to 15, an object in a scope has ffffffff and the scope before its service. No
+// service's name has that length, so a scoped key never equals or begins like an unscoped one.
+//
 // `live` holds what is pending, and nothing else: a new leader reads that range, however
 // much has ended.  The 30s are the bulk of what is stored, and go by time: a *bucket* is
 // an hour of expiry, and is dropped whole (docs/design/storage.md).
@@ -117,6 +120,7 @@ WallTime end_of(Bucket);  // from here on it may be dropped
 struct ObjectName {
   std::uint64_t partition_key = 0;
   std::string_view service, key;
+  std::string_view scope = {};  // empty: none
 };
 ObjectName object_of(const wire::InvocationId&, const wire::Target&);  // borrows the target
 
@@ -163,6 +167,8 @@ struct InBucket {
   wire::InvocationId id;
 };
 InBucket in_bucket(std::string_view key);
+ObjectName object_in(std::string_view key);  // of a lock, state or promise; borrows the key
+// The name of a state entry or a promise.
 std::string_view state_key_in(std::string_view key, const ObjectName&);
 
 }  // namespace perdure::tables

@@ -1,0 +1,28 @@
+// What the files that implement Request share.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "engine/ingress/reply.h"
+
+namespace perdure::ingress {
+
+inline constexpr std::string_view idempotency_key_header = "idempotency-key";
+inline constexpr const char* memory_is_short = "the server is short of memory, retry later";
+
+inline Refusal bad(std::string message) { return {.status = 400, .message = std::move(message)}; }
+
+inline Reply unavailable(const Error& error) {
+  return refused({.status = 503, .message = error.detail});
+}
+
+inline bool is_worth_retrying(Code code) {
+  return code == Code::retry_later || code == Code::retry_elsewhere || code == Code::fenced ||
+         code == Code::full || code == Code::timed_out || code == Code::failed;
+}
+
+inline bool is_overload(const Error& error) { return error.detail == overloaded().detail; }
+
+}  // namespace perdure::ingress
