@@ -47,7 +47,7 @@ room(engine/cluster    ON engine/base engine/io engine/wire engine/rpc engine/wa
 room(engine/routing    ON engine/base engine/io engine/wire engine/rpc engine/tables engine/processor engine/invoker
                           engine/ingress engine/query engine/admin engine/cluster)
 room(engine/reads      ON engine/base engine/io engine/wire engine/rpc engine/tables engine/processor engine/invoker
-                          engine/ingress engine/cluster engine/routing)
+                          engine/ingress engine/cluster engine/routing engine/flow)
 room(engine/replica    ON engine/base engine/io engine/wire engine/rpc engine/log engine/tables engine/processor
                           engine/membership engine/metadata engine/cluster engine/routing)
 room(engine/backup     ON engine/base engine/io engine/wire engine/rpc engine/log engine/tables engine/processor

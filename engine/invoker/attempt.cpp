@@ -232,7 +232,11 @@ std::string Attempt::opening_message(Replay& replay) const {
   start.duration_since_last_stored_entry =
       static_cast<std::uint64_t>(std::max<std::int64_t>(since, 0));
   if (version_ >= 6) start.random_seed = replay.random_seed;
-  if (version_ >= 7) start.idempotency_key = std::move(replay.idempotency_key);
+  if (version_ >= 7) {
+    start.idempotency_key = std::move(replay.idempotency_key);
+    if (!replay.target.scope.empty()) start.scope = replay.target.scope;
+    if (!replay.target.limit_key.empty()) start.limit_key = replay.target.limit_key;
+  }
   return wire::opening_frames(start, replay);
 }
 
@@ -268,7 +272,8 @@ ConversationEnd Attempt::converse() {
     const Surroundings around{.schema = shared_.schemas.current(),
                               .defaults = shared_.options.defaults,
                               .now = shared_.world.clock.wall(),
-                              .random = shared_.world.random};
+                              .random = shared_.world.random,
+                              .allows_scopes = shared_.schemas.allows_scopes()};
     ConversationEffects effects = answer_ended_
                                       ? conversation_->closed()
                                       : conversation_->received(std::move(*piece), around);

@@ -175,7 +175,7 @@ Result<void> open_rooms(Shard::Rooms& r) {
   TRY_VOID(open_cluster(r));
   report_features(r);
 
-  r.schema = std::make_unique<SchemaView>(r.world, *r.metadata);
+  r.schema = std::make_unique<SchemaView>(r.world, *r.metadata, *r.state);
   TRY_VOID(r.schema->open(r.world.clock.steady() + cluster::open_patience));
   serve_schema_seen(r.world, r.rpc, *r.schema);
   serve_view(r);

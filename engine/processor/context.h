@@ -25,6 +25,7 @@
 #include "engine/processor/apply.h"
 #include "engine/tables/lock.h"
 #include "engine/tables/rows.h"
+#include "engine/wire/scope.h"
 
 namespace perdure::processor {
 
@@ -133,9 +134,10 @@ inline bool writes_state(const wire::Target& target) {
 
 // Whose state a patch replaces; borrows the patch.
 inline tables::ObjectName object_of(const wire::PatchState& patch) {
-  return {.partition_key = wire::keyed_partition_key(patch.target.key),
+  return {.partition_key = wire::partition_key_of(patch.target.scope, patch.target.key),
           .service = patch.target.service,
-          .key = patch.target.key};
+          .key = patch.target.key,
+          .scope = patch.target.scope};
 }
 
 // A date that a handler said, in ms.  It may be any number: what no clock will ever show is alike.

@@ -65,6 +65,7 @@ void begin(Context& context, const wire::Invoke& invoke) {
   Live& live = context.begin(invoke.id);
   tables::InvocationRow& row = context.change(live);
   row.target = invoke.target;
+  if (!row.target.scope.empty()) context.partition.has_scopes = true;
   row.retention = invoke.retention;
   row.invoked_by = invoke.invoked_by;
   row.invoked_by_target = invoke.invoked_by_target;

@@ -326,7 +326,7 @@ void Gather::to_others(const wire::Entry& entry) {
     default: {
       const auto attach = wire::decode<wire::AttachCommand>(entry.payload);
       if (!attach) return;
-      const auto id = target_of(*attach);
+      const auto id = target_of(entry, *attach);
       if (!id || !owner_.owns(id->partition_key)) return;
       return command(wire::Attach{.id = *id, .waiter = {.invocation = entry.id}});
     }

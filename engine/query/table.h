@@ -59,7 +59,8 @@ struct Column {
 struct Known {
   std::set<PartitionId> confirmed;
   std::optional<wire::Schema> schema;
-  bool needs_scan = false;  // a cursor has found that the index cannot answer the query
+  std::optional<bool> has_scopes;  // whether any partition has; see scopes.h
+  bool needs_scan = false;         // a cursor has found that the index cannot answer the query
 };
 
 // While one query runs.

@@ -64,6 +64,9 @@ These queries do not read all completed invocations. Any other query scans its t
 | list | `ORDER BY` a *time*, optionally then `id`, with a `LIMIT` of at most 100,000 |
 | split work | `WHERE partition_key BETWEEN … AND …`; on `state` also `ORDER BY partition_key LIMIT …` |
 
+Once scopes are in use, a key may exist in any scope. Add `scope = …` or `scope IS NULL` to a condition on
+`service_key` or `target_service_key`, or the query scans. `scope = …` alone reads only that scope.
+
 The group columns are `status`, `target_service_name`, `target_handler_name`, `target_service_ty`,
 `pinned_deployment_id` and `completion_result`. The times are `created_at`, `modified_at` and
 `completed_at`. A count or list must have `sys_invocation` or `sys_invocation_status` as its only

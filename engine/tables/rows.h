@@ -55,6 +55,7 @@ struct PartitionRow {
   std::uint64_t last_payload = 0;       // the highest number that was used
   std::uint64_t last_ticket = 0;        // of flow control (flow.h)
   std::uint64_t waiting = 0;            // the number of its waiting rows
+  bool has_scopes = false;              // It has ever stored an invocation or state in a scope.
   // 8 was the version of a schema.
   static constexpr auto fields =
       wire::list(wire::field(1, "applied", &PartitionRow::applied),
@@ -76,6 +77,7 @@ struct PartitionRow {
                  wire::field(18, "payload_bytes_min", &PartitionRow::payload_bytes_min),
                  wire::field(19, "last_payload", &PartitionRow::last_payload),
                  wire::field(20, "last_ticket", &PartitionRow::last_ticket),
+                 wire::field(30, "has_scopes", &PartitionRow::has_scopes),
                  wire::field(21, "waiting", &PartitionRow::waiting));
 };
 
