@@ -5,6 +5,8 @@
 #include "engine/admin/routes.h"
 #include "engine/admin/text.h"
 #include "engine/admin/views.h"
+#include "engine/wire/time_text.h"
+#include "engine/wire/traffic_split.h"
 #include "engine/wire/values.h"
 
 namespace perdure::admin {
@@ -31,6 +33,35 @@ std::optional<milliseconds> span(const json& body, const char* name, std::string
   if (parsed) return *parsed;
   wrong = place + parsed.error().detail;
   return std::nullopt;
+}
+
+// The member "state_ttl" as ServicePatch takes it; `wrong` says why it is invalid.
+std::optional<milliseconds> state_ttl_in(const json& body, std::string& wrong) {
+  const auto found = body.find("state_ttl");
+  if (found == body.end()) return std::nullopt;
+  if (found->is_null()) return milliseconds(0);
+  if (found->is_string()) {
+    const std::string word = wire::keyword_of(found->get_ref<const std::string&>());
+    if (word == "off" || word == "none" || word == "never") return milliseconds(0);
+  }
+  const std::optional<milliseconds> ttl = span(body, "state_ttl", wrong);
+  if (ttl == milliseconds(0)) {
+    wrong =
+        "state_ttl: 0 could mean at once or never; use null to switch expiry off, or at least 1s";
+  }
+  return ttl;
+}
+
+// Adds what belongs to the service, and not to one of its revisions.
+ordered_json current_view_of(const wire::Service& service, const Call& call) {
+  ordered_json view = view_of<ordered_json>(service, call.options.handler_defaults);
+  if (service.state_ttl) view["state_ttl"] = wire::duration_text(service.state_ttl->duration);
+  if (service.split) {
+    view["canary"] = {{"deployment_id", service.split->deployment.text()},
+                      {"revision", service.split->revision},
+                      {"percent", wire::percent_of(service.split->share)}};
+  }
+  return view;
 }
 
 // The member "reads" or nothing; `wrong` says why it is neither.
@@ -93,7 +124,7 @@ MaybeReply list_services(Call& call) {
   ordered_json body;
   body["services"] = ordered_json::array();
   for (const wire::Service& service : schema->services) {
-    body["services"].push_back(view_of<ordered_json>(service, call.options.handler_defaults));
+    body["services"].push_back(current_view_of(service, call));
   }
   return json_reply(200, body);
 }
@@ -103,7 +134,7 @@ MaybeReply get_service(Call& call) {
   if (!schema) return refused(schema.error());
   const wire::Service* service = schema->find_service(call.parameter());
   if (!service) return no_such_service(call.parameter());
-  return json_reply(200, view_of<ordered_json>(*service, call.options.handler_defaults));
+  return json_reply(200, current_view_of(*service, call));
 }
 
 MaybeReply modify_service(Call& call) {
@@ -118,7 +149,8 @@ MaybeReply modify_service(Call& call) {
       .journal_retention = span(body, "journal_retention", wrong),
       .inactivity_timeout = span(body, "inactivity_timeout", wrong),
       .abort_timeout = span(body, "abort_timeout", wrong),
-      .reads = read_mode_in(body, wrong)};
+      .reads = read_mode_in(body, wrong),
+      .state_ttl = state_ttl_in(body, wrong)};
   const auto is_public = body.find("public");
   if (is_public != body.end() && !is_public->is_null()) {
     if (is_public->is_boolean()) {
@@ -132,7 +164,7 @@ MaybeReply modify_service(Call& call) {
   if (!schema) return refused(schema.error());
   const wire::Service* service = schema->find_service(call.parameter());
   if (!service) return no_such_service(call.parameter());
-  return json_reply(200, view_of<ordered_json>(*service, call.options.handler_defaults));
+  return json_reply(200, current_view_of(*service, call));
 }
 
 MaybeReply list_handlers(Call& call) {

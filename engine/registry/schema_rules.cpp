@@ -4,6 +4,7 @@
 #include <cctype>
 
 #include "engine/wire/read_mode.h"
+#include "engine/wire/traffic_split.h"
 
 namespace perdure::registry {
 namespace {
@@ -18,33 +19,12 @@ wire::Deployment* find(std::vector<wire::Deployment>& deployments, wire::Deploym
   return found == deployments.end() ? nullptr : &*found;
 }
 
-void put_sorted(std::vector<wire::Service>& services, wire::Service service) {
-  const auto at = std::ranges::lower_bound(services, service.name, {}, &wire::Service::name);
-  if (at != services.end() && at->name == service.name) {
-    *at = std::move(service);
-  } else {
-    services.insert(at, std::move(service));
-  }
-}
-
-// New invocations of a service go where its highest revision is; of equal ones, to the newer
-// deployment.
-void point_to_highest(wire::Schema& schema) {
-  schema.services.clear();
-  for (const wire::Deployment& deployment : schema.deployments) {
-    for (const wire::Service& service : deployment.services) {
-      const wire::Service* other = schema.find_service(service.name);
-      if (!other || other->revision <= service.revision) put_sorted(schema.services, service);
-    }
-  }
-}
-
 // What `deployment` serves from now on, with the revisions that stand there.
 void declare(wire::Schema& schema, wire::Deployment& deployment,
              std::vector<wire::Service> declared) {
   for (wire::Service& service : declared) service.deployment = deployment.id;
   deployment.services = std::move(declared);
-  point_to_highest(schema);
+  wire::resolve_services(schema);
 }
 
 void take_address(wire::Deployment& deployment, const Declared& declared) {
@@ -73,6 +53,39 @@ void patch(wire::Service& service, const ServicePatch& said) {
   take(service.options.inactivity_timeout, said.inactivity_timeout);
   take(service.options.abort_timeout, said.abort_timeout);
   if (said.is_public) service.options.ingress_private = !*said.is_public;
+}
+
+// The patch has been checked against the service that new invocations see.
+void patch_revision(wire::Schema& schema, wire::DeploymentId id, std::string_view name,
+                    const ServicePatch& said) {
+  wire::Deployment* deployment = find(schema.deployments, id);
+  wire::Service* revision = deployment ? find(deployment->services, name) : nullptr;
+  if (!revision) return;
+  patch(*revision, said);
+  if (!said.reads) return;
+  // During a traffic split, one of the two revisions may lack the handler.
+  wire::Service changed = *revision;
+  if (wire::set_read_mode(changed, said.handler, *said.reads)) *revision = std::move(changed);
+}
+
+OrSchemaError<void> set_state_ttl(wire::Service& service, std::chrono::milliseconds duration,
+                                  std::uint64_t schema_version) {
+  if (duration.count() == 0) {
+    service.state_ttl.reset();
+    return {};
+  }
+  if (service.type != wire::ServiceType::virtual_object) {
+    const bool is_workflow = service.type == wire::ServiceType::workflow;
+    return refuse(400, "",
+                  "cannot set state_ttl: '" + service.name + "' is not a virtual object" +
+                      (is_workflow ? "; set workflow_completion_retention instead" : ""));
+  }
+  if (duration < wire::state_ttl_min || duration > wire::state_ttl_max) {
+    return refuse(400, "", "state_ttl must be between 1 second and 36,500 days");
+  }
+  if (!service.state_ttl) service.state_ttl = wire::StateTtl{.enabled_in = schema_version};
+  service.state_ttl->duration = duration;
+  return {};
 }
 
 }  // namespace
@@ -104,7 +117,10 @@ OrSchemaError<Changed> register_deployment(const wire::Schema& schema, Declared 
     }
     if (const auto ok = wire::check_read_modes(service); !ok)
       return refuse(400, "", ok.error().detail);
-    service.revision = before ? before->revision + 1 : 1;
+    service.revision = wire::highest_revision(schema, service.name) + 1;
+    if (known && before && before->split && before->split->deployment == known->id) {
+      service.rollout = wire::Rollout{.share = before->split->share};
+    }
   }
   Changed changed{
       .schema = schema, .deployment = known ? known->id : fresh, .created = known == nullptr};
@@ -118,6 +134,10 @@ OrSchemaError<Changed> register_deployment(const wire::Schema& schema, Declared 
   take_address(deployment, declared);
   deployment.metadata = std::move(declared.metadata);
   declare(changed.schema, deployment, std::move(declared.manifest.services));
+  if (options.traffic_share) {
+    const auto set = wire::set_share(changed.schema, changed.deployment, *options.traffic_share);
+    if (!set) return std::unexpected(set.error());
+  }
   ++changed.schema.version;
   return changed;
 }
@@ -145,6 +165,7 @@ OrSchemaError<wire::Schema> update_deployment(const wire::Schema& schema, wire::
       if (const auto ok = wire::check_read_modes(service); !ok)
         return refuse(400, "", ok.error().detail);
       service.revision = before ? before->revision : 1;
+      if (before) service.rollout = before->rollout;
     }
     declare(next, *deployment, std::move(manifest.services));
   }
@@ -167,7 +188,7 @@ wire::Schema without_deployments(const wire::Schema& schema,
     return std::ranges::find(ids, one.id) != ids.end();
   };
   if (std::erase_if(next.deployments, is_listed) == 0) return next;
-  point_to_highest(next);
+  wire::resolve_services(next);
   ++next.version;
   return next;
 }
@@ -185,14 +206,21 @@ OrSchemaError<wire::Schema> modify_service(const wire::Schema& schema, std::stri
                   "modifying retention time for service type " +
                       std::string(wire::name_of(service->type)) + " is unsupported");
   }
-  patch(*service, said);
+  if (said.state_ttl) {
+    if (auto set = set_state_ttl(*service, *said.state_ttl, next.version + 1); !set) {
+      return std::unexpected(set.error());
+    }
+  }
   if (said.reads) {
     const Result<void> set = wire::set_read_mode(*service, said.handler, *said.reads);
     if (!set)
       return refuse(set.error().code == Code::not_found ? 404 : 400, "", set.error().detail);
   }
-  if (wire::Deployment* deployment = find(next.deployments, service->deployment)) {
-    if (wire::Service* declared = find(deployment->services, name)) *declared = *service;
+  patch(*service, said);
+  patch_revision(next, service->deployment, name, said);
+  if (service->split) {
+    patch_revision(next, service->split->deployment, name, said);
+    wire::resolve_services(next);
   }
   ++next.version;
   return next;

@@ -12,6 +12,8 @@
 //   - a service's type never changes, unless `breaking` or `force` says so (META0006)
 //   - handlers may disappear; what people patched is replaced by the next declaration
 //   - when a deployment is removed, the highest revision that is left serves
+//   - a revision may have only a share of new invocations, or be rolled back (wire/traffic_split.h)
+//   - the time to live of state belongs to the service, and outlasts its revisions
 #pragma once
 
 #include <optional>
@@ -37,6 +39,9 @@ struct Declared {  // what discovery found
 struct RegisterOptions {
   bool force = false;
   bool breaking = false;
+  // The share of new invocations that the deployment receives (wire/rollout.h). Absent: all, but
+  // a canary that is overwritten keeps its share. Needs `release_6`.
+  std::optional<std::uint32_t> traffic_share = {};
 };
 
 struct Changed {

@@ -24,6 +24,8 @@ struct ServicePatch {  // absent: as it is
   // empty.
   std::optional<std::string> reads = {};
   std::string handler = {};
+  // Zero switches state expiry off. Needs `release_6`.
+  std::optional<std::chrono::milliseconds> state_ttl = {};
 };
 
 }  // namespace perdure::wire
