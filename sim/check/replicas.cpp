@@ -12,6 +12,7 @@
 #include "sim/check/index_rules.h"
 #include "sim/check/payload_rules.h"
 #include "sim/check/row_rules.h"
+#include "sim/check/state_expiry_rules.h"
 #include "sim/world/universe.h"
 
 namespace perdure::sim {
@@ -99,6 +100,7 @@ struct Replicas::Shadow {
     broken = rules.broken_after(record, written.keys, changes);
     if (broken.empty()) broken = index_rules.broken_after(record, written.keys);
     if (broken.empty()) broken = payload_rules.broken_after(written);
+    if (broken.empty()) broken = expiry_rules.broken_after(record, written);
     if (observer && broken.empty()) {
       observer({.partition = owner.partition,
                 .lsn = Lsn(applied() + 1),
@@ -121,6 +123,7 @@ struct Replicas::Shadow {
   RowRules rules{owner, rows.rows()};
   IndexRules index_rules{rows.rows()};
   PayloadRules payload_rules{rows.rows()};
+  StateExpiryRules expiry_rules{rows.rows()};
   std::string broken;        // by the last record, if any is
   std::vector<After> after;  // of record 1, 2, ...
 };
