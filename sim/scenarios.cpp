@@ -7,8 +7,10 @@
 #include "sim/backup/backup.h"
 #include "sim/cluster/bad_deployment.h"
 #include "sim/cluster/bulk_jobs.h"
+#include "sim/cluster/canary.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/expiring_promises.h"
+#include "sim/cluster/expiring_state.h"
 #include "sim/cluster/failover.h"
 #include "sim/cluster/follower_reads.h"
 #include "sim/cluster/log_cluster.h"
@@ -44,11 +46,13 @@ constexpr auto shares = std::to_array<Share>({{"cluster", 16},
                                               {"handler_features", 1},
                                               {"s3_client", 1},
                                               {"expiring_promises", 1},
+                                              {"expiring_state", 1},
+                                              {"canary", 1},
                                               {"bulk_jobs", 1},
                                               {"traced_calls", 1},
                                               {"failover", 1},
                                               {"stateful_set", 1}});
-constexpr std::size_t period = 60;
+constexpr std::size_t period = 62;
 
 // Smooth weighted round robin, so that every short range of seeds has about the same mix.
 constexpr std::array<std::string_view, period> server_of_seed = [] {
@@ -97,6 +101,12 @@ std::vector<Scenario>& all_scenarios() {
       Scenario{"expiring_promises",
                "The promises of a workflow expire only if it never runs and no handler waits.",
                expiring_promises},
+      Scenario{"expiring_state",
+               "State expires whole, only when idle, and only under the current setting.",
+               expiring_state},
+      Scenario{"canary",
+               "A canary receives its share of new invocations, and none after a rollback.",
+               canary},
       Scenario{"follower_reads",
                "Shared handlers that run on followers are linearizable, or stale within the bound.",
                follower_reads},

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/admin/text.h"
+#include "engine/admin/traffic.h"
 #include "engine/base/percent.h"
 
 namespace perdure::admin {
@@ -73,6 +74,24 @@ constexpr Row all_rows[] = {
     {"PUT", "/deployments/{deployment}", replace_deployment, "replace_deployment",
      "Repeat a deployment's discovery (API version 2 only; use PATCH)."},
     {"GET",
+     "/deployments/{deployment}/traffic",
+     get_traffic,
+     "get_deployment_traffic",
+     "Get the share of new invocations that each service of a deployment receives.",
+     {.reply = "TrafficResponse", .statuses = "200 400 404"}},
+    {"PUT",
+     "/deployments/{deployment}/traffic",
+     set_traffic,
+     "set_deployment_traffic",
+     "Send a percentage of new invocations to a deployment, and the rest to the earlier one.",
+     {.body = "TrafficRequest", .reply = "TrafficResponse", .statuses = of_schema}},
+    {"POST",
+     "/deployments/{deployment}/rollback",
+     roll_back_deployment,
+     "roll_back_deployment",
+     "Send new invocations to the earlier deployment. Invocations that have started stay.",
+     {.reply = "TrafficResponse", .statuses = of_schema}},
+    {"GET",
      "/services",
      list_services,
      "list_services",
@@ -88,7 +107,7 @@ constexpr Row all_rows[] = {
      "/services/{service}",
      modify_service,
      "modify_service",
-     "Change a service's options. Registering a new revision resets them.",
+     "Change a service's options. Registering a new revision resets all but state_ttl.",
      {.body = "ModifyServiceRequest", .reply = "ServiceMetadata", .statuses = of_schema}},
     {"GET",
      "/services/{service}/handlers",

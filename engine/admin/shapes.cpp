@@ -11,6 +11,7 @@ constexpr Shape all_shapes[] = {
     {"BatchRestartResponse", "succeeded! [RestartedInvocation], failed! [BatchFailure]"},
     {"BulkDeleteDeploymentsRequest", "deployment_ids! [text], force? bool"},
     {"BulkDeleteDeploymentsResponse", "succeeded! [text], failed! [FailedDeploymentDeletion]"},
+    {"Canary", "deployment_id! text, revision! number, percent! number"},
     {"ClusterHealthResponse",
      "cluster_name! text, metadata_cluster_health? EmbeddedMetadataClusterHealth"},
     {"CreateJobRequest", "action! JobAction, filter! text, dry_run? bool"},
@@ -58,7 +59,8 @@ constexpr Shape all_shapes[] = {
     {"ModifyHandlerRequest", "reads! ReadMode"},
     {"ModifyServiceRequest",
      "public? bool, idempotency_retention? text, workflow_completion_retention? text, "
-     "journal_retention? text, inactivity_timeout? text, abort_timeout? text, reads? ReadMode"},
+     "journal_retention? text, inactivity_timeout? text, abort_timeout? text, reads? ReadMode, "
+     "state_ttl? text"},
     {"ModifyServiceStateRequest", "object_key! text, new_state! {[number]}, version? text"},
     {"OnMaxAttempts", "Pause | Kill"},
     {"ProtocolType", "RequestResponse | BidiStream"},
@@ -81,9 +83,14 @@ constexpr Shape all_shapes[] = {
      "metadata? {text}, deployment_id! text, revision! number, public? bool, "
      "idempotency_retention? text, workflow_completion_retention? text, journal_retention? text, "
      "inactivity_timeout? text, abort_timeout? text, enable_lazy_state? bool, "
-     "state_preload_policy? any, retry_policy? RetryPolicyMetadata"},
+     "state_preload_policy? any, retry_policy? RetryPolicyMetadata, "
+     "state_ttl? text, canary? Canary"},
     {"ServiceNameRevPair", "name! text, revision! number"},
+    {"ServiceTraffic", "name! text, revision! number, role! TrafficRole, percent! number"},
     {"ServiceType", "Service | VirtualObject | Workflow"},
+    {"TrafficRequest", "percent! number"},
+    {"TrafficResponse", "deployment_id! text, services! [ServiceTraffic]"},
+    {"TrafficRole", "stable | canary | rolled_back | replaced"},
     {"UpdateDeploymentRequest",
      "uri? text, use_http_11? bool, additional_headers? {text}, overwrite? bool, dry_run? bool"},
     {"VersionInformation",

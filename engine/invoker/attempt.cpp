@@ -11,6 +11,7 @@
 #include "engine/io/memory.h"
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
+#include "engine/wire/traffic_split.h"
 
 namespace perdure::invoker {
 namespace {
@@ -105,6 +106,8 @@ ConversationEnd Attempt::journey() {
     deployment = deployment_for(*replay, shared_.schemas.current());
     charge(deployment->id);
   }
+  is_on_canary_ = wire::has_partial_share(*deployment);
+  if (is_on_canary_) shared_.world.trace.count("invoker.canary_attempts");
   // What was stored since we began is kept aside, and follows what was read.
   const std::uint32_t known = early_.empty() ? live_->entries_known : early_.front().index;
   if (replay->entries < known) {
@@ -378,6 +381,7 @@ AttemptEnd Attempt::conclude_failure(AttemptFailure why) {
     live_->is_failure_recorded = false;
   live_->last_failure = why;
   shared_.world.trace.count("invoker.failures");
+  if (is_on_canary_) shared_.world.trace.count("invoker.canary_failures");
   observer_.failed(why.restate_code, why.message, why.stacktrace);
   shared_.world.trace.event(
       io::Level::warn, "invoker.attempt.failed",

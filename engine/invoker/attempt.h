@@ -111,7 +111,8 @@ class Attempt {
 
   // Known once the journal is read.
   std::uint32_t version_ = 0;
-  bool has_slot_ = false;  // of flow control
+  bool is_on_canary_ = false;  // Its deployment has only a share of new invocations.
+  bool has_slot_ = false;      // of flow control
   wire::ProtocolMode mode_ = wire::ProtocolMode::bidi_stream;
   wire::EffectiveOptions handler_options_;
   std::optional<Conversation> conversation_;

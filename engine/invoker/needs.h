@@ -54,6 +54,11 @@ class Schemas {
   virtual const wire::Schema& current() = 0;
   // Parks until current() includes every change that was made before this call.
   virtual Result<void> catch_up(Instant /*deadline*/) { return {}; }
+  // Parks until current() has at least this version. Errors: timed_out; cancelled, also if the
+  // schema never changes.
+  virtual Result<void> reached(std::uint64_t /*version*/, Instant /*deadline*/) {
+    return fail(Code::cancelled, "the schema never changes");
+  }
   // Whether every node of the cluster knows scopes.
   virtual bool allows_scopes() const { return true; }
 };

@@ -54,6 +54,10 @@ class InvokerHandlers final : public processor::Handlers {
   Result<void> catch_up_schema(Instant deadline) override {
     return schemas_ ? schemas_->catch_up(deadline) : Result<void>();
   }
+  Result<void> wait_for_schema(std::uint64_t version, Instant deadline) override {
+    return schemas_ ? schemas_->reached(version, deadline)
+                    : Handlers::wait_for_schema(version, deadline);
+  }
   Capacity capacity() const override;
   void start_dispatched(PartitionId partition, const wire::InvocationId& id) override;
   bool suspend_if_idle(const wire::InvocationId& id, Instant before) override {

@@ -28,7 +28,7 @@ class SchemaView final : public ingress::Schemas, public invoker::Schemas {
   Result<void> catch_up(Instant deadline) override;
   bool allows_scopes() const override;
   // Parks until a schema of that version or a later one is seen.
-  Result<void> reached(std::uint64_t version, Instant deadline) {
+  Result<void> reached(std::uint64_t version, Instant deadline) override {
     return watched_.reached(version, deadline);
   }
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "engine/processor/context.h"
+#include "engine/processor/state_expiry.h"
 
 namespace perdure::processor {
 

@@ -9,6 +9,7 @@
 #include "engine/processor/history.h"
 #include "engine/processor/indexing.h"
 #include "engine/processor/payloads.h"
+#include "engine/processor/state_expiry.h"
 #include "engine/processor/state_version.h"
 #include "engine/tables/payloads.h"
 
@@ -324,7 +325,10 @@ void Context::let_next_in(const tables::ObjectName& object) {
     std::string& bytes = store.edit(key);
     tables::LockEdit lock(bytes);
     const auto next = tables::LockView(bytes).next();
-    if (!next) return store.erase(key);
+    if (!next) {
+      store.erase(key);
+      return note_object_use(*this, object);
+    }
     if (next->kind == tables::Waiting::invocation) {
       const Result<wire::InvocationId> id = wire::InvocationId::from_bytes(next->bytes);
       CHECK(id.has_value());
@@ -462,6 +466,7 @@ void Context::patch_state(const wire::PatchState& patch) {
   }
   store.erase_range(range.from, range.to);
   for (const auto& [key, value] : patch.state) store.put(tables::state_key(object, key), value);
+  note_object_use(*this, object);
 }
 
 void Context::clear_state(const tables::ObjectName& object) {

@@ -32,6 +32,8 @@ Leader::Leader(const Parts& parts, const tables::PartitionRow& row, Failed faile
       outbox_(parts.world, parts.store, parts.proposer, parts.outbound, parts.partition,
               row.outbox_head, row.outbox_next, bounds_),
       expiry_(parts.world, parts.store, parts.proposer, bounds_),
+      state_sweeper_(parts.world, parts.store, parts.proposer, parts.handlers, bounds_,
+                     row.state_ttls > 0),
       indexer_(parts.world, parts.store, parts.proposer, bounds_, row),
       dispatcher_({.world = parts.world,
                    .partition = parts.partition,
@@ -51,6 +53,7 @@ void Leader::start() {
   guard("outbox", [this] { return outbox_.run(fibers_); });
   guard("expiry", [this] { return expiry_.run(); });
   if (indexer_.is_enabled()) guard("indexer", [this] { return indexer_.run(); });
+  if (has_flow_control_) guard("state_sweeper", [this] { return state_sweeper_.run(); });
   if (has_flow_control_) guard("dispatcher", [this] { return dispatcher_.run(); });
 }
 

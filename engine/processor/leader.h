@@ -7,6 +7,7 @@
 //     timer rows     ─► Timers
 //     outbox rows    ─► Outbox
 //     hours of expiry─► Expiry
+//     idle objects   ─► StateSweeper
 //     index tail     ─► Indexer
 //     flow rows      ─► Dispatcher
 //     who waits for an outcome waits here, by invocation, in memory
@@ -29,6 +30,7 @@
 #include "engine/processor/indexer.h"
 #include "engine/processor/outbox.h"
 #include "engine/processor/reading.h"
+#include "engine/processor/state_sweeper.h"
 #include "engine/processor/ticket.h"
 #include "engine/processor/timers.h"
 #include "engine/tables/scan.h"
@@ -84,6 +86,7 @@ class Leader {
   Timers timers_;
   Outbox outbox_;
   Expiry expiry_;
+  StateSweeper state_sweeper_;
   Indexer indexer_;
   Dispatcher dispatcher_;
   const bool has_flow_control_;

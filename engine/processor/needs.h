@@ -43,6 +43,11 @@ class Handlers {
   virtual const wire::Schema* schema() { return nullptr; }
   // Parks until schema() has every change that was made before this call.
   virtual Result<void> catch_up_schema(Instant /*deadline*/) { return {}; }
+  // Parks until schema() has at least this version. Errors: timed_out; cancelled, also if the
+  // schema never changes.
+  virtual Result<void> wait_for_schema(std::uint64_t /*version*/, Instant /*deadline*/) {
+    return fail(Code::cancelled, "the schema never changes");
+  }
 
   // --- for flow control ---
   struct Capacity {

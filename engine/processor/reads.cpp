@@ -13,6 +13,7 @@
 #include "engine/processor/context.h"
 #include "engine/processor/entries.h"
 #include "engine/processor/promise_expiry.h"
+#include "engine/processor/state_expiry.h"
 #include "engine/tables/index.h"
 #include "engine/tables/payloads.h"
 
@@ -58,6 +59,8 @@ class Gather {
     if (!store_.ready(one)) missing_.ranges.push_back(range);
   }
 
+  StateExpiryReads state_expiry() { return {store_, missing_}; }
+
   std::optional<Glance> glance(const Id& id) { return decoded<Glance>(row(tables::live_key(id))); }
   // A notification is going to be appended, if it lives.
   void notified(const Id& id) {
@@ -74,6 +77,7 @@ class Gather {
     if (!has_lock(target)) return;
     const tables::ObjectName object = tables::object_of(id, target);
     const std::string* bytes = row(tables::lock_key(object));
+    if (lets_go) state_expiry().object_use(object);
     if (!bytes || !lets_go) return;
     const tables::LockView view(*bytes);
     if (others_ == 0 && !view.held_by(id)) return;
@@ -172,6 +176,9 @@ class Gather {
   }
   void command(const wire::PatchState& c);
   void command(const wire::Fire& c);
+  void command(const wire::SetStateTtl& c) { state_expiry().command(c); }
+  void command(const wire::TrackObjects& c) { state_expiry().command(c); }
+  void command(const wire::ExpireState& c) { state_expiry().command(c); }
   void command(const wire::TruncateOutbox&) {}
   void command(const wire::AnnounceLeader&) {}
   void command(const wire::RecordFailure& c) { have(tables::live_key(c.id)); }
@@ -199,6 +206,7 @@ class Gather {
 void Gather::begins(const Id& id, const wire::Target& target,
                     const std::optional<wire::Waiter>& waiter) {
   if (has_lock(target)) have(tables::lock_key(tables::object_of(id, target)));
+  if (has_lock(target) && others_ > 0) state_expiry().object_use(tables::object_of(id, target));
   if (others_ > 0) begun_.push_back({.id = id, .target = &target});
   outcome_of(id);  // whether it is there still
   if (!waiter) return;
@@ -213,6 +221,7 @@ void Gather::command(const wire::Attach& c) {
 void Gather::command(const wire::PatchState& c) {
   const tables::ObjectName object = object_of(c);
   have(tables::lock_key(object));
+  state_expiry().object_use(object);
   if (!c.expected_version.empty()) have_range(tables::state_range(object));
 }
 

@@ -118,6 +118,8 @@ std::vector<const Table*> tables() {
                                    &sys_promise,
                                    &sys_deployment,
                                    &sys_service,
+                                   &sys_traffic,
+                                   &sys_state_expiry,
                                    &information_schema_tables,
                                    &information_schema_columns};
   for (const Table& table : empty_tables()) all.push_back(&table);

@@ -56,6 +56,7 @@ struct PartitionRow {
   std::uint64_t last_ticket = 0;        // of flow control (flow.h)
   std::uint64_t waiting = 0;            // the number of its waiting rows
   bool has_scopes = false;              // It has ever stored an invocation or state in a scope.
+  std::uint64_t state_ttls = 0;         // the number of its `state_ttl` rows (state_ttl.h)
   // 8 was the version of a schema.
   static constexpr auto fields =
       wire::list(wire::field(1, "applied", &PartitionRow::applied),
@@ -78,7 +79,8 @@ struct PartitionRow {
                  wire::field(19, "last_payload", &PartitionRow::last_payload),
                  wire::field(20, "last_ticket", &PartitionRow::last_ticket),
                  wire::field(30, "has_scopes", &PartitionRow::has_scopes),
-                 wire::field(21, "waiting", &PartitionRow::waiting));
+                 wire::field(21, "waiting", &PartitionRow::waiting),
+                 wire::field(25, "state_ttls", &PartitionRow::state_ttls));
 };
 
 struct Scheduled {

@@ -35,6 +35,9 @@ std::string_view name_of(const Command& command) {
       [](const GrantPermit&) -> string_view { return "GrantPermit"; },
       [](const PermitGranted&) -> string_view { return "PermitGranted"; },
       [](const ReleasePermit&) -> string_view { return "ReleasePermit"; },
+      [](const SetStateTtl&) -> string_view { return "SetStateTtl"; },
+      [](const TrackObjects&) -> string_view { return "TrackObjects"; },
+      [](const ExpireState&) -> string_view { return "ExpireState"; },
       [](const MarkRate&) -> string_view { return "MarkRate"; });
 }
 

@@ -15,6 +15,8 @@
 
 #include "engine/wire/flow_rules.h"
 #include "engine/wire/invocation.h"
+#include "engine/wire/rollout.h"
+#include "engine/wire/state_ttl.h"
 
 namespace perdure::wire {
 
@@ -85,16 +87,21 @@ struct Service {
   std::string name;
   ServiceType type = ServiceType::service;
   std::uint32_t revision = 0;
-  DeploymentId deployment;  // the newest; new invocations go there
+  DeploymentId deployment;  // of this revision; see also `split`
   HandlerOptions options;   // from the manifest, then patched by people
   std::vector<Handler> handlers;
   std::string documentation;
   std::vector<KeyValue> metadata;
-  static constexpr auto fields = list(
-      field(1, "name", &Service::name), field(2, "type", &Service::type),
-      field(3, "revision", &Service::revision), field(4, "deployment", &Service::deployment),
-      field(5, "options", &Service::options), field(6, "handlers", &Service::handlers),
-      field(7, "documentation", &Service::documentation), field(8, "metadata", &Service::metadata));
+  std::optional<StateTtl> state_ttl = {};  // only in Schema::services
+  std::optional<Rollout> rollout = {};     // only in Deployment::services
+  std::optional<TrafficSplit> split = {};  // only in Schema::services
+  static constexpr auto fields =
+      list(field(1, "name", &Service::name), field(2, "type", &Service::type),
+           field(3, "revision", &Service::revision), field(4, "deployment", &Service::deployment),
+           field(5, "options", &Service::options), field(6, "handlers", &Service::handlers),
+           field(7, "documentation", &Service::documentation),
+           field(8, "metadata", &Service::metadata), field(9, "state_ttl", &Service::state_ttl),
+           field(10, "rollout", &Service::rollout), field(11, "split", &Service::split));
 };
 
 struct Deployment {

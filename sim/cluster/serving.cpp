@@ -18,6 +18,7 @@
 #include "sim/handlers/plain.h"
 #include "sim/tables/tables.h"
 #include "sim/workload/requests.h"
+#include "sim/workload/ttl_operator.h"
 #include "sim/world/guests.h"
 
 namespace perdure::sim {
@@ -232,6 +233,7 @@ void add_handlers(Experiment& experiment, Journals& journals, std::vector<std::s
     universe.add_host({.name = "handlers2", .helper = true})
         .start(plain ? plain_deployment(newer, journals) : deployment(newer, journals));
   }
+  add_ttl_operator(experiment, nodes);
   universe.add_host({.name = "operator", .helper = true})
       .start(on_shard_0([=, &registered, &journals, nodes = std::move(nodes)](io::World& world) {
         register_handlers(world, nodes, "handlers", http1, registered);
