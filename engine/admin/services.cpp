@@ -3,8 +3,10 @@
 
 #include "engine/admin/requests.h"
 #include "engine/admin/routes.h"
+#include "engine/admin/schema_edit.h"
 #include "engine/admin/text.h"
 #include "engine/admin/views.h"
+#include "engine/wire/scope.h"
 #include "engine/wire/time_text.h"
 #include "engine/wire/traffic_split.h"
 #include "engine/wire/values.h"
@@ -116,6 +118,21 @@ wire::PatchState patch_of(const json& body, std::string& wrong) {
   return patch;
 }
 
+// Copies the member "scope" into the target. Returns the reply that refuses it, if any.
+MaybeReply take_scope(const Call& call, const json& body, wire::Target& target) {
+  const auto scope = body.find("scope");
+  if (scope == body.end() || scope->is_null()) return std::nullopt;
+  if (!scope->is_string()) return wrong_shape("scope: expected a string");
+  target.scope = scope->get<std::string>();
+  const std::string wrong(wire::wrong_scope(target.scope));
+  if (!wrong.empty()) return refused(400, "bad scope: " + wrong);
+  // An edit that changes nothing only checks that every node supports scopes.
+  const auto supported =
+      edit_schema(call, "a scope", [](wire::Schema&) { return OrRefused<void>(); });
+  if (!supported) return refused(supported.error());
+  return std::nullopt;
+}
+
 }  // namespace
 
 MaybeReply list_services(Call& call) {
@@ -216,6 +233,7 @@ MaybeReply modify_state(Call& call) {
   std::string wrong;
   wire::PatchState patch = patch_of(std::get<json>(parsed), wrong);
   if (!wrong.empty()) return wrong_shape(wrong);
+  if (MaybeReply refusal = take_scope(call, std::get<json>(parsed), patch.target)) return refusal;
 
   const auto schema = call.needs.registry.current();
   if (!schema) return refused(schema.error());
@@ -227,7 +245,7 @@ MaybeReply modify_state(Call& call) {
   patch.target.service_type = service->type;
   patch.target.handler_type = wire::HandlerType::exclusive;
   patch.target.service = service->name;
-  const std::uint64_t partition_key = wire::keyed_partition_key(patch.target.key);
+  const std::uint64_t partition_key = wire::partition_key_of(patch.target.scope, patch.target.key);
   wire::Command command;
   command.body = std::move(patch);
   const Result<void> submitted = submit(call, partition_key, std::move(command));
