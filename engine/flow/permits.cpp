@@ -23,7 +23,7 @@ void Permits::put(const tables::PermitRow& row) {
     if (group->second.waiting.empty()) group->second.last_turn = ++turns_;
     ++group->second.permits;
     group->second.waiting[wire::partition_of(request.id.partition_key, partitions_)].emplace(
-        name, request.schema_version);
+        name, Request{.schema_version = request.schema_version, .number = ++received_});
     ++waiting_;
     permit = permits_.emplace(name, Permit{.group = group}).first;
   }
@@ -88,8 +88,11 @@ std::optional<Permits::Name> Permits::grant_next(Groups::value_type& entry,
   if (group.waiting.empty()) return std::nullopt;
   auto source = group.waiting.upper_bound(group.last_served);
   if (source == group.waiting.end()) source = group.waiting.begin();
-  const auto [name, schema_version] = *source->second.begin();
-  if (schema_version > schema.version) return std::nullopt;
+  const auto [name, request] = *source->second.begin();
+  if (request.schema_version > schema.version && request.number > confirmed_) {
+    doubts_schema_ = true;
+    return std::nullopt;
+  }
   if (!has_capacity(entry, schema.flow, now)) return std::nullopt;
   for (const std::string& subject : group.subjects) {
     const wire::ClusterLimit* limit = cluster_limit_for(schema.flow, subject);
@@ -115,6 +118,7 @@ void Permits::decide(const wire::Schema& schema, WallTime now, std::size_t comma
     if (permits_.contains(inherited_.front())) grant(inherited_.front());
   }
   next_grant_.reset();
+  doubts_schema_ = false;
   if (waiting_ == 0) return;
   std::deque<Groups::value_type*> turns;
   for (Groups::value_type& group : groups_) {

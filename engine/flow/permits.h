@@ -36,13 +36,24 @@ class Permits {
   // When a rate allows a grant that the last decide() could not make.
   std::optional<WallTime> next_grant() const { return next_grant_; }
 
+  // Whether the last decide() has met a request of a higher schema version. Either this node's
+  // schema is behind, or the versions have begun again in a restored cluster.
+  bool doubts_schema() const { return doubts_schema_; }
+  std::uint64_t received() const { return received_; }
+  // The schema has been up to date at some time after so many requests were received.
+  void confirm_schema(std::uint64_t received) { confirmed_ = received; }
+
   std::size_t waiting() const { return waiting_; }
 
  private:
   using Name = std::pair<std::uint64_t, wire::InvocationId>;  // ticket first: the order of requests
+  struct Request {
+    std::uint64_t schema_version = 0;
+    std::uint64_t number = 0;  // by received()
+  };
   struct Group {
     std::array<std::string, 3> subjects;
-    std::map<PartitionId, std::map<Name, std::uint64_t>> waiting;  // with their schema versions
+    std::map<PartitionId, std::map<Name, Request>> waiting;
     PartitionId last_served;
     std::uint64_t last_turn = 0;
     std::size_t permits = 0;
@@ -67,6 +78,8 @@ class Permits {
   std::deque<Name> inherited_;                  // granted by an earlier leader, not confirmed yet
   std::size_t waiting_ = 0;
   std::uint64_t turns_ = 0;
+  std::uint64_t received_ = 0, confirmed_ = 0;
+  bool doubts_schema_ = false;
   std::optional<WallTime> next_grant_;
 };
 

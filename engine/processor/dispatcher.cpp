@@ -220,6 +220,7 @@ Result<void> Dispatcher::run() {
   if (!current && current.error().code == Code::cancelled) return current;
   has_current_schema_ = true;
   TRY_VOID(load());
+  Instant next_confirmation;
   while (true) {
     has_news_ = false;
     TRY_VOID(refill());
@@ -230,6 +231,14 @@ Result<void> Dispatcher::run() {
                                                    .permit_requests = permits_.waiting()});
     TRY(asked, callers_.look(fibers.now()));
     if (asked > 0) parts_.world.trace.count("flow.callers_suspended", asked);
+    if (permits_.doubts_schema() && fibers.now() >= next_confirmation) {
+      const std::uint64_t received = permits_.received();
+      if (parts_.handlers.catch_up_schema(fibers.now() + schema_poll)) {
+        permits_.confirm_schema(received);
+        continue;
+      }
+      next_confirmation = fibers.now() + schema_wait;
+    }
     if (proposed || has_news_) continue;
     const bool is_accepted = parts_.handlers.capacity().dispatched < flow::dispatched_waiting_max;
     if (scheduler_.has_work() && is_accepted) {

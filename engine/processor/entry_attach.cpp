@@ -2,6 +2,7 @@
 // began, by its id or by what its id is made from.
 #include "engine/base/match.h"
 #include "engine/processor/entries.h"
+#include "engine/processor/flow_rows.h"
 
 namespace perdure::processor {
 namespace {
@@ -56,6 +57,7 @@ void attach(Context& context, Live& live, const wire::Entry& entry,
   if (!id) {
     return context.complete(live, notification, attach.result_completion_id, not_found());
   }
+  if (!only_if_ready) note_attach(context, live);
   context.send(*id, {.body = wire::Attach{.id = *id,
                                           .waiter = {.invocation = live.id,
                                                      .notification = notification,

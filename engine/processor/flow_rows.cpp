@@ -76,7 +76,7 @@ void run_in_slot(Context& context, Live& live) {
   live.row.resumed = context.partition.applied;  // What earlier attempts proposed no longer counts.
   if (live.row.times.running == WallTime()) live.row.times.running = context.at;
   context.changes.list.push_back(Run{.id = live.id, .is_dispatched = true});
-  if (!live.row.open_calls.empty()) context.changes.list.push_back(Called{.caller = live.id});
+  if (may_wait_for_callee(live.row)) context.changes.list.push_back(Called{.caller = live.id});
 }
 
 Live* with_ticket(Context& context, const wire::InvocationId& id, std::uint64_t ticket) {
@@ -96,7 +96,7 @@ void run_or_enqueue(Context& context, Live& live) {
   // A Suspend whose future is complete already resumes the invocation, which keeps its slot.
   if (row.flow && row.flow->stage == FlowStage::running) {
     context.changes.list.push_back(Run{.id = live.id});
-    if (!row.open_calls.empty()) context.changes.list.push_back(Called{.caller = live.id});
+    if (may_wait_for_callee(row)) context.changes.list.push_back(Called{.caller = live.id});
     return;
   }
   join_lane(context, live);
@@ -120,7 +120,10 @@ void leave_flow(Context& context, Live& live) {
     send_to_permit_partition(context,
                              {.body = wire::ReleasePermit{.id = live.id, .ticket = flow.ticket}});
   }
-  flow = {.ticket = flow.ticket, .has_started = flow.has_started, .since = context.at};
+  flow = {.ticket = flow.ticket,
+          .has_started = flow.has_started,
+          .since = context.at,
+          .has_attached = flow.has_attached};
 }
 
 void end_backoff(Context& context, Live& live) {
@@ -132,6 +135,16 @@ void end_backoff(Context& context, Live& live) {
 bool waits_for_first_slot(const tables::InvocationRow& row) {
   return std::holds_alternative<tables::Active>(row.status) && tables::waits_in_flow(row) &&
          row.flow && !row.flow->has_started;
+}
+
+void note_attach(Context& context, Live& live) {
+  if (!live.row.flow) return;
+  flow_state(context, live).has_attached = true;
+  context.changes.list.push_back(Called{.caller = live.id});
+}
+
+bool may_wait_for_callee(const tables::InvocationRow& row) {
+  return !row.open_calls.empty() || (row.flow && row.flow->has_attached);
 }
 
 void on(Context& context, const wire::Enqueue& enqueue) {

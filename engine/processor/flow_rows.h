@@ -19,4 +19,8 @@ void end_backoff(Context& context, Live& live);
 // Whether it waits for a slot or a permit, and has not started yet.
 bool waits_for_first_slot(const tables::InvocationRow& row);
 
+// It has attached to another invocation, which flow control treats like a call.
+void note_attach(Context& context, Live& live);
+bool may_wait_for_callee(const tables::InvocationRow& row);
+
 }  // namespace perdure::processor

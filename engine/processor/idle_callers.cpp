@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/flow/policy.h"
+#include "engine/processor/flow_rows.h"
 
 namespace perdure::processor {
 namespace {
@@ -49,14 +50,14 @@ Result<std::size_t> IdleCallers::look(Instant now) {
   return asked;
 }
 
-// Absent unless the invocation runs in a slot and has an open call.
+// Absent unless the invocation runs in a slot and may wait for a callee.
 Result<std::optional<tables::InvocationRow>> IdleCallers::running_caller(
     const wire::InvocationId& id) {
   const auto bytes = store_.read(tables::live_key(id));
   if (!bytes && bytes.error().code != Code::retry_later) return std::unexpected(bytes.error());
   if (!bytes || !*bytes) return std::nullopt;
   TRY(row, wire::decode<tables::InvocationRow>(**bytes));
-  if (!row.flow || tables::waits_in_flow(row) || row.open_calls.empty()) return std::nullopt;
+  if (!row.flow || tables::waits_in_flow(row) || !may_wait_for_callee(row)) return std::nullopt;
   return std::optional(std::move(row));
 }
 

@@ -46,16 +46,18 @@ struct FlowState {
   bool has_permit = false;   // requested or granted
   // While `waiting`: the pinned deployment, if any. With a slot: the one it was dispatched to.
   std::optional<wire::DeploymentId> deployment;
-  std::string paused_queue;  // while `waiting`: as in Lane
-  WallTime since;            // when the stage began
-  WallTime retry_at;         // while `backing_off`
+  std::string paused_queue;   // while `waiting`: as in Lane
+  WallTime since;             // when the stage began
+  WallTime retry_at;          // while `backing_off`
+  bool has_attached = false;  // It has attached to another invocation, and may still wait for it.
   static constexpr auto fields = wire::list(
       wire::field(1, "stage", &FlowState::stage), wire::field(2, "ticket", &FlowState::ticket),
       wire::field(3, "has_started", &FlowState::has_started),
       wire::field(4, "has_permit", &FlowState::has_permit),
       wire::field(5, "deployment", &FlowState::deployment),
       wire::field(6, "paused_queue", &FlowState::paused_queue),
-      wire::field(7, "since", &FlowState::since), wire::field(8, "retry_at", &FlowState::retry_at));
+      wire::field(7, "since", &FlowState::since), wire::field(8, "retry_at", &FlowState::retry_at),
+      wire::field(9, "has_attached", &FlowState::has_attached));
 };
 
 // A first-in, first-out queue of invocations to which the same limits apply.

@@ -2,7 +2,7 @@
 // four partitions. script_rules.h has further commands.
 //
 //   request SERVICE/HANDLER [from=2] [count=3] [started] [schema=5]
-//   decide      release 1 2      failover
+//   decide      release 1 2      failover      confirm (the schema is up to date)
 #include <map>
 #include <memory>
 #include <string>
@@ -22,6 +22,10 @@ class Driver {
     if (rules_.apply(c)) return "";
     if (c.verb == "request") return request(c);
     if (c.verb == "decide") return decide();
+    if (c.verb == "confirm") {
+      leader_->permits.confirm_schema(leader_->permits.received());
+      return "";
+    }
     if (c.verb == "failover") {
       leader_ = std::make_unique<Leader>();
       for (const auto& [ticket, row] : rows_) leader_->permits.put(row);
