@@ -104,6 +104,7 @@ struct Wanted {
   std::optional<std::string> id;                    // of an invocation
   std::optional<std::string> service, service_key;  // of an object; both, or none
   const ScanPlan* plan = nullptr;                   // outlives the cursor
+  std::optional<std::string> scope = {};            // of that object; empty: it has none
 };
 
 class Cursor {
