@@ -54,6 +54,7 @@ class Document {
                          ordered_json parameters) const;
   void add(const wire::Handler& handler);
   void add_calls(const wire::Handler& handler, const ordered_json& answer);
+  void add_call(const std::string& verb, const wire::Handler& handler, ordered_json call);
   void add_looks(const wire::Handler& handler, const ordered_json& answer);
 
   const wire::Service& service_;
@@ -116,8 +117,18 @@ void Document::add_calls(const wire::Handler& handler, const ordered_json& answe
   called["responses"] = {{"200", answer}, {"default", failed}};
   sent["responses"] = {
       {"200", ref("responses", "Send")}, {"202", ref("responses", "Send")}, {"default", failed}};
-  paths_[path("/restate/call/", "/" + handler.name)]["post"] = std::move(called);
-  paths_[path("/restate/send/", "/" + handler.name)]["post"] = std::move(sent);
+  add_call("call/", handler, std::move(called));
+  add_call("send/", handler, std::move(sent));
+}
+
+// Adds the route without a scope, and the same in a scope.
+void Document::add_call(const std::string& verb, const wire::Handler& handler, ordered_json call) {
+  paths_[path("/restate/" + verb, "/" + handler.name)]["post"] = call;
+  call["operationId"] = call["operationId"].get<std::string>() + "Scoped";
+  ordered_json& all = call["parameters"];
+  all.push_back(ref("parameters", "limitKeyHeader"));
+  all.insert(all.begin(), ref("parameters", "scope"));
+  paths_[path("/restate/scope/{scope}/" + verb, "/" + handler.name)]["post"] = std::move(call);
 }
 
 void Document::add_looks(const wire::Handler& handler, const ordered_json& answer) {
@@ -208,6 +219,7 @@ ordered_json target_schema() {
       kind["required"].push_back(name);
       kind["properties"][name]["type"] = "string";
     }
+    if (std::string_view(target) != "invocation") kind["properties"]["scope"]["type"] = "string";
     return kind;
   };
   add("invocation", {"invocationId"});
@@ -265,6 +277,9 @@ ordered_json Document::made(const std::string& ingress) {
   components["schemas"]["RestateInvocationTarget"] = target_schema();
   components["parameters"] = {
       {"key", text_parameter("key", "path", "Key of the virtual object or workflow")},
+      {"scope", text_parameter("scope", "path", "1 to 36 letters, digits, '_', '.' and '-'")},
+      {"limitKeyHeader", text_parameter("x-restate-limit-key", "header",
+                                        "Selects limits within the scope, such as a or a/b")},
       {"idempotencyKeyHeader",
        text_parameter("idempotency-key", "header",
                       "Requests with the same key share one invocation and receive its result")},

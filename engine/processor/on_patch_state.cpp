@@ -6,6 +6,7 @@ namespace perdure::processor {
 
 void on(Context& context, const wire::PatchState& patch) {
   if (!has_state(patch.target)) return;
+  if (!patch.target.scope.empty()) context.partition.has_scopes = true;
   const tables::Key key = tables::lock_key(object_of(patch));
   if (!context.store.get(key)) return context.patch_state(patch);
   tables::LockEdit(context.store.edit(key)).push(tables::Waiting::patch, wire::encode(patch));

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/query/parallel.h"
+#include "engine/query/scopes.h"
 
 namespace perdure::query {
 namespace {
@@ -23,7 +24,7 @@ IndexReader::IndexReader(const Reading& reading, const ScanPlan& plan)
     : reading_(reading),
       plan_(plan),
       filter_(plan),
-      keys_(plan.partition_keys()),
+      keys_(planned_keys(reading, plan)),
       wants_live_(filter_.can_match_live()),
       wants_completed_(filter_.can_match_completed()) {}
 

@@ -4,6 +4,7 @@
 
 #include "engine/query/invocation_filter.h"
 #include "engine/query/parallel.h"
+#include "engine/query/scopes.h"
 #include "engine/tables/lock.h"
 
 namespace perdure::query {
@@ -177,7 +178,7 @@ Invocations::Invocations(const Reading& reading, const Wanted& wanted, With with
     const InvocationFilter filter(*wanted.plan);
     wants_live_ = filter.can_match_live();
     wants_completed_ = filter.can_match_completed();
-    keys_ = wanted.plan->partition_keys();
+    keys_ = planned_keys(reading, *wanted.plan);
     rows_left_ = wanted.plan->rows_max.value_or(UINT64_MAX);
     if (!wanted.id) texts = wanted.plan->ids();
   }

@@ -4,6 +4,7 @@
 
 #include "engine/base/match.h"
 #include "engine/wire/json.h"
+#include "engine/wire/scope.h"
 
 namespace perdure::query {
 namespace {
@@ -76,8 +77,13 @@ Json headers(const std::vector<wire::KeyValue>& headers) {
   return list;
 }
 
+Json scope_json(const std::optional<std::string>& scope) {
+  return scope && !scope->empty() ? Json(*scope) : Json();
+}
+
 Json invocation_target(const std::string& service, const std::string& key,
-                       const std::string& handler, const wire::Schema& schema) {
+                       const std::string& handler, const std::optional<std::string>& scope,
+                       const wire::Schema& schema) {
   const wire::Service* const known = schema.find_service(service);
   const wire::Handler* const called = known ? wire::find_handler(*known, handler) : nullptr;
   const wire::ServiceType type = known ? known->type : wire::ServiceType::service;
@@ -87,7 +93,7 @@ Json invocation_target(const std::string& service, const std::string& key,
   if (type != wire::ServiceType::service) {
     target["handler_ty"] = wire::name_of(called ? called->type : wire::HandlerType::exclusive);
   }
-  target["scope"] = nullptr;
+  target["scope"] = scope_json(scope);
   return {{wire::name_of(type), std::move(target)}};
 }
 
@@ -102,8 +108,8 @@ Json request(const Call& call, const JournalContext& context) {
                      {"is_remote", false},
                      {"trace_state", ""}};
   return {{"invocation_id", callee == context.callees.end() ? "" : callee->second},
-          {"invocation_target",
-           invocation_target(call.service_name, call.key, call.handler_name, context.schema)},
+          {"invocation_target", invocation_target(call.service_name, call.key, call.handler_name,
+                                                  call.scope, context.schema)},
           {"span_context", {{"span_context", no_span}, {"cause", nullptr}}},
           {"parameter", bytes(call.parameter)},
           {"headers", headers(call.headers)},
@@ -114,22 +120,18 @@ Json request(const Call& call, const JournalContext& context) {
 
 // Whole, with the partition's key: the command line makes the invocation's id of it.
 Json idempotency_id(const wire::IdempotentRequestTarget& of) {
-  const std::uint64_t partition_key =
-      of.service_key ? wire::keyed_partition_key(*of.service_key)
-                     : wire::unkeyed_partition_key(of.service_name,
-                                                   wire::idempotent_bucket(of.idempotency_key));
   return {{"service_name", of.service_name},
           {"service_key", of.service_key ? Json(*of.service_key) : Json()},
           {"service_handler", of.handler_name},
           {"idempotency_key", of.idempotency_key},
-          {"scope", nullptr},
-          {"partition_key", partition_key}};
+          {"scope", scope_json(of.scope)},
+          {"partition_key", wire::attached_id(of).partition_key}};
 }
 Json service_id(const wire::WorkflowTarget& of) {
   return {{"service_name", of.workflow_name},
           {"key", of.workflow_key},
-          {"partition_key", wire::keyed_partition_key(of.workflow_key)},
-          {"scope", nullptr}};
+          {"partition_key", wire::attached_id(of).partition_key},
+          {"scope", scope_json(of.scope)}};
 }
 
 Json attach_target(const wire::AttachCommand& attach) {

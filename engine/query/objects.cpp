@@ -1,8 +1,9 @@
 // What belongs to objects: their state, who holds them, who waits, promises of workflows.
-#include "engine/base/bytes.h"
 #include "engine/query/raw_rows.h"
+#include "engine/query/scopes.h"
 #include "engine/tables/lock.h"
 #include "engine/tables/rows.h"
+#include "engine/wire/scope.h"
 
 namespace perdure::query {
 namespace {
@@ -12,11 +13,17 @@ class ObjectRows {
  public:
   ObjectRows(const Reading& reading, const Wanted& wanted, tables::Kind kind)
       : all_(reading, kind,
-             wanted.plan != nullptr ? wanted.plan->partition_keys() : PartitionKeys()) {
+             wanted.plan != nullptr ? planned_keys(reading, *wanted.plan) : PartitionKeys()) {
     if (!wanted.service || !wanted.service_key) return;
-    const tables::ObjectName object{.partition_key = wire::keyed_partition_key(*wanted.service_key),
-                                    .service = *wanted.service,
-                                    .key = *wanted.service_key};
+    std::optional<std::string> in = wanted.scope;
+    if (!in && wanted.plan != nullptr) in = wanted.plan->scope();
+    if (!in && may_have_scopes(reading)) return;
+    const std::string only_scope = in.value_or("");
+    const tables::ObjectName object{
+        .partition_key = wire::partition_key_of(only_scope, *wanted.service_key),
+        .service = *wanted.service,
+        .key = *wanted.service_key,
+        .scope = only_scope};
     // A lock's row is one; what else an object has begins like it.
     tables::KeyRange range = tables::range_of_prefix(tables::lock_key(object));
     range.from.front() = range.to.front() = static_cast<char>(kind);
@@ -27,28 +34,21 @@ class ObjectRows {
   Result<bool> next() {
     TRY(found, one_ ? one_->next() : all_.next());
     if (found == nullptr) return false;
-    std::string_view rest = std::string_view(found->first).substr(1);
-    partition_key = get_be<std::uint64_t>(rest);
-    rest.remove_prefix(sizeof partition_key);
-    service = take_text(rest);
-    key = take_text(rest);
-    name = rest;
+    const tables::ObjectName object = tables::object_in(found->first);
+    partition_key = object.partition_key;
+    scope = object.scope;
+    service = object.service;
+    key = object.key;
+    name = tables::state_key_in(found->first, object);
     value = &found->second;
     return true;
   }
 
   std::uint64_t partition_key = 0;
-  std::string_view service, key, name;  // name: of a value or a promise
+  std::string_view scope, service, key, name;  // name: of a value or a promise
   const std::string* value = nullptr;
 
  private:
-  static std::string_view take_text(std::string_view& rest) {
-    const std::uint32_t size = get_be<std::uint32_t>(rest);
-    const std::string_view text = rest.substr(sizeof size, size);
-    rest.remove_prefix(sizeof size + size);
-    return text;
-  }
-
   RawRowsOfAll all_;
   std::optional<RawRows> one_;
 };
@@ -59,8 +59,8 @@ using Cell = query::Cell<ObjectRows>;
 constexpr Cell partition_key = {
     {"partition_key", Type::key, "Hash that determines the row's partition."},
     [](const O& o) -> Value { return key_value(o.partition_key); }};
-constexpr Cell scope = {{"scope", Type::text, "Always null: scopes are not supported."},
-                        [](const O&) -> Value { return {}; }};
+constexpr Cell scope = {{"scope", Type::text, "Scope of the virtual object or workflow, if any."},
+                        [](const O& o) { return text_or_null(std::string(o.scope)); }};
 constexpr Cell service_name = {{"service_name", Type::text, "Name of the service."},
                                [](const O& o) -> Value { return std::string(o.service); }};
 constexpr Cell service_key = {{"service_key", Type::text, "Key of the virtual object or workflow."},
@@ -238,16 +238,17 @@ constexpr auto inbox_columns = columns_of(inbox_cells);
 
 constexpr Table object_state = {"state",
                                 "The state of virtual objects and workflows, one row per entry.",
-                                "service_name, service_key, key", state_columns,
+                                "service_name, service_key, key, scope_or_empty", state_columns,
                                 open_cells<Of<tables::Kind::state>, state_cells>};
 constexpr Table sys_promise = {"sys_promise", "The durable promises of workflows.",
-                               "service_name, service_key, key", promise_columns,
+                               "service_name, service_key, key, scope_or_empty", promise_columns,
                                open_cells<Of<tables::Kind::promise>, promise_cells>};
 constexpr Table sys_keyed_service_status = {
     "sys_keyed_service_status", "The virtual objects that an invocation has locked.",
-    "service_name, service_key", holder_columns, open_cells<Held, holder_cells>};
+    "invocation_id", holder_columns, open_cells<Held, holder_cells>};
 constexpr Table sys_locks = {"sys_locks", "The locks that invocations hold on virtual objects.",
-                             "lock_name", lock_columns, open_cells<Held, lock_cells>};
+                             "lock_name, scope_or_empty", lock_columns,
+                             open_cells<Held, lock_cells>};
 constexpr Table sys_inbox = {"sys_inbox",
                              "The invocations that are queued for a locked virtual object.", "id",
                              inbox_columns, open_cells<Inbox, inbox_cells>};

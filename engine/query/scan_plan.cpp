@@ -11,7 +11,7 @@ namespace {
 // Those that the index stores, and those that are null once an invocation has completed.
 constexpr std::string_view grouped_columns =
     "status target_service_name target_handler_name target_service_ty pinned_deployment_id "
-    "completion_result vqueue_id scope limit_key scheduled_start_at retry_count next_retry_at "
+    "completion_result scheduled_start_at retry_count next_retry_at "
     "last_start_at last_attempt_deployment_id last_attempt_server last_failure "
     "last_failure_error_code";
 
@@ -97,10 +97,13 @@ Outcomes evaluate(const Condition& condition, std::span<const Possible> tested) 
 }
 
 // The bounds may include a key that the condition excludes.
-PartitionKeys ScanPlan::partition_keys() const {
+PartitionKeys ScanPlan::partition_keys(bool may_have_scopes) const {
   PartitionKeys keys;
   const auto at_least = [&](std::uint64_t key) { keys.first = std::max(keys.first, key); };
   const auto at_most = [&](std::uint64_t key) { keys.last = std::min(keys.last, key); };
+  const std::optional<std::string> only_scope = scope();
+  const bool is_unscoped = only_scope ? only_scope->empty() : !may_have_scopes;
+  if (only_scope && !is_unscoped) keys.first = keys.last = wire::keyed_partition_key(*only_scope);
   for (const Condition& conjunct : condition.operands) {
     const bool is_negated = conjunct.form == Condition::Form::negation;
     const Condition& test = is_negated ? conjunct.operands[0] : conjunct;
@@ -108,7 +111,7 @@ PartitionKeys ScanPlan::partition_keys() const {
     const Role role = tested[test.tested].role;
     const bool is_list = test.form == Condition::Form::one_of;
     if (is_list && is_negated) continue;
-    if (role == Role::service_key && is_list && test.values.size() == 1) {
+    if (role == Role::service_key && is_unscoped && is_list && test.values.size() == 1) {
       const std::uint64_t key = wire::keyed_partition_key(std::get<std::string>(test.values[0]));
       at_least(key);
       at_most(key);
@@ -120,6 +123,17 @@ PartitionKeys ScanPlan::partition_keys() const {
   }
   keys.last = std::max(keys.first, keys.last);
   return keys;
+}
+
+std::optional<std::string> ScanPlan::scope() const {
+  for (const Condition& test : condition.operands) {
+    const bool is_null = test.form == Condition::Form::is_null;
+    if (!is_null && (test.form != Condition::Form::one_of || test.values.size() != 1)) continue;
+    const std::size_t column = tested[test.tested].index;
+    if (column >= table->columns.size() || table->columns[column].name != "scope") continue;
+    return is_null ? std::string() : std::get<std::string>(test.values[0]);
+  }
+  return std::nullopt;
 }
 
 std::optional<std::vector<std::string>> ScanPlan::ids() const {

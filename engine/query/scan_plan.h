@@ -99,7 +99,8 @@ struct ScanPlan {
   std::vector<PlannedColumn> groups;  // counted: the grouped columns that the query uses
 
   // What `condition` requires of all rows.
-  PartitionKeys partition_keys() const;
+  PartitionKeys partition_keys(bool may_have_scopes = true) const;
+  std::optional<std::string> scope() const;  // empty: the scope is null
   std::optional<std::vector<std::string>> ids() const;
 };
 

@@ -3,6 +3,7 @@
 #include "engine/query/invocations.h"
 #include "engine/query/journal_json.h"
 #include "engine/query/planned_cursors.h"
+#include "engine/wire/queue_id.h"
 
 namespace perdure::query {
 namespace {
@@ -12,12 +13,25 @@ using I = Invocation;
 
 Value null(const I&) { return {}; }
 
+bool is_in_stage(const I& i, tables::FlowStage stage) {
+  return !i.completed_at && i.row.flow && i.row.flow->stage == stage;
+}
+
+bool waits_for_slot(const I& i) {
+  return is_in_stage(i, tables::FlowStage::waiting) ||
+         is_in_stage(i, tables::FlowStage::requesting);
+}
+
+bool is_inboxed(const I& i) { return i.queued || (waits_for_slot(i) && !i.row.flow->has_started); }
+
 std::string_view stored_status(const I& i) {
   if (i.completed_at) return "completed";
   return match(
       i.row.status, [](const std::monostate&) -> std::string_view { return "free"; },
       [](const tables::Scheduled&) -> std::string_view { return "scheduled"; },
-      [&](const tables::Active&) -> std::string_view { return i.queued ? "inboxed" : "invoked"; },
+      [&](const tables::Active&) -> std::string_view {
+        return is_inboxed(i) ? "inboxed" : "invoked";
+      },
       [](const tables::Suspended&) -> std::string_view { return "suspended"; },
       [](const tables::Paused&) -> std::string_view { return "paused"; });
 }
@@ -26,12 +40,14 @@ std::string_view status_for_people(const I& i) {
   const std::string_view stored = stored_status(i);
   if (stored == "inboxed") return "pending";
   if (stored != "invoked") return stored;
+  if (waits_for_slot(i)) return "ready";
+  if (is_in_stage(i, tables::FlowStage::backing_off)) return "backing-off";
   if (i.attempt && i.attempt->in_flight) return "running";
   return i.attempt && i.attempt->attempts > 0 ? "backing-off" : "ready";
 }
 
 bool has_begun(const I& i) {
-  return !i.queued && !std::holds_alternative<tables::Scheduled>(i.row.status);
+  return !is_inboxed(i) && !std::holds_alternative<tables::Scheduled>(i.row.status);
 }
 
 Value numbers(const std::vector<std::uint32_t>& numbers) {
@@ -53,6 +69,10 @@ Value of_attempt(const I& i, Of of) {
   return i.attempt ? of(*i.attempt) : Value();
 }
 
+Value trigger_name(const I& i, wire::TriggerKind kind) {
+  return i.row.trigger && i.row.trigger->kind == kind ? Value(i.row.trigger->name) : Value();
+}
+
 // --- columns that more than one table has ---
 
 constexpr Cell partition_key = {
@@ -60,8 +80,9 @@ constexpr Cell partition_key = {
     [](const I& i) -> Value { return key_value(i.id.partition_key); }};
 constexpr Cell id = {{"id", Type::text, "Invocation ID, starting with `inv_1`."},
                      [](const I& i) -> Value { return i.id.text(); }};
-constexpr Cell vqueue_id = {{"vqueue_id", Type::text, "Always null: vqueues are not supported."},
-                            null};
+constexpr Cell vqueue_id = {
+    {"vqueue_id", Type::text, "ID of the invocation's queue, starting with `vq_1`."},
+    [](const I& i) -> Value { return wire::queue_id(i.id, i.row.target); }};
 constexpr Cell completion_result = {
     {"completion_result", Type::text, "`success` or `failure`."}, [](const I& i) -> Value {
       if (!i.completed_at) return {};
@@ -91,18 +112,23 @@ constexpr Cell target_handler_name = {
 constexpr Cell target_service_ty = {
     {"target_service_ty", Type::text, "`service`, `virtual_object` or `workflow`."},
     [](const I& i) -> Value { return service_type(i.row.target.service_type); }};
-constexpr Cell scope = {{"scope", Type::text, "Always null: scopes are not supported."}, null};
-constexpr Cell limit_key = {{"limit_key", Type::text, "Always null: limit keys are not supported."},
-                            null};
+constexpr Cell scope = {{"scope", Type::text, "Scope of the invocation, if any."},
+                        [](const I& i) { return text_or_null(i.row.target.scope); }};
+constexpr Cell limit_key = {{"limit_key", Type::text, "Limit key of the invocation, if any."},
+                            [](const I& i) { return text_or_null(i.row.target.limit_key); }};
 constexpr Cell idempotency_key = {
     {"idempotency_key", Type::text, "Idempotency key of the request, if any."},
     [](const I& i) -> Value {
       return i.row.idempotency_key ? Value(*i.row.idempotency_key) : Value();
     }};
 constexpr Cell invoked_by = {
-    {"invoked_by", Type::text, "`ingress`, `service` or `restart_as_new`."},
+    {"invoked_by", Type::text,
+     "`ingress`, `service`, `subscription`, `schedule` or `restart_as_new`."},
     [](const I& i) -> Value {
       if (i.row.restarted_from) return "restart_as_new";
+      if (i.row.trigger) {
+        return i.row.trigger->kind == wire::TriggerKind::schedule ? "schedule" : "subscription";
+      }
       return i.row.invoked_by ? "service" : "ingress";
     }};
 constexpr Cell invoked_by_id = {
@@ -110,8 +136,11 @@ constexpr Cell invoked_by_id = {
       return i.row.invoked_by ? Value(i.row.invoked_by->text()) : Value();
     }};
 constexpr Cell invoked_by_subscription_id = {
-    {"invoked_by_subscription_id", Type::text, "Always null: subscriptions are not supported."},
-    null};
+    {"invoked_by_subscription_id", Type::text, "ID of the subscription that started it."},
+    [](const I& i) { return trigger_name(i, wire::TriggerKind::subscription); }};
+constexpr Cell invoked_by_schedule = {
+    {"invoked_by_schedule", Type::text, "Name of the schedule that started it."},
+    [](const I& i) { return trigger_name(i, wire::TriggerKind::schedule); }};
 constexpr Cell invoked_by_service_name = {
     {"invoked_by_service_name", Type::text, "Service of the calling invocation."},
     [](const I& i) -> Value {
@@ -223,6 +252,7 @@ constexpr Cell last_start_at = {
     }};
 constexpr Cell next_retry_at = {
     {"next_retry_at", Type::time, "When the next retry is due."}, [](const I& i) {
+      if (is_in_stage(i, tables::FlowStage::backing_off)) return time_or_null(i.row.flow->retry_at);
       return of_attempt(i, [](const Attempt& a) { return time_or_null(a.next_retry); });
     }};
 constexpr Cell last_attempt_deployment_id = {
@@ -334,7 +364,8 @@ constexpr std::array of_status = {
     journal_retention,
     suspended_waiting_for_completions,
     suspended_waiting_for_signals,
-    suspended_waiting_future_json};
+    suspended_waiting_future_json,
+    invoked_by_schedule};
 
 constexpr std::array of_state = {partition_key,
                                  id,
@@ -405,11 +436,12 @@ constexpr auto of_both = std::to_array(
      last_failure_related_command_type,
      last_awaiting_on_future_json,
      Cell{{"status", Type::text,
-           "`scheduled`, `pending` (queued for its virtual object), `ready`, `running`, "
+           "`scheduled`, `pending` (queued for its virtual object or a limit), `ready`, `running`, "
            "`backing-off`, `suspended`, `paused` or `completed`."},
           [](const I& i) -> Value { return std::string(status_for_people(i)); }},
      completion_result,
-     completion_failure});
+     completion_failure,
+     invoked_by_schedule});
 
 constexpr auto status_columns = columns_of(of_status);
 constexpr auto state_columns = columns_of(of_state);

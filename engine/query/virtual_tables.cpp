@@ -2,7 +2,11 @@
 
 #include <sqlite3.h>
 
+#include <algorithm>
+#include <utility>
+
 #include "engine/query/routines.h"
+#include "engine/query/scopes.h"
 
 namespace perdure::query {
 namespace {
@@ -30,6 +34,15 @@ struct VirtualCursor : sqlite3_vtab_cursor {
 // they are compared with the result of one of SQLite's own functions.
 std::string_view declared(Type type) { return type == Type::text ? "TEXT" : "BLOB"; }
 
+// SQLite takes the columns of a primary key for NOT NULL. So a key names this hidden last column
+// instead of `scope`, and it is empty where `scope` is null.
+constexpr std::string_view scope_in_key = "scope_or_empty";
+
+bool is_scope_in_key(const Module& module, std::size_t position) {
+  return position == module.table.columns.size() + (module.plan != nullptr ? 1 : 0) &&
+         module.table.key.contains(scope_in_key);
+}
+
 int connect(sqlite3* connection, void* context, int, const char* const*, sqlite3_vtab** made,
             char**) {
   const auto& module = *static_cast<const Module*>(context);
@@ -42,6 +55,8 @@ int connect(sqlite3* connection, void* context, int, const char* const*, sqlite3
     if (&module.table == &sys_invocation) sql += ", partition_key BLOB";
     sql.append(", ").append(weight_column).append(" BLOB");
   }
+  if (module.table.key.contains(scope_in_key))
+    sql.append(", ").append(scope_in_key).append(" HIDDEN");
   // For OR and outer joins SQLite must know a row again in another scan.
   sql.append(", PRIMARY KEY (").append(module.table.key).append(")) WITHOUT ROWID");
   const int declared_it = ::sqlite3_declare_vtab(connection, sql.c_str());
@@ -57,14 +72,16 @@ int disconnect(sqlite3_vtab* table) {
 
 // --- which rows are wanted ---
 
-enum Plan : int { all = 0, by_id = 1, by_object = 2 };
+enum Plan : int { all = 0, by_id = 1, by_object = 2, by_unscoped_object = 3 };
 
 // The equality with a value on that column; -1: there is none.
-int equality_with(sqlite3_index_info& asked, const Table& table, std::string_view column) {
+int equality_with(sqlite3_index_info& asked, const Table& table, std::string_view column,
+                  int op = SQLITE_INDEX_CONSTRAINT_EQ) {
   for (int i = 0; i < asked.nConstraint; ++i) {
     const auto& constraint = asked.aConstraint[i];
-    if (!constraint.usable || constraint.op != SQLITE_INDEX_CONSTRAINT_EQ) continue;
-    if (constraint.iColumn < 0) continue;
+    if (!constraint.usable || constraint.op != op) continue;
+    if (constraint.iColumn < 0 || std::cmp_greater_equal(constraint.iColumn, table.columns.size()))
+      continue;
     // A lookup by key would miss the rows that are equal only under another collation.
     if (::sqlite3_stricmp(::sqlite3_vtab_collation(&asked, i), "BINARY") != 0) continue;
     if (table.columns[static_cast<std::size_t>(constraint.iColumn)].name == column) return i;
@@ -97,8 +114,14 @@ int best_index(sqlite3_vtab* of, sqlite3_index_info* asked) {
   if (id >= 0) return found_by(by_id, {id});
   const int service = equality_with(*asked, table, "service_name");
   const int key = equality_with(*asked, table, "service_key");
-  if (service >= 0 && key >= 0) return found_by(by_object, {service, key});
-  return SQLITE_OK;
+  if (service < 0 || key < 0) return SQLITE_OK;
+  if (equality_with(*asked, table, "scope", SQLITE_INDEX_CONSTRAINT_ISNULL) >= 0) {
+    return found_by(by_unscoped_object, {service, key});
+  }
+  const int scope = std::max(equality_with(*asked, table, "scope"),
+                             equality_with(*asked, table, "scope", SQLITE_INDEX_CONSTRAINT_IS));
+  return scope < 0 ? found_by(by_object, {service, key})
+                   : found_by(by_object, {service, key, scope});
 }
 
 std::string text_of(sqlite3_value* value) {
@@ -131,14 +154,24 @@ int next(sqlite3_vtab_cursor* of) {
   return SQLITE_OK;
 }
 
-int filter(sqlite3_vtab_cursor* of, int plan, const char*, int, sqlite3_value** values) {
+int filter(sqlite3_vtab_cursor* of, int plan, const char*, int count, sqlite3_value** values) {
   auto& cursor = *static_cast<VirtualCursor*>(of);
   const Module& module = static_cast<VirtualTable*>(of->pVtab)->module;
   Wanted wanted{.plan = module.plan};
   if (plan == by_id) wanted.id = text_of(values[0]);
-  if (plan == by_object) {
+  if (plan == by_unscoped_object) wanted.scope = "";
+  if (plan == by_object || plan == by_unscoped_object) {
     wanted.service = text_of(values[0]);
     wanted.service_key = text_of(values[1]);
+    if (count > 2) wanted.scope = text_of(values[2]);
+  }
+  Result<void> learned;
+  if (!below_sqlite(module.session,
+                    [&] { learned = learn_scopes(module.session.reading, wanted); }))
+    return SQLITE_ABORT;
+  if (!learned) {
+    module.session.error = learned.error();
+    return SQLITE_ABORT;
   }
   cursor.rows = module.table.open(module.session.reading, wanted);
   return next(of);
@@ -151,6 +184,12 @@ int column(sqlite3_vtab_cursor* of, sqlite3_context* to, int index) {
   const auto position = static_cast<std::size_t>(index);
   const Cursor& rows = *static_cast<VirtualCursor*>(of)->rows;
   const std::span<const Column> columns = module.table.columns;
+  if (is_scope_in_key(module, position)) {
+    const auto scope = std::ranges::find(columns, "scope", &Column::name);
+    const Value value = rows.value(static_cast<std::size_t>(scope - columns.begin()));
+    set_result(to, std::holds_alternative<std::string>(value) ? value : Value(std::string()));
+    return SQLITE_OK;
+  }
   const bool is_weight = position == columns.size() + (&module.table == &sys_invocation ? 1 : 0);
   const Value value =
       is_weight ? Value(static_cast<std::int64_t>(rows.weight()))
