@@ -20,6 +20,8 @@ export interface ServiceSettings {
   workflow_completion_retention?: string;
   inactivity_timeout: string;
   abort_timeout: string;
+  /** Null, in a change, switches expiry off. */
+  state_ttl?: string | null;
 }
 
 export interface Service extends ServiceSettings {
@@ -29,6 +31,7 @@ export interface Service extends ServiceSettings {
   handlers: Handler[];
   deployment_id: string;
   revision: number;
+  canary?: { deployment_id: string; revision: number; percent: number };
   retry_policy: {
     initial_interval: string;
     max_interval: string;
@@ -53,6 +56,7 @@ export interface Registration {
   use_http_11: boolean;
   force: boolean;
   breaking: boolean;
+  traffic_percent?: string;
   additional_headers?: Record<string, string>;
 }
 

@@ -3,7 +3,7 @@ import { useState } from "react";
 import { Link, useSearchParams } from "react-router";
 import { countPinned } from "../../api/invocations.ts";
 import { useLive } from "../../api/live.ts";
-import { type Deployment, removeDeployment, useDeployments, useServices } from "../../api/registry.ts";
+import { type Deployment, removeDeployment, type Service, useDeployments, useServices } from "../../api/registry.ts";
 import { ChangeButton, ConfirmDialog } from "../../components/actions.tsx";
 import { Card, Empty, Facts, Loaded, Notice, Page, Problem } from "../../components/layout.tsx";
 import { Copyable, Tag, When } from "../../components/values.tsx";
@@ -11,6 +11,7 @@ import { clip, formatCount, plural } from "../../model/format.ts";
 import { ALL_STATUSES, isCompleted } from "../../model/invocation.ts";
 import { links } from "../../model/links.ts";
 import { RegisterButton } from "./RegisterDialog.tsx";
+import { percentOf, TrafficButtons } from "./TrafficButtons.tsx";
 
 const UNFINISHED = ALL_STATUSES.filter((status) => !isCompleted(status));
 
@@ -56,13 +57,22 @@ function RemoveDialog({ deployment, usage, onClose }: { deployment: Deployment; 
   );
 }
 
-function DeploymentCard({ deployment, usage }: { deployment: Deployment; usage?: Usage }) {
+function shareText(service: Service | undefined, deployment: string): string {
+  const percent = service?.canary && percentOf(service, deployment);
+  return percent === undefined ? "" : ` · ${percent}%`;
+}
+
+function DeploymentCard({ deployment, usage, all }: { deployment: Deployment; usage?: Usage; all: Service[] }) {
   const [isRemoving, setRemoving] = useState(false);
   const state = usage && drainState(usage);
   const services = deployment.services.map(({ name, revision }) => (
     <Link key={name} to={links.service(name)}>
       <Tag tone={usage?.serving.includes(name) ? "teal" : "gray"}>
         {name} · revision {revision}
+        {shareText(
+          all.find((service) => service.name === name),
+          deployment.id,
+        )}
       </Tag>
     </Link>
   ));
@@ -97,6 +107,7 @@ function DeploymentCard({ deployment, usage }: { deployment: Deployment; usage?:
               {state.label}
             </Tag>
           )}
+          <TrafficButtons deployment={deployment} services={all} />
           <ChangeButton size="xs" variant="default" onClick={() => setRemoving(true)}>
             Remove
           </ChangeButton>
@@ -118,7 +129,7 @@ export function DeploymentsPage() {
     services.data && pinned.isSuccess
       ? {
           serving: services.data
-            .filter((service) => service.deployment_id === deployment.id)
+            .filter((service) => percentOf(service, deployment.id) !== undefined)
             .map((service) => service.name),
           pinned: pinned.data.get(deployment.id) ?? 0,
         }
@@ -136,7 +147,12 @@ export function DeploymentsPage() {
           const shown = all.filter((deployment) => id === null || deployment.id === id);
           if (shown.length > 0)
             return shown.map((deployment) => (
-              <DeploymentCard key={deployment.id} deployment={deployment} usage={usageOf(deployment)} />
+              <DeploymentCard
+                key={deployment.id}
+                deployment={deployment}
+                usage={usageOf(deployment)}
+                all={services.data ?? []}
+              />
             ));
           return (
             <div className="card">

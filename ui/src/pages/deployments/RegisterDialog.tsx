@@ -40,9 +40,10 @@ function Discovered({ found }: { found: Registered }) {
 
 function RegisterDialog({ onClose }: { onClose: () => void }) {
   const navigate = useNavigate();
-  const [form, setForm] = useState({ uri: "", headers: "", use_http_11: false, force: false, breaking: false });
+  const [form, setForm] = useState({ uri: "", headers: "", percent: "", use_http_11: false, force: false, breaking: false });
   const send = async (dryRun: boolean) => {
-    const { uri, headers, ...options } = form;
+    const { uri, headers, percent, ...flags } = form;
+    const options = { ...flags, traffic_percent: percent.trim() || undefined };
     return register({ ...options, uri: deploymentUri(uri), additional_headers: parseHeaders(headers) }, dryRun);
   };
   const discovery = useMutation({ mutationFn: () => send(true) });
@@ -90,6 +91,13 @@ function RegisterDialog({ onClose }: { onClose: () => void }) {
                 onChange={(event) => edit({ [name]: event.currentTarget.checked })}
               />
             ))}
+            <TextInput
+              label="Percent of new invocations"
+              description="The earlier deployment keeps the rest."
+              placeholder="100"
+              value={form.percent}
+              onChange={(event) => edit({ percent: event.currentTarget.value })}
+            />
             <CodeInput
               label="Headers for every request"
               placeholder="authorization: Bearer …"

@@ -90,6 +90,15 @@ function ServiceDetail({ service }: { service: Service }) {
           <Link to={links.deployment(service.deployment_id)}>
             <code>{shortId(service.deployment_id)}</code>
           </Link>
+          {service.canary && (
+            <>
+              {" "}
+              · {service.canary.percent}% to revision {service.canary.revision} on{" "}
+              <Link to={links.deployment(service.canary.deployment_id)}>
+                <code>{shortId(service.canary.deployment_id)}</code>
+              </Link>
+            </>
+          )}
           {service.ty !== "Service" && (
             <>
               {" "}

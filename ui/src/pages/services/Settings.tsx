@@ -64,6 +64,16 @@ export function Settings({ service }: { service: Service }) {
               onChange={(event) => setChanges({ ...changes, [name]: event.currentTarget.value })}
             />
           ))}
+          {service.ty === "VirtualObject" && (
+            <TextInput
+              label="State time to live"
+              description="Deletes an object's state after this time without use."
+              placeholder="Never expires"
+              readOnly={disabled}
+              value={shown.state_ttl ?? ""}
+              onChange={(event) => setChanges({ ...changes, state_ttl: event.currentTarget.value || null })}
+            />
+          )}
         </div>
         <p className="muted">{retryText(service)}</p>
         <Problem error={save.error} />
