@@ -15,6 +15,9 @@ MaybeReply get_version(Call& call) {
   if (!call.options.ingress_endpoint.empty())
     body["ingress_endpoint"] = call.options.ingress_endpoint;
   body["features"]["protocol_v7"] = call.options.protocol_v7;
+  // Restate 1.7 has switches of these names, and its clients read them.
+  body["features"]["vqueues"] = true;
+  body["features"]["scoped_virtual_objects"] = true;
   return json_reply(200, body);
 }
 

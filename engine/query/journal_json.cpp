@@ -107,15 +107,17 @@ Json request(const Call& call, const JournalContext& context) {
                      {"trace_flags", 0},
                      {"is_remote", false},
                      {"trace_state", ""}};
-  return {{"invocation_id", callee == context.callees.end() ? "" : callee->second},
-          {"invocation_target", invocation_target(call.service_name, call.key, call.handler_name,
-                                                  call.scope, context.schema)},
-          {"span_context", {{"span_context", no_span}, {"cause", nullptr}}},
-          {"parameter", bytes(call.parameter)},
-          {"headers", headers(call.headers)},
-          {"idempotency_key", call.idempotency_key ? Json(*call.idempotency_key) : Json()},
-          {"completion_retention_duration", kept},
-          {"journal_retention_duration", kept}};
+  Json made{{"invocation_id", callee == context.callees.end() ? "" : callee->second},
+            {"invocation_target", invocation_target(call.service_name, call.key, call.handler_name,
+                                                    call.scope, context.schema)},
+            {"span_context", {{"span_context", no_span}, {"cause", nullptr}}},
+            {"parameter", bytes(call.parameter)},
+            {"headers", headers(call.headers)},
+            {"idempotency_key", call.idempotency_key ? Json(*call.idempotency_key) : Json()},
+            {"completion_retention_duration", kept},
+            {"journal_retention_duration", kept}};
+  if (call.limit_key && !call.limit_key->empty()) made["limit_key"] = *call.limit_key;
+  return made;
 }
 
 // Whole, with the partition's key: the command line makes the invocation's id of it.

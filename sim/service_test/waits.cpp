@@ -45,13 +45,15 @@ Waits::Waits(const Invocations& invocations, const Proxy& proxy)
   for (const auto& [number, invocation] : invocations.unfinished()) {
     if (!needs_lock(*invocation) || has_status<tables::Scheduled>(*invocation)) continue;
     if (has_status<tables::Active>(*invocation) && !proxy.held_until(*invocation)) continue;
-    holders_[{invocation->target.service, invocation->target.key}] = invocation;
+    holders_[{invocation->target.scope, invocation->target.service, invocation->target.key}] =
+        invocation;
   }
 }
 
 const Invocation* Waits::lock_holder(const Invocation& queued) const {
   if (!needs_lock(queued) || !has_status<tables::Active>(queued)) return nullptr;
-  const auto holder = holders_.find({queued.target.service, queued.target.key});
+  const auto holder =
+      holders_.find({queued.target.scope, queued.target.service, queued.target.key});
   return holder == holders_.end() || holder->second == &queued ? nullptr : holder->second;
 }
 

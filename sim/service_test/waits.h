@@ -4,6 +4,7 @@
 // a timer, or something from outside. A cycle of such waits is a deadlock.
 #pragma once
 
+#include <array>
 #include <map>
 #include <optional>
 #include <string>
@@ -43,7 +44,7 @@ class Waits {
   const Invocations& invocations_;
   const Proxy& proxy_;
   // By service and key; only holders that are not running.
-  std::map<std::pair<std::string_view, std::string_view>, const Invocation*> holders_;
+  std::map<std::array<std::string_view, 3>, const Invocation*> holders_;  // by scope, service, key
 };
 
 }  // namespace perdure::sim::service_test
