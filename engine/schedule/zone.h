@@ -1,0 +1,42 @@
+// A time zone of the embedded database, or a fixed offset. No function here reads a file.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "engine/base/result.h"
+#include "engine/schedule/cron.h"
+
+namespace cctz {
+class time_zone;
+}
+
+namespace perdure::schedule {
+
+class Zone {
+ public:
+  // Takes an IANA name in any case, "Z", or an offset such as "+05:30". Error: invalid.
+  static Result<Zone> named(std::string_view name);
+
+  const std::string& name() const { return name_; }  // in its usual spelling
+  LocalTime local(std::chrono::sys_seconds time) const;
+
+  enum class Kind { unique, skipped, repeated };
+  struct Occurrences {
+    Kind kind = Kind::unique;
+    // Unless the time is repeated they are equal. For a skipped time both are `change`.
+    std::chrono::sys_seconds first, second;
+    std::chrono::sys_seconds change;  // when the clocks were set; meaningless for a unique time
+  };
+  Occurrences occurrences(LocalTime time) const;
+
+ private:
+  Zone(std::string name, const cctz::time_zone& rules);
+
+  std::string name_;
+  std::shared_ptr<const cctz::time_zone> rules_;
+};
+
+}  // namespace perdure::schedule

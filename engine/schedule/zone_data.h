@@ -1,0 +1,21 @@
+// The copy of the time zone database that is part of the program. cmake/zones.cmake defines these.
+#pragma once
+
+#include <cstddef>
+#include <span>
+#include <string_view>
+
+namespace perdure::schedule {
+
+struct EmbeddedZone {
+  std::string_view name;  // "Europe/Berlin"
+  std::size_t offset = 0, size = 0;
+};
+
+// cctz loads a zone from the embedded copy if its name is given with this prefix.
+inline constexpr std::string_view embedded_prefix = "perdure:";
+
+std::span<const EmbeddedZone> embedded_zones();
+std::string_view embedded_zones_version();  // such as "2025b"
+
+}  // namespace perdure::schedule
