@@ -61,8 +61,13 @@ Result<Duration> StateSweeper::step() {
   if (!is_loaded_) TRY_VOID(load_settings());
   if (first_difference()) TRY_VOID(confirm_schema());
   if (const std::optional<wire::SetStateTtl> change = first_difference()) {
+    queue_fronts_.erase(change->service);
     TRY_VOID(propose_for(change->service, {.body = *change}));
     return Duration::zero();
+  }
+  if (world_.fibers.now() >= fronts_forgotten_ + sweep_rest_max) {
+    queue_fronts_.clear();
+    fronts_forgotten_ = world_.fibers.now();
   }
   Duration rest = sweep_rest_max;
   for (const auto& [service, row] : std::map(settings_)) {
@@ -137,6 +142,10 @@ Result<void> StateSweeper::track_older_objects(const std::string& service,
     }
   }
   scan.reset();
+  if (!command.objects.empty()) {
+    std::string& front = queue_fronts_[service];
+    front = std::min(front, tables::due_key(service, row.enabled_at, command.objects[0]).str());
+  }
   return propose_for(service, {.body = std::move(command)});
 }
 
@@ -144,7 +153,8 @@ Result<Duration> StateSweeper::expire_due(const std::string& service,
                                           const tables::StateTtlRow& row) {
   wire::ExpireState command{.service = service, .ttl = row.ttl, .as_of = world_.clock.wall()};
   const tables::KeyRange range = tables::due_range(service);
-  TRY(scan, store_.scan(range.from, range.to));
+  TRY(scan, store_.scan(std::max(range.from, queue_fronts_[service]), range.to));
+  std::string last_key;
   std::optional<milliseconds> until_next;
   std::size_t record_bytes = 0;
   while (!until_next) {
@@ -161,6 +171,7 @@ Result<Duration> StateSweeper::expire_due(const std::string& service,
       }
       if (until_next) break;
       record_bytes += command.objects.emplace_back(due.object).size();
+      last_key = key;
     }
   }
   scan.reset();
@@ -169,6 +180,7 @@ Result<Duration> StateSweeper::expire_due(const std::string& service,
   TRY_VOID(confirm_schema());
   if (wanted_for(service) != row.ttl) return Duration::zero();
   TRY_VOID(propose_for(service, {.body = std::move(command)}));
+  queue_fronts_[service] = std::move(last_key);
   if (const auto after = settings_.find(service); after != settings_.end()) {
     world_.trace.count("processor.state_expired", after->second.expired - row.expired);
   }

@@ -53,6 +53,10 @@ class StateSweeper {
   const Bounds bounds_;
   bool is_loaded_;
   std::map<std::string, tables::StateTtlRow> settings_;  // as stored, by service
+  // Where the next scan of a service's queue begins, so that it need not step over deleted rows.
+  // These are forgotten now and then, because a clock that steps back queues objects before them.
+  std::map<std::string, std::string> queue_fronts_;
+  Instant fronts_forgotten_;
 };
 
 }  // namespace perdure::processor
