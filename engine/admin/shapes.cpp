@@ -61,7 +61,8 @@ constexpr Shape all_shapes[] = {
      "public? bool, idempotency_retention? text, workflow_completion_retention? text, "
      "journal_retention? text, inactivity_timeout? text, abort_timeout? text, reads? ReadMode, "
      "state_ttl? text"},
-    {"ModifyServiceStateRequest", "object_key! text, new_state! {[number]}, version? text"},
+    {"ModifyServiceStateRequest",
+     "object_key! text, new_state! {[number]}, version? text, scope? text"},
     {"OnMaxAttempts", "Pause | Kill"},
     {"ProtocolType", "RequestResponse | BidiStream"},
     {"QueryRequest", "query! text"},

@@ -18,6 +18,7 @@
 //   14    state      partition key, service, key, state key      bytes
 //   15    promise    partition key, service, key, name           PromiseRow
 //   16-17 see history.h
+//   18-19 see state_ttl.h
 //   20    outbox     seq u64                                     OutboxRow
 //   21    timer      due ms, timer kind u8, id, completion u32   empty, or PromiseTimerRow
 //   22-25 see flow.h
