@@ -159,13 +159,13 @@ class Held : public Of<tables::Kind::lock> {
   }
 };
 
-constexpr std::array holder_cells = {
-    partition_key, service_name, service_key,
-    Cell{{"invocation_id", Type::text, "ID of the invocation that holds the lock."},
-         [](const O& o) -> Value {
-           const auto holder = tables::LockView(*o.value).holder();
-           return holder ? Value(holder->text()) : Value();
-         }}};
+constexpr Cell holder_id = {
+    {"invocation_id", Type::text, "ID of the invocation that holds the lock."},
+    [](const O& o) -> Value {
+      const auto holder = tables::LockView(*o.value).holder();
+      return holder ? Value(holder->text()) : Value();
+    }};
+constexpr std::array holder_cells = {partition_key, service_name, service_key, holder_id, scope};
 constexpr auto holder_columns = columns_of(holder_cells);
 
 constexpr std::array lock_cells = {
@@ -174,8 +174,7 @@ constexpr std::array lock_cells = {
          [](const O& o) -> Value { return std::string(o.service) + "/" + std::string(o.key); }},
     Cell{{"acquired_at", Type::time, "When the invocation acquired the lock."},
          [](const O& o) { return time_or_null(tables::LockView(*o.value).since()); }},
-    Cell{{"acquired_by", Type::text, "ID of the invocation that holds the lock."},
-         holder_cells.back().of}};
+    Cell{{"acquired_by", Type::text, "ID of the invocation that holds the lock."}, holder_id.of}};
 constexpr auto lock_columns = columns_of(lock_cells);
 
 // --- who waits for one ---
@@ -231,7 +230,8 @@ constexpr std::array inbox_cells = {
         {"sequence_number", Type::uint64, "Position in the queue; lower numbers run first."},
         [](const W& w) -> Value { return w.number; }},
     query::Cell<Waits>{{"created_at", Type::time, "Always null: see sys_invocation."},
-                       [](const W&) -> Value { return {}; }}};
+                       [](const W&) -> Value { return {}; }},
+    query::Cell<Waits>{scope.column, [](const W& w) { return scope.of(*w.object); }}};
 constexpr auto inbox_columns = columns_of(inbox_cells);
 
 }  // namespace
