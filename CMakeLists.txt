@@ -3,6 +3,7 @@ project(perdure VERSION 0.1.0 LANGUAGES C CXX)
 include(cmake/options.cmake)
 include(cmake/build.cmake)  # flags, sanitizers, libraries, room(), tests()
 include(cmake/beast.cmake)
+include(cmake/zones.cmake)
 include(cmake/build_info.cmake)
 
 # The house.  A room is a folder, a library and a namespace of the same name; ON is
@@ -31,12 +32,14 @@ room(engine/rpc        ON engine/base engine/io)
 room(engine/s3         ON engine/base engine/io engine/wire USES crypto json pugixml)
 room(engine/telemetry  ON engine/base engine/io engine/wire USES json)
 room(engine/flow       ON engine/base engine/wire engine/tables)
+room(engine/schedule   ON engine/base engine/io engine/wire USES zones)
 # floor 3: roles, each ignorant of the others
-room(engine/processor  ON engine/base engine/io engine/wire engine/log engine/tables engine/flow)
+room(engine/processor  ON engine/base engine/io engine/wire engine/log engine/tables engine/flow engine/schedule)
 room(engine/invoker    ON engine/base engine/io engine/wire engine/telemetry)
 room(engine/ingress    ON engine/base engine/io engine/wire engine/telemetry USES json)
-room(engine/query      ON engine/base engine/io engine/wire engine/tables engine/flow USES json sqlite flatbuffers)
-room(engine/admin      ON engine/base engine/io engine/wire USES json)
+room(engine/query      ON engine/base engine/io engine/wire engine/tables engine/flow engine/schedule
+                       USES json sqlite flatbuffers)
+room(engine/admin      ON engine/base engine/io engine/wire engine/schedule USES json)
 # layer 4: the cluster; each module builds on those listed before it
 room(engine/membership ON engine/base engine/io engine/wire engine/rpc)
 room(engine/reshard    ON engine/base engine/io engine/wire engine/wal engine/log)

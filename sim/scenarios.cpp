@@ -15,6 +15,7 @@
 #include "sim/cluster/follower_reads.h"
 #include "sim/cluster/log_cluster.h"
 #include "sim/cluster/raft_cluster.h"
+#include "sim/cluster/scheduled_calls.h"
 #include "sim/cluster/single_node.h"
 #include "sim/cluster/traced_calls.h"
 #include "sim/orchestration/stateful_set.h"
@@ -48,11 +49,12 @@ constexpr auto shares = std::to_array<Share>({{"cluster", 16},
                                               {"expiring_promises", 1},
                                               {"expiring_state", 1},
                                               {"canary", 1},
+                                              {"schedules", 2},
                                               {"bulk_jobs", 1},
                                               {"traced_calls", 1},
                                               {"failover", 1},
                                               {"stateful_set", 1}});
-constexpr std::size_t period = 62;
+constexpr std::size_t period = 64;
 
 // Smooth weighted round robin, so that every short range of seeds has about the same mix.
 constexpr std::array<std::string_view, period> server_of_seed = [] {
@@ -107,6 +109,9 @@ std::vector<Scenario>& all_scenarios() {
       Scenario{"canary",
                "A canary receives its share of new invocations, and none after a rollback.",
                canary},
+      Scenario{"schedules",
+               "Each tick of a schedule starts one invocation, through crashes and clock steps.",
+               scheduled_calls},
       Scenario{"follower_reads",
                "Shared handlers that run on followers are linearizable, or stale within the bound.",
                follower_reads},

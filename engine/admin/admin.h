@@ -153,7 +153,8 @@ struct Options {
   bool protocol_v7 = true;  // reported by GET /version
 };
 
-class Jobs;  // engine/admin/jobs.h
+class Jobs;       // engine/admin/jobs.h
+class Schedules;  // engine/admin/schedules.h
 
 // All are borrowed, and outlive the Admin.
 struct Needs {
@@ -164,7 +165,8 @@ struct Needs {
   Registry& registry;
   Partitions& partitions;
   Queries& queries;
-  Jobs* jobs = nullptr;  // null: the routes under /jobs answer 501
+  Jobs* jobs = nullptr;            // null: the routes under /jobs answer 501
+  Schedules* schedules = nullptr;  // the same for /schedules
 };
 
 class Admin {

@@ -53,6 +53,7 @@ constexpr Shape all_shapes[] = {
     {"ListDeploymentsResponse", "deployments! [DeploymentResponse]"},
     {"ListJobsResponse", "jobs! [Job]"},
     {"ListKafkaClustersResponse", "clusters! [object]"},
+    {"ListSchedulesResponse", "schedules! [Schedule]"},
     {"ListServiceHandlersResponse", "handlers! [HandlerMetadata]"},
     {"ListServicesResponse", "services! [ServiceMetadata]"},
     {"ListSubscriptionsResponse", "subscriptions! [object]"},
@@ -65,6 +66,9 @@ constexpr Shape all_shapes[] = {
      "object_key! text, new_state! {[number]}, version? text, scope? text"},
     {"OnMaxAttempts", "Pause | Kill"},
     {"ProtocolType", "RequestResponse | BidiStream"},
+    {"PutScheduleRequest",
+     "target! text, cron? text, every? text, timezone? text, input? any, headers? {text}, overlap? "
+     "ScheduleOverlap, catch_up? ScheduleCatchUp, scope? text, limit_key? text, paused? bool"},
     {"QueryRequest", "query! text"},
     {"QueryResponse", "rows! [object]"},
     {"ReadMode", "leader | follower | stale"},
@@ -79,6 +83,15 @@ constexpr Shape all_shapes[] = {
     {"RetryPolicyMetadata",
      "initial_interval? text, exponentiation_factor? number, max_attempts? number, "
      "max_interval? text, on_max_attempts? OnMaxAttempts"},
+    {"Schedule",
+     "name! text, target! text, cron? text, every? text, timezone? text, input? any, headers? "
+     "{text}, overlap? ScheduleOverlap, catch_up? ScheduleCatchUp, scope? text, limit_key? text, "
+     "paused? bool, created_at! text, modified_at! text, next_runs! [text], last_run? ScheduleRun, "
+     "running! [ScheduleRun], queued! number, started! number, skipped! number, missed! number, "
+     "error? text"},
+    {"ScheduleCatchUp", "all | latest | none"},
+    {"ScheduleOverlap", "allow | skip | queue"},
+    {"ScheduleRun", "invocation_id! text, time! text"},
     {"ServiceMetadata",
      "name! text, ty! ServiceType, handlers! [HandlerMetadata], documentation? text, "
      "metadata? {text}, deployment_id! text, revision! number, public? bool, "

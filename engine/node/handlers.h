@@ -51,6 +51,8 @@ class InvokerHandlers final : public processor::Handlers {
   void drop_partition(PartitionId partition) override;
 
   const wire::Schema* schema() override { return schemas_ ? &schemas_->current() : nullptr; }
+  const wire::EffectiveOptions* handler_defaults() const override { return &defaults_; }
+  void set_handler_defaults(const wire::EffectiveOptions& defaults) { defaults_ = defaults; }
   Result<void> catch_up_schema(Instant deadline) override {
     return schemas_ ? schemas_->catch_up(deadline) : Result<void>();
   }
@@ -82,6 +84,7 @@ class InvokerHandlers final : public processor::Handlers {
   replica::Checkpointer& checkpointer_;
   telemetry::Telemetry* const telemetry_;
   invoker::Schemas* const schemas_;
+  wire::EffectiveOptions defaults_;
   std::map<PartitionId, FlowLoad> flow_;
   std::size_t lanes_ = 0;
   bool is_paused_ = false;

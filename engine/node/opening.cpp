@@ -403,6 +403,7 @@ void open_administration(Rooms& r) {
       .world = r.world, .metadata = *r.metadata, .queries = *r.query_source, .is_enabled = [&r] {
         return r.state->nodes().features >= wire::release_3;
       }});
+  r.admin_schedules = std::make_unique<AdminSchedules>(r.world.fibers, *r.query_source, *r.state);
   const admin::Needs needs{.clock = r.world.clock,
                            .fibers = r.world.fibers,
                            .random = r.world.random,
@@ -410,7 +411,8 @@ void open_administration(Rooms& r) {
                            .registry = *r.admin_registry,
                            .partitions = r.partitions,
                            .queries = *r.query_source,
-                           .jobs = r.jobs.get()};
+                           .jobs = r.jobs.get(),
+                           .schedules = r.admin_schedules.get()};
   if (r.store_of_metadata) {
     r.job_runner = std::make_unique<jobs::Runner>(jobs::Runner::Parts{
         .world = r.world, .metadata = *r.metadata, .admin = needs, .leads = [&r] {

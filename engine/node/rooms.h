@@ -28,6 +28,7 @@
 #include "engine/metadata/raft_metadata.h"
 #include "engine/metadata/remote_metadata.h"
 #include "engine/node/admin_registry.h"
+#include "engine/node/admin_schedules.h"
 #include "engine/node/handlers.h"
 #include "engine/node/schema_view.h"
 #include "engine/node/shard.h"
@@ -121,6 +122,7 @@ struct Shard::Rooms {
   std::unique_ptr<registry::Discovery> discovery;
   std::unique_ptr<registry::Registry> registry;
   std::unique_ptr<AdminRegistry> admin_registry;
+  std::unique_ptr<AdminSchedules> admin_schedules;
   std::unique_ptr<jobs::Service> jobs;
   std::unique_ptr<jobs::Runner> job_runner;  // of a member of the metadata group
   std::unique_ptr<admin::Admin> admin;

@@ -116,6 +116,7 @@ Result<void> open_replicas(Shard::Rooms& r) {
       checkpointer_pause(r.options));
   r.handlers = std::make_unique<InvokerHandlers>(*r.invoker, *r.checkpointer, r.telemetry.get(),
                                                  r.schema.get());
+  r.handlers->set_handler_defaults(r.options.invocation_defaults);
   r.handlers->set_paused(r.state->is_paused());
   r.state->on_change([&r] { r.handlers->set_paused(r.state->is_paused()); });
   r.partitions.refuse_when([&r](bool is_send) { return is_overloaded(r, is_send); });

@@ -3,6 +3,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/match.h"
 #include "engine/processor/commands.h"
+#include "engine/processor/on_schedule.h"
 
 namespace perdure::processor {
 namespace {

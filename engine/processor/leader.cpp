@@ -42,6 +42,7 @@ Leader::Leader(const Parts& parts, const tables::PartitionRow& row, Failed faile
                    .proposer = parts.proposer,
                    .bounds = bounds_},
                   row),
+      schedules_(parts.world, parts.store, parts.proposer, parts.handlers),
       has_flow_control_(row.features >= wire::release_6),
       likely_running_(parts.likely_running) {}
 
@@ -55,6 +56,7 @@ void Leader::start() {
   if (indexer_.is_enabled()) guard("indexer", [this] { return indexer_.run(); });
   if (has_flow_control_) guard("state_sweeper", [this] { return state_sweeper_.run(); });
   if (has_flow_control_) guard("dispatcher", [this] { return dispatcher_.run(); });
+  if (has_flow_control_) guard("schedules", [this] { return schedules_.run(); });
 }
 
 // A service ends when it is cancelled, when the leadership is over, or because it cannot
@@ -172,7 +174,10 @@ void Leader::tell(const Change& change) {
       [&](const TimerAdded& c) { timers_.added(c.timer); },
       [&](const TimerRemoved& c) { timers_.removed(c.timer); },
       [&](const WillExpire& c) { expiry_.will_expire(c.bucket); },
-      [&](const RowChanged& c) { dispatcher_.changed(c); },
+      [&](const RowChanged& c) {
+        dispatcher_.changed(c);
+        schedules_.changed(c);
+      },
       [&](const Called& c) { dispatcher_.called(c); },
       [](const LeaderAnnounced&) {});  // the partition's own business
 }

@@ -10,6 +10,7 @@
 //     idle objects   ─► StateSweeper
 //     index tail     ─► Indexer
 //     flow rows      ─► Dispatcher
+//     schedule rows  ─► Schedules
 //     who waits for an outcome waits here, by invocation, in memory
 //
 // A service that fails for good (its rows cannot be read) ends the leadership: broken()
@@ -30,6 +31,7 @@
 #include "engine/processor/indexer.h"
 #include "engine/processor/outbox.h"
 #include "engine/processor/reading.h"
+#include "engine/processor/schedules.h"
 #include "engine/processor/state_sweeper.h"
 #include "engine/processor/ticket.h"
 #include "engine/processor/timers.h"
@@ -89,6 +91,7 @@ class Leader {
   StateSweeper state_sweeper_;
   Indexer indexer_;
   Dispatcher dispatcher_;
+  Schedules schedules_;
   const bool has_flow_control_;
   std::multimap<wire::InvocationId, Waiting*> waiting_;
   std::set<wire::InvocationId> likely_running_;

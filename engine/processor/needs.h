@@ -15,7 +15,8 @@
 
 namespace perdure::wire {
 struct Schema;
-}
+struct EffectiveOptions;
+}  // namespace perdure::wire
 
 namespace perdure::processor {
 
@@ -41,6 +42,8 @@ class Handlers {
 
   // The latest schema that this node has seen, valid until the caller parks. Null: there is none.
   virtual const wire::Schema* schema() { return nullptr; }
+  // The server's settings for what the schema leaves open. Null: the built-in ones.
+  virtual const wire::EffectiveOptions* handler_defaults() const { return nullptr; }
   // Parks until schema() has every change that was made before this call.
   virtual Result<void> catch_up_schema(Instant /*deadline*/) { return {}; }
   // Parks until schema() has at least this version. Errors: timed_out; cancelled, also if the

@@ -3,10 +3,12 @@
 #include <algorithm>
 
 #include "engine/processor/commands.h"
+#include "engine/processor/on_schedule.h"
 
 namespace perdure::processor {
 
 void on(Context& context, const wire::Respond& respond) {
+  if (wire::is_schedule(respond.to)) return end_scheduled_run(context, respond.to);
   Live* live = context.live(respond.to.invocation);
   if (!live || !wire::is_notification(respond.to.notification)) return;
   if (respond.to.born != live->row.born) return;

@@ -16,6 +16,7 @@
 #include "engine/processor/state_expiry.h"
 #include "engine/tables/index.h"
 #include "engine/tables/payloads.h"
+#include "engine/tables/schedules.h"
 
 namespace perdure::processor {
 namespace {
@@ -67,8 +68,13 @@ class Gather {
     if (row(tables::live_key(id))) have(tables::journal_tail_key(id));
   }
   void answered(const wire::Waiter& waiter) {
-    if (owner_.owns(waiter.invocation.partition_key)) notified(waiter.invocation);
+    if (owner_.owns(waiter.invocation.partition_key)) responded_to(waiter);
   }
+  void responded_to(const wire::Waiter& waiter) {
+    if (!wire::is_schedule(waiter)) return notified(waiter.invocation);
+    have(tables::schedule_key(waiter.invocation));
+  }
+  void schedule(std::string_view name) { have(tables::schedule_key(wire::schedule_id(name))); }
   // The lock of its object.  When it lets go, a patch of the state may be next in line, which
   // compares the whole state: then that is read, too.  Each other command of the record may end one
   // invocation, so as many may stand before the patch.  Who only waits lets nobody in: to look who
@@ -159,7 +165,7 @@ class Gather {
   void command(const wire::Fail& c) { ends(c.id); }
   void command(const wire::Pause& c) { looks_at_lock(c.id); }
   void command(const wire::Resume& c) { looks_at_lock(c.id); }
-  void command(const wire::Respond& c) { notified(c.to.invocation); }
+  void command(const wire::Respond& c) { responded_to(c.to); }
   void command(const wire::Signal& c) { ends(c.id); }  // number 1 may end it
   void command(const wire::Cancel& c) { ends(c.id); }
   void command(const wire::Kill& c) { ends(c.id); }
@@ -190,6 +196,14 @@ class Gather {
   void command(const wire::PermitGranted& c) { have(tables::live_key(c.id)); }
   void command(const wire::ReleasePermit&) {}
   void command(const wire::MarkRate&) {}
+  void command(const wire::PutSchedule& c) { schedule(c.definition.name); }
+  void command(const wire::DeleteSchedule& c) { schedule(c.name); }
+  void command(const wire::PauseSchedule& c) { schedule(c.name); }
+  void command(const wire::TriggerSchedule& c) { schedule(c.name); }
+  void command(const wire::AdvanceSchedule& c) {
+    schedule(c.name);
+    have(tables::schedule_payload_key(wire::schedule_id(c.name)));
+  }
 
   const Owner& owner_;
   tables::Store& store_;

@@ -118,6 +118,7 @@ std::vector<const Table*> tables() {
                                    &sys_promise,
                                    &sys_deployment,
                                    &sys_service,
+                                   &sys_schedule,
                                    &sys_traffic,
                                    &sys_state_expiry,
                                    &information_schema_tables,

@@ -73,6 +73,10 @@ constexpr MetricInfo known_counters[] = {
     {"rpc.frames_unknown", "RPC frames of a kind that this shard does not handle."},
     {"s3.requests", "Requests sent to S3, including retries."},
     {"s3.retries", "Requests to S3 that were repeated."},
+    {"schedule.errors", "Times that a schedule was held, such as for a missing target."},
+    {"schedule.missed", "Ticks of schedules dropped by their catch-up policy."},
+    {"schedule.skipped", "Ticks of schedules dropped by their overlap policy."},
+    {"schedule.started", "Invocations started by schedules."},
     {"scrub.bytes", "Bytes read by the scrubber."},
     {"scrub.corruptions", "Log streams and partitions that the scrubber found corrupt."},
     {"scrub.errors", "Visits of the scrubber that failed."},
@@ -102,6 +106,7 @@ constexpr MetricInfo known_histograms[] = {
     {"partition.takeover", "Time that a replica needed to take the lead, including replay."},
     {"processor.follower_lag", "The age of records when a follower applies them."},
     {"reads.wait", "Time that a follower read waited for its replica to catch up."},
+    {"schedule.delay", "Time from a schedule's tick to the start of its invocation."},
     {"snapshot", "Time to checkpoint a partition and take its snapshot."},
     {"wal.sync", "Time to write and sync a batch of records."},
 };

@@ -17,6 +17,7 @@
 #include "sim/disk/disk_store.h"
 #include "sim/tables/tables.h"
 #include "sim/workload/requests.h"
+#include "sim/workload/schedule_client.h"
 #include "sim/world/guests.h"
 
 namespace perdure::sim {
@@ -146,7 +147,8 @@ class BackupRun {
         group_(report_),
         restored_group_(report_),
         bucket_(universe_, ledger_, report_),
-        transfers_(*experiment_, ledger_, bucket_) {
+        transfers_(*experiment_, ledger_, bucket_),
+        schedules_(*experiment_) {
     Dice dice = experiment_->dice("backup.plan");
     const auto flag = [&](const char* name, std::uint64_t one_in) {
       return experiment_->setting(name, dice.below(one_in) == 0 ? 1 : 0) != 0;
@@ -169,6 +171,7 @@ class BackupRun {
     if (experiment_->heal(seconds(60), [this] { return is_ready(); })) {
       experiment_->have_fair_weather(false);
       transfers_.start(original_->names());
+      schedules_.start(original_->names());
       universe_.loop.after(nanos(restore_at_), Life(), Kind::nemesis, 0,
                            [this] { begin_restore(); });
       faults::Victims victims{
@@ -309,6 +312,8 @@ class BackupRun {
     if (starts_paused_) resume();
     transfers_.start_audit(restored_->names(), *point);
     if (!experiment_->heal(backup_heal, [this] { return transfers_.audited(); })) return;
+    schedules_.finish(restored_->names(), /*is_restored=*/true);
+    if (!experiment_->heal(backup_heal, [this] { return schedules_.finished(); })) return;
     const std::uint64_t restored =
         rooms_on(*restored_->hosts().front()).front()->layout.fingerprint;
     const auto garbage = [&] {
@@ -385,6 +390,7 @@ class BackupRun {
   Ledger ledger_;
   BucketChecker bucket_;
   Transfers transfers_;
+  BackgroundSchedules schedules_;
   FirstOpenings openings_;
   std::optional<Fleet> original_, restored_;
 

@@ -17,6 +17,7 @@
 #include "sim/cluster/trims.h"
 #include "sim/network/network.h"
 #include "sim/workload/operator.h"
+#include "sim/workload/schedule_client.h"
 
 namespace perdure::sim {
 namespace {
@@ -227,6 +228,7 @@ Verdict cluster(const Config& config) {
                                          .has_older_release = !shape.upgraded_in.empty()}),
               history, journals);
     RaceWorkload races(*experiment, timeline, fleet.names());
+    BackgroundSchedules schedules(*experiment);
     Operator foreman(*experiment,
                      {.nodes = fleet.names(), .copies = shape.copies, .zones = shape.zones});
     // Beside a disk that is lost this would be one loss too many.
@@ -239,6 +241,7 @@ Verdict cluster(const Config& config) {
     workload.start();
     tour.start();
     races.start();
+    schedules.start(fleet.names());
     if (operated) foreman.start();
     if (loses_disk_at > Duration()) {
       universe.loop.after(nanos(loses_disk_at), Life(), Kind::nemesis, 0,
@@ -249,11 +252,12 @@ Verdict cluster(const Config& config) {
     const bool survived = experiment->chaos(victims, chaos_of_servers(*experiment));
     races.stop();
     foreman.finish();
+    schedules.finish(fleet.names());
     if (survived &&
         experiment->heal(heal,
                          [&] {
                            return foreman.finished() && workload.finished() && tour.finished() &&
-                                  races.finished();
+                                  races.finished() && schedules.finished();
                          }) &&
         comes_to_rest(*experiment, fleet) &&
         goes_on_without_one(*experiment, fleet, probe_within) &&
