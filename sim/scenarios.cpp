@@ -16,6 +16,7 @@
 #include "sim/cluster/log_cluster.h"
 #include "sim/cluster/raft_cluster.h"
 #include "sim/cluster/scheduled_calls.h"
+#include "sim/cluster/scoped_objects.h"
 #include "sim/cluster/single_node.h"
 #include "sim/cluster/traced_calls.h"
 #include "sim/orchestration/stateful_set.h"
@@ -46,6 +47,7 @@ constexpr auto shares = std::to_array<Share>({{"cluster", 16},
                                               {"bad_deployment", 3},
                                               {"handler_features", 1},
                                               {"s3_client", 1},
+                                              {"scoped_objects", 1},
                                               {"expiring_promises", 1},
                                               {"expiring_state", 1},
                                               {"canary", 1},
@@ -54,7 +56,7 @@ constexpr auto shares = std::to_array<Share>({{"cluster", 16},
                                               {"traced_calls", 1},
                                               {"failover", 1},
                                               {"stateful_set", 1}});
-constexpr std::size_t period = 64;
+constexpr std::size_t period = 65;
 
 // Smooth weighted round robin, so that every short range of seeds has about the same mix.
 constexpr std::array<std::string_view, period> server_of_seed = [] {
@@ -97,6 +99,9 @@ std::vector<Scenario>& all_scenarios() {
       Scenario{"bad_deployment",
                "A deployment with a lasting defect affects no other, and its retries end.",
                bad_deployment},
+      Scenario{"scoped_objects",
+               "Equal keys in different scopes share no state, promise, lock or result.",
+               scoped_objects},
       Scenario{"bulk_jobs",
                "A job acts exactly once on each invocation that matches, and on no other.",
                bulk_jobs},
