@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "engine/tables/flow.h"
 #include "engine/tables/keys.h"
 #include "engine/tables/payloads.h"
 
@@ -27,6 +28,10 @@ std::string_view pending(RowKind kind) {
   }
 }
 
+bool outlives_invocations(wire::TimerKind kind) {
+  return kind == wire::TimerKind::promise || kind > wire::TimerKind::retry;
+}
+
 }  // namespace
 
 void Debt::see(std::string_view family, std::string_view key) {
@@ -39,7 +44,7 @@ void Debt::see(std::string_view family, std::string_view key) {
       break;
     case RowKind::timer:
       if (const tables::Timer timer = tables::timer_in(key);
-          timer.kind == wire::TimerKind::promise && timer.due + sweeping_at_most > now_) {
+          outlives_invocations(timer.kind) && timer.due + sweeping_at_most > now_) {
         what = "";  // it waits for the end of a retention
       }
       break;
@@ -59,6 +64,9 @@ void Debt::see(std::string_view family, std::string_view key) {
       tables::end_of(tables::bucket_in_payload_expiry(key)) + sweeping_at_most < now_) {
     what = "expired payloads";
   }
+  if (kind == tables::slot_kind) remains_.emplace(key.substr(1, id_bytes));
+  if (kind == tables::permit_kind) what = "permits";
+  if (kind == tables::rate_kind) what = "rate counters";
   if (!what.empty()) ++counts_[fmt::format("{}: {}", family, what)];
 }
 

@@ -2,8 +2,8 @@
 //
 // What a server still has on its disk when all work is done.  Results are kept, for their
 // time; what is pending is not: no live invocation, no lock, no timer, no message to be
-// sent, no journal or result of an invocation that nobody knows, and nothing under an hour
-// that was over a while ago.
+// sent, no permit or rate counter, no journal or result of an invocation that nobody knows, and
+// nothing under an hour that was over a while ago.
 //
 // Looks at the tables of the machine, not at the server: rows that are only in memory
 // are not seen, so ask when everything was laid down by a checkpoint.

@@ -68,8 +68,13 @@ class Replicas {
 
   // For node::Options of what runs on that host.  Outlived by this and by the host.
   processor::Witness& witness(Host& host);
+  // Adds an observer.
   void on_committed(std::function<void(const CommittedRecord&)> observer) {
-    observer_ = std::move(observer);
+    observer_ = [earlier = std::move(observer_),
+                 added = std::move(observer)](const CommittedRecord& committed) {
+      if (earlier) earlier(committed);
+      added(committed);
+    };
   }
   // The harness has corrupted a log file of this host, which hides the records after that byte.
   // Its disk counts as lost until this is called with nullptr.

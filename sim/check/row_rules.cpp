@@ -35,6 +35,10 @@ bool needs_lock(const tables::InvocationRow& row) {
   return processor::has_lock(row.target) && !is<tables::Scheduled>(row);
 }
 
+bool lacks_slot(const tables::InvocationRow& row) {
+  return row.flow && row.flow->stage != tables::FlowStage::running;
+}
+
 // --- whether what somebody waits for is there --------------------------------------------------
 
 enum class Got { nothing, good, bad };
@@ -141,6 +145,7 @@ const tables::InvocationRow* RowRules::live(const Id& id) const {
 
 std::string RowRules::broken_after(const wire::Record& record, const std::set<std::string>& written,
                                    const processor::Changes& changes) {
+  if (std::string wrong = flow_.broken_after(written, changes); !wrong.empty()) return wrong;
   touched_.clear();
   rested_.clear();
   locks_.clear();
@@ -182,7 +187,8 @@ void RowRules::touch(const std::string& key) {
         const tables::ObjectName object = tables::object_of(id, before->second.target);
         const std::string lock = tables::lock_key(object).str();
         if (at_lock_[lock].erase(id) > 0) locks_.insert(lock);
-        if (is<tables::Suspended>(before->second) || is<tables::Paused>(before->second)) {
+        if (is<tables::Suspended>(before->second) || is<tables::Paused>(before->second) ||
+            (lacks_slot(before->second) && before->second.flow->has_started)) {
           rested_[id] = before->second.journal.commands;
         }
         live_.erase(before);
@@ -223,16 +229,21 @@ void RowRules::follow(const processor::Changes& changes) {
     match(
         change, [&](const Run& c) { touched_.insert(c.id), told_to_run_.insert(c.id); },
         [&](const Stopped& c) { touched_.insert(c.id), told_to_run_.erase(c.id); },
-        [&](const TimerAdded& c) { told_timers_[c.timer.id].insert(c.timer); },
+        [&](const TimerAdded& c) {
+          told_timers_[c.timer.id].insert(c.timer);
+          // The invoker has asked for this timer, and waits for the next Run.
+          if (c.timer.kind == wire::TimerKind::retry) told_to_run_.erase(c.timer.id);
+        },
         [&](const TimerRemoved& c) { told_timers_[c.timer.id].erase(c.timer); },
         [](const Stored&) {}, [](const Completed&) {}, [](const OutboxGrew&) {},
-        [](const WillExpire&) {}, [](const LeaderAnnounced&) {});
+        [](const WillExpire&) {}, [](const LeaderAnnounced&) {}, [](const RowChanged&) {},
+        [](const Called&) {});
   }
 }
 
 bool RowRules::runs(const Id& id) const {
   const tables::InvocationRow* const alive = live(id);
-  if (alive == nullptr || !is<tables::Active>(*alive)) return false;
+  if (alive == nullptr || !is<tables::Active>(*alive) || lacks_slot(*alive)) return false;
   if (!needs_lock(*alive)) return true;
   const std::string* const lock = row(tables::lock_key(tables::object_of(id, alive->target)));
   return lock != nullptr && tables::LockView(*lock).held_by(id);
@@ -287,11 +298,15 @@ std::string RowRules::of_timers(const Id& id, const tables::InvocationRow* alive
     if (const auto* scheduled = std::get_if<tables::Scheduled>(&alive->status)) {
       expected.insert({.due = scheduled->due, .kind = wire::TimerKind::start, .id = id});
     }
+    if (alive->flow && alive->flow->stage == tables::FlowStage::backing_off) {
+      expected.insert({.due = alive->flow->retry_at, .kind = wire::TimerKind::retry, .id = id});
+    }
   }
   const auto there = timers_.find(id);
   if (there != timers_.end()) {  // a promise's timer outlives the handler that started it
     for (const tables::Timer& timer : there->second) {
-      if (timer.kind == wire::TimerKind::promise) expected.insert(timer);
+      const bool is_of_no_invocation = timer.kind > wire::TimerKind::retry;
+      if (timer.kind == wire::TimerKind::promise || is_of_no_invocation) expected.insert(timer);
     }
   }
   const std::size_t count = there == timers_.end() ? 0 : there->second.size();

@@ -8,7 +8,7 @@
 //     a command    whose completion is missing is open somewhere: a sleep has its timer, a call
 //                  or an attach is among the waiters of whom it means, a promise knows who waits
 //     suspended    on nothing that is there already
-//     timer rows   are those of open sleeps and of what is scheduled
+//     timer rows   are those of open sleeps, of retries without a slot, and of what is scheduled
 //     lock row     has one holder, and all others who need it wait there once
 //     ended row    points at a result, and at a journal as long as that says
 //     outbox       has every message from its head to its end
@@ -31,6 +31,7 @@
 #include "engine/processor/apply.h"
 #include "engine/tables/keys.h"
 #include "engine/tables/rows.h"
+#include "sim/check/flow_row_rules.h"
 
 namespace perdure::sim {
 
@@ -38,7 +39,8 @@ class RowRules {
  public:
   using Rows = std::map<std::string, std::string, std::less<>>;
   // Borrows both.
-  RowRules(const processor::Owner& owner, const Rows& rows) : owner_(owner), rows_(rows) {}
+  RowRules(const processor::Owner& owner, const Rows& rows)
+      : owner_(owner), rows_(rows), flow_(owner.partition, rows) {}
 
   // After a record that wrote these keys: the first rule that is broken, in words; or nothing.
   std::string broken_after(const wire::Record&, const std::set<std::string>& written,
@@ -70,6 +72,7 @@ class RowRules {
 
   const processor::Owner& owner_;
   const Rows& rows_;
+  FlowRowRules flow_;
   std::map<Id, tables::InvocationRow> live_;  // decoded
   std::map<Id, std::set<tables::Timer>> timers_;
   std::map<std::string, std::set<Id>> at_lock_;  // who must be in that row

@@ -395,6 +395,20 @@ Result<std::string> Dialogue::call(std::string_view service, std::string_view ha
   return await(begun);
 }
 
+Result<std::string> Dialogue::call_in_scope(std::string_view scope, std::string_view limit_key,
+                                            std::string_view service, std::string_view handler,
+                                            std::string_view parameter) {
+  wire::CallCommand message = {.service_name = std::string(service),
+                               .handler_name = std::string(handler),
+                               .parameter = std::string(parameter),
+                               .scope = std::string(scope),
+                               .invocation_id_notification_idx = next_completion_++,
+                               .result_completion_id = next_completion_++};
+  if (!limit_key.empty()) message.limit_key = limit_key;
+  TRY_VOID(command("call", MessageType::call_command, message));
+  return await(Awaited{message.result_completion_id});
+}
+
 Result<std::string> Dialogue::await(Awaited awaited) {
   if (over_) return fail(Code::cancelled, "the attempt is over");
   TRY(result, wait_for(awaited.completion, std::nullopt));

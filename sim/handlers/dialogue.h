@@ -68,6 +68,10 @@ class Dialogue {
   Result<void> sleep(Duration);
   Result<std::string> call(std::string_view service, std::string_view handler, std::string_view key,
                            std::string_view parameter);
+  // Needs version 7. An empty limit key is left out.
+  Result<std::string> call_in_scope(std::string_view scope, std::string_view limit_key,
+                                    std::string_view service, std::string_view handler,
+                                    std::string_view parameter);
   Result<void> send(std::string_view service, std::string_view handler, std::string_view key,
                     std::string_view parameter);
   Result<void> send_later(std::string_view service, std::string_view handler, std::string_view key,

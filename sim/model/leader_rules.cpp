@@ -30,13 +30,15 @@ void LeaderRules::check(Host& host) {
       if (partition == nullptr || !partition->leads()) continue;
       const Lsn applied = partition->applied();
       for (const auto& attempt : rooms->invoker->list(number, std::nullopt, SIZE_MAX)) {
-        const Stage stage = timeline_.state_at(attempt.id, applied).stage;
-        if (!attempt.in_flight || stage == Stage::running) continue;
-        report(host, attempt.id, fmt::format("has an attempt, but is {}", name_of(stage)));
+        const InvocationState& state = timeline_.state_at(attempt.id, applied);
+        if (!attempt.in_flight || state.may_have_attempt()) continue;
+        report(host, attempt.id,
+               fmt::format("has an attempt, but is {}",
+                           state.waits_for_slot ? "waiting for a slot" : name_of(state.stage)));
       }
       for (const wire::InvocationId& id : timeline_.live_in(number)) {
         const InvocationState& state = timeline_.state_at(id, applied);
-        if (state.stage != Stage::running || rooms->invoker->find(id)) continue;
+        if (!state.may_have_attempt() || rooms->invoker->find(id)) continue;
         if (may_be_deriving(host.shard(rooms->world.peers.self().shard).scheduler())) continue;
         Suspicion& suspicion = suspicions_[{id, partition->epoch(), state.entered}];
         if (now < suspicion.seen_at + second || applied == suspicion.applied) continue;

@@ -4,9 +4,15 @@
 
 #include <algorithm>
 #include <optional>
+#include <type_traits>
 
 namespace perdure::sim {
 namespace {
+
+template <class Body>
+constexpr bool is_about_permit =
+    std::is_same_v<Body, wire::RequestPermit> || std::is_same_v<Body, wire::GrantPermit> ||
+    std::is_same_v<Body, wire::ReleasePermit>;
 
 template <class Command>
 bool has_command(const Transition& transition) {
@@ -46,7 +52,10 @@ std::string change_without_cause(const Transition& transition) {
     return may_end ? "" : "ended without a command that ends it";
   }
   if (after.stage == before.stage) return "";
-  if (before.has_begun() && !after.has_begun()) return "had begun, and is waiting to begin again";
+  const bool is_held_back = has_command<wire::Enqueue>(transition) && after.commands <= 1;
+  if (before.has_begun() && !after.has_begun() && !is_held_back) {
+    return "had begun, and is waiting to begin again";
+  }
   if (before.stage == Stage::scheduled && transition.committed.record.at < before.due) {
     return "began before it was due";
   }
@@ -148,7 +157,9 @@ std::string broken_lifecycle_rule(const Transition& transition) {
 std::vector<wire::InvocationId> subjects_of(const wire::Command& command) {
   return std::visit(
       []<class Body>(const Body& body) -> std::vector<wire::InvocationId> {
-        if constexpr (requires { body.ids; }) {
+        if constexpr (is_about_permit<Body>) {
+          return {};
+        } else if constexpr (requires { body.ids; }) {
           return body.ids;
         } else if constexpr (requires { body.id.partition_key; }) {
           return {body.id};

@@ -8,6 +8,7 @@
 //                                       ▼  │          │
 //                                      paused ◄───────┘      any live stage ─► completed ─► absent
 //
+// An invocation that flow control holds back is queued until its first slot, and running after it.
 // Each change needs a cause in the record, and an operator's command must have its effect.
 #pragma once
 
@@ -36,8 +37,11 @@ struct InvocationState {
   WallTime due;                  // while scheduled
   WallTime kept_until;           // once completed; 1970 if nothing is kept
   wire::Outcome outcome;
+  bool waits_for_slot = false;  // of flow control; it has its object's lock, if it needs one
 
   bool is_live() const { return stage != Stage::absent && stage != Stage::completed; }
+  bool waits_for_lock() const { return stage == Stage::queued && !waits_for_slot; }
+  bool may_have_attempt() const { return stage == Stage::running && !waits_for_slot; }
   bool has_begun() const {
     return stage == Stage::running || stage == Stage::suspended || stage == Stage::paused;
   }
@@ -54,7 +58,7 @@ struct Transition {
 // The rest of a sentence that begins with the invocation's id; empty if no rule is broken.
 std::string broken_lifecycle_rule(const Transition& transition);
 
-// The invocations that a command names.
+// The invocations of the command's own partition that it names.
 std::vector<wire::InvocationId> subjects_of(const wire::Command& command);
 
 }  // namespace perdure::sim

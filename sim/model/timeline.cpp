@@ -40,7 +40,8 @@ Stage stage_of(const tables::InvocationRow& row, bool waits_for_lock) {
   if (std::holds_alternative<tables::Scheduled>(row.status)) return Stage::scheduled;
   if (std::holds_alternative<tables::Suspended>(row.status)) return Stage::suspended;
   if (std::holds_alternative<tables::Paused>(row.status)) return Stage::paused;
-  return waits_for_lock ? Stage::queued : Stage::running;
+  const bool waits_for_first_slot = row.flow && !row.flow->has_started;
+  return waits_for_lock || waits_for_first_slot ? Stage::queued : Stage::running;
 }
 
 std::uint64_t payload_hash(std::string_view payload) { return hash64(payload) | 1; }
@@ -72,7 +73,8 @@ void Timeline::follow(const CommittedRecord& committed) {
                                                       .committed = committed,
                                                       .latest = partition.latest});
     if (!broken.empty()) return fail("invocation-lifecycle", committed, id.text() + " " + broken);
-    const bool left_queue = state.stage == Stage::queued && after.stage == Stage::running;
+    const bool left_queue =
+        state.waits_for_lock() && (after.stage == Stage::running || after.waits_for_slot);
     if (left_queue) check_turn(committed, id, state.entered);
   }
   if (committed.changes.verdict != processor::Verdict::applied ||
@@ -120,6 +122,7 @@ void Timeline::follow_changes(const CommittedRecord& committed) {
       state.since = universe_.loop.now();
       state.lsn = state.entered = committed.lsn;
       state.stage = Stage::completed;
+      state.waits_for_slot = false;
       state.entries = static_cast<std::uint32_t>(invocation.generations.back().journal.size());
       state.kept_until = completed->kept_until;
       state.outcome = completed->outcome;
@@ -154,7 +157,10 @@ void Timeline::follow_rows(const CommittedRecord& committed, const Id& id) {
   const std::string* lock = row_at(committed, invocation.lock);
   const bool holds_lock = lock != nullptr && tables::LockView(*lock).held_by(id);
   state.stage = stage_of(*row, is_exclusive && !holds_lock);
-  state.entered = state.stage == last.stage ? last.entered : committed.lsn;
+  state.waits_for_slot = std::holds_alternative<tables::Active>(row->status) && row->flow &&
+                         row->flow->stage != tables::FlowStage::running;
+  const bool got_slot = last.waits_for_slot && state.may_have_attempt();
+  state.entered = state.stage == last.stage && !got_slot ? last.entered : committed.lsn;
   state.generation = invocation.generations.size();
   state.entries = row->journal.entries;
   state.commands = row->journal.commands;
@@ -170,7 +176,7 @@ void Timeline::check_turn(const CommittedRecord& committed, const Id& id, Lsn qu
   for (const Id& other : partitions_[committed.partition].live) {
     const Invocation& waiting = invocations_[other];
     const InvocationState& state = waiting.states.back();
-    if (state.stage != Stage::queued || state.entered >= queued_at) continue;
+    if (!state.waits_for_lock() || state.entered >= queued_at) continue;
     if (waiting.lock != invocations_[id].lock) continue;
     fail("invocation-lifecycle", committed,
          fmt::format("{} got its object before {}, which was queued earlier", id.text(),
