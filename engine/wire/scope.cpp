@@ -28,10 +28,8 @@ std::string wrong_scope(std::string_view scope) {
 }
 
 std::string wrong_limit_key(std::string_view limit_key) {
-  if (std::ranges::count(limit_key, '/') > 1) {
-    return "too many path components in the given limit-key (max 2)";
-  }
-  for (std::size_t begin = 0; begin < limit_key.size();) {  // "a/" is "a"
+  for (std::size_t begin = 0, level = 1; begin < limit_key.size(); ++level) {  // "a/" is "a"
+    if (level > 2) return "too many path components in the given limit-key (max 2)";
     const std::size_t slash = std::min(limit_key.find('/', begin), limit_key.size());
     const std::string wrong = wrong_scope(limit_key.substr(begin, slash - begin));
     if (!wrong.empty()) return "invalid limit-key component: " + wrong;
