@@ -5,7 +5,7 @@ import { loadCallTree } from "../../ui/src/api/callTree.ts";
 import { countInvocations, countPinned, getInvocations, listInvocations, total } from "../../ui/src/api/invocations.ts";
 import { loadEntry, loadEvents, loadSteps } from "../../ui/src/api/journal.ts";
 import { selectExact } from "../../ui/src/api/sql.ts";
-import { changeEntry, listEntries, listKeys } from "../../ui/src/api/state.ts";
+import { changeEntry, listEntries, listKeys, listKeysInScope } from "../../ui/src/api/state.ts";
 import { findDeadlocks, loadWaitGraph } from "../../ui/src/api/waiting.ts";
 import { type Cursor, type Order, ORDERS } from "../../ui/src/model/filter.ts";
 import { toCsv } from "../../ui/src/pages/sql/cells.ts";
@@ -52,6 +52,22 @@ test("every key is matched exactly, whatever it contains", async () => {
   const listed = await listKeys("Ledger", undefined);
   assert.deepEqual(listed.map((row) => row.service_key).sort(), keys.sort());
   assert.deepEqual(await listKeys("Ledger", listed[3].cursor), listed.slice(4));
+});
+
+test("a scope's objects are listed and changed apart from others", async () => {
+  for (const path of ["/Ledger/twin/fill", "/restate/scope/twin/call/Ledger/twin/fill"]) await shop.call(path, 1);
+  const scoped = { service: "Ledger", key: "twin", scope: "twin" };
+  await changeEntry(scoped, "added", null, new TextEncoder().encode("1"));
+  assert.equal((await listEntries(scoped, undefined)).length, 2);
+  assert.equal((await listEntries({ service: "Ledger", key: "twin" }, undefined)).length, 1);
+  const twins = (await listKeys("Ledger", undefined)).filter((row) => (row.scope ?? row.service_key) === "twin");
+  assert.equal(twins.length, 2);
+  assert.deepEqual((await listKeys("Ledger", twins[0].cursor)).slice(0, 2), twins);
+  assert.deepEqual(
+    (await listKeysInScope("Ledger", "twin", undefined)).map((row) => row.service_key),
+    ["twin"],
+  );
+  assert.equal((await listInvocations({ filter: { scope: "twin" } }, 10)).length, 1);
 });
 
 test("pages neither repeat nor skip invocations, in every order", async () => {

@@ -8,6 +8,8 @@ export interface Call {
   body: string;
   contentType: string;
   idempotencyKey: string;
+  scope?: string;
+  limitKey?: string;
   /** Absent: wait for the result. Empty: send at once. */
   delay?: string;
 }
@@ -20,16 +22,20 @@ export interface CallResult {
 }
 
 export async function callHandler(
-  { target, body, contentType, idempotencyKey, delay }: Call,
+  { target, body, contentType, idempotencyKey, scope, limitKey, delay }: Call,
   signal: AbortSignal,
 ): Promise<CallResult> {
   if (/[^ -~]/.test(idempotencyKey + contentType))
     throw new Error("The idempotency key and the content type may contain only ASCII characters.");
-  const path = urlPath("console", "call", target.service, ...(target.key === null ? [] : [target.key]), target.handler);
+  const names = [target.service, ...(target.key === null ? [] : [target.key]), target.handler];
+  const isSend = delay !== undefined;
+  const path = scope
+    ? urlPath("console", "call", "restate", "scope", scope, isSend ? "send" : "call", ...names)
+    : urlPath("console", "call", ...names, ...(isSend ? ["send"] : []));
   const start = performance.now();
   const response = await send(
     "POST",
-    delay === undefined ? path : `${path}/send${urlQuery({ delay: delay || undefined })}`,
+    path + urlQuery({ delay: delay || undefined, "limit-key": limitKey || undefined }),
     {
       body: body || undefined,
       headers: {

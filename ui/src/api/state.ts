@@ -15,10 +15,13 @@ const APPLY_POLL_MS = 150;
 export interface ObjectName {
   service: string;
   key: string;
+  scope?: string;
 }
 
-export const ofObject = ({ service, key }: ObjectName) =>
-  `service_name = ${sqlText(service)} AND service_key = ${sqlText(key)}`;
+export const ofObject = ({ service, key, scope }: ObjectName) =>
+  `service_name = ${sqlText(service)} AND service_key = ${sqlText(key)} AND scope ${scope ? `= ${sqlText(scope)}` : "IS NULL"}`;
+
+export const objectText = ({ service, key, scope }: ObjectName) => `${service}/${key}${scope ? ` in ${scope}` : ""}`;
 
 export async function lockHolder(object: ObjectName, signal?: AbortSignal): Promise<string | undefined> {
   const rows = await select<{ invocation_id: string }>(
@@ -28,16 +31,42 @@ export async function lockHolder(object: ObjectName, signal?: AbortSignal): Prom
   return rows.at(0)?.invocation_id;
 }
 
-/** Lists keys in the order of their hashes, in which the server can stop after one page. */
-export async function listKeys(service: string, after: string | undefined, signal?: AbortSignal) {
+/** An unscoped key, a whole scope, or a key in the chosen scope. `cursor` continues after it. */
+export interface KeyRow {
+  cursor: string;
+  scope: string | null;
+  service_key: string | null;
+}
+
+/** Lists unscoped keys and scopes in the order of their hashes, in which the server can stop after one page. */
+export async function listKeys(service: string, after: string | undefined, signal?: AbortSignal): Promise<KeyRow[]> {
   const table = await selectExact(
-    `SELECT DISTINCT partition_key, service_key FROM state
+    `SELECT DISTINCT partition_key, scope, CASE WHEN scope IS NULL THEN service_key END AS unscoped_key FROM state
      WHERE service_name = ${sqlText(service)}${after ? ` AND partition_key > ${BigInt(after)}` : ""}
      ORDER BY partition_key LIMIT ${STATE_PAGE_SIZE + 1}`,
     signal,
   );
-  const rows = table.toArray() as { partition_key: bigint; service_key: string }[];
-  return rows.map((row) => ({ cursor: String(row.partition_key), service_key: row.service_key }));
+  const rows = table.toArray() as { partition_key: bigint; scope: string | null; unscoped_key: string | null }[];
+  return rows.map(({ partition_key: hash, scope, unscoped_key }, index) => ({
+    // A scope has the same hash as the key of its name, and the next page must not skip that twin.
+    cursor: String(rows.at(index + 1)?.partition_key === hash ? hash - 1n : hash),
+    scope,
+    service_key: unscoped_key,
+  }));
+}
+
+export async function listKeysInScope(
+  service: string,
+  scope: string,
+  after: string | undefined,
+  signal?: AbortSignal,
+): Promise<KeyRow[]> {
+  const rows = await select<{ service_key: string }>(
+    `SELECT DISTINCT service_key FROM state WHERE service_name = ${sqlText(service)} AND scope = ${sqlText(scope)}
+     ${after === undefined ? "" : `AND service_key > ${sqlText(after)}`} ORDER BY service_key LIMIT ${STATE_PAGE_SIZE + 1}`,
+    signal,
+  );
+  return rows.map(({ service_key }) => ({ cursor: service_key, scope, service_key }));
 }
 
 export interface StateEntry {
@@ -102,7 +131,7 @@ async function replaceState(
 ): Promise<ChangeOutcome> {
   const values = [...state].map(([key, value]) => [key, textOf(value) ?? [...value]]);
   await request("POST", urlPath("services", object.service, "state"), {
-    json: { object_key: object.key, version, new_state: Object.fromEntries(values) },
+    json: { object_key: object.key, scope: object.scope, version, new_state: Object.fromEntries(values) },
   });
   for (let poll = 0; poll < APPLY_POLLS; poll++) {
     if (await isApplied()) return "applied";

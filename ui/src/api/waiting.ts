@@ -1,6 +1,6 @@
 // Follows waits from invocation to invocation.
 import type { Invocation } from "../model/invocation.ts";
-import { blockers, deadlocks, type Waiter, type WaitGraph, waitOf } from "../model/waiting.ts";
+import { blockers, deadlocks, mayWaitForKey, type Waiter, type WaitGraph, waitOf } from "../model/waiting.ts";
 import { getInvocations } from "./invocations.ts";
 import { loadSteps } from "./journal.ts";
 import { select } from "./sql.ts";
@@ -13,14 +13,14 @@ export const QUEUE_POSITION_MAX = 1000;
 const objectOf = (invocation: Invocation) => ({
   service: invocation.target_service_name,
   key: invocation.target_service_key ?? "",
+  scope: invocation.scope ?? undefined,
 });
 
 async function loadWaiter(invocation: Invocation, signal?: AbortSignal): Promise<Waiter> {
   const isInHandler = invocation.status === "running" || invocation.status === "suspended";
   const steps = isInHandler ? await loadSteps(invocation, signal) : [];
-  const holder = invocation.status === "pending" ? await lockHolder(objectOf(invocation), signal) : undefined;
-  // The invocation may have got the key since its status was read.
-  return { invocation, wait: waitOf(invocation, steps, holder === invocation.id ? undefined : holder) };
+  const holder = mayWaitForKey(invocation) ? await lockHolder(objectOf(invocation), signal) : undefined;
+  return { invocation, wait: waitOf(invocation, steps, holder) };
 }
 
 export async function loadWaitGraph(roots: Invocation[], signal?: AbortSignal): Promise<WaitGraph> {
@@ -54,8 +54,9 @@ export async function queuedAhead(invocation: Invocation, signal?: AbortSignal):
 /** Every deadlock between objects includes a queued invocation, so the search starts at the oldest queues. */
 export async function findDeadlocks(signal?: AbortSignal): Promise<Waiter[][]> {
   const rows = await select<{ queued: string }>(
-    `SELECT min(id) AS queued FROM sys_invocation WHERE status = 'pending' AND created_at < now() - INTERVAL '2 seconds'
-     GROUP BY target_service_name, target_service_key ORDER BY min(created_at) LIMIT ${QUEUES_EXAMINED_MAX}`,
+    `SELECT min(id) AS queued FROM sys_invocation WHERE status = 'pending' AND inboxed_at IS NOT NULL
+     AND created_at < now() - INTERVAL '2 seconds'
+     GROUP BY scope, target_service_name, target_service_key ORDER BY min(created_at) LIMIT ${QUEUES_EXAMINED_MAX}`,
     signal,
   );
   const ids = rows.map((row) => row.queued);

@@ -17,6 +17,7 @@ export interface Filter {
   service?: string;
   handler?: string;
   key?: string;
+  scope?: string;
   deployment?: string;
   /** Created within this period. */
   since?: Age;
@@ -56,6 +57,7 @@ export function parseView(params: URLSearchParams): ListView {
       service: text("service"),
       handler: text("handler"),
       key: params.get("key") ?? undefined, // The empty key is a key.
+      scope: text("scope"),
       deployment: text("deployment"),
       since: oneOf(AGES, params.get("since")),
       ended: oneOf(AGES, params.get("ended")),
@@ -101,6 +103,7 @@ export function condition(filter: Filter): string {
     equals("target_service_name", filter.service),
     equals("target_handler_name", filter.handler),
     equals("target_service_key", filter.key),
+    equals("scope", filter.scope),
     equals("pinned_deployment_id", filter.deployment),
     within("created_at", filter.since),
     within("completed_at", filter.ended),
@@ -113,12 +116,13 @@ export function condition(filter: Filter): string {
 
 /** Whether the server may have to read every kept invocation to fill a page. */
 export const mayScan = (filter: Filter): boolean =>
-  Boolean(filter.where || (filter.search && !findInvocationId(filter.search))) &&
+  Boolean(filter.where || filter.scope || (filter.search && !findInvocationId(filter.search))) &&
   filter.key === undefined &&
   (filter.status?.some(isCompleted) ?? true);
 
 /** Whether the server counts the matching invocations from its counters, without reading them. */
-export const isCountable = (filter: Filter): boolean => filter.key === undefined && !filter.search && !filter.where;
+export const isCountable = (filter: Filter): boolean =>
+  filter.key === undefined && !filter.scope && !filter.search && !filter.where;
 
 /** Everything that follows `FROM sys_invocation` in the query for one page. */
 export function pageClauses({ filter, order = "newest", after }: ListView, limit: number): string {

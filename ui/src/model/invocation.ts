@@ -4,7 +4,7 @@
 export const STATUSES = {
   running: { label: "Running", meaning: "An attempt is in progress." },
   suspended: { label: "Suspended", meaning: "Waits for a timer, a call or a signal, and uses no resources." },
-  pending: { label: "Pending", meaning: "Queued behind another invocation of the same key." },
+  pending: { label: "Pending", meaning: "Queued behind another invocation of the same key, or by a limit." },
   ready: { label: "Ready", meaning: "Waits for the server to start an attempt." },
   scheduled: { label: "Scheduled", meaning: "Starts at a later time." },
   "backing-off": { label: "Backing off", meaning: "An attempt failed, and the next is scheduled." },
@@ -39,7 +39,13 @@ export interface InvocationSummary {
 
 export interface Invocation extends InvocationSummary {
   target_service_ty: "service" | "virtual_object" | "workflow";
+  scope: string | null;
+  limit_key: string | null;
   idempotency_key: string | null;
+  invoked_by_subscription_id: string | null;
+  invoked_by_schedule: string | null;
+  /** Null unless it has been queued for its key. */
+  inboxed_at: number | null;
   invoked_by_id: string | null;
   restarted_from: string | null;
   pinned_deployment_id: string | null;

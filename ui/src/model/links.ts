@@ -6,9 +6,9 @@ import { urlQuery } from "./quote.ts";
 export const links = {
   invocations: (filter: Filter = {}) => `/invocations${viewQuery({ filter })}`,
   invocation: (id: string) => `/invocations/${encodeURIComponent(id)}`,
-  service: (name: string, key?: string) => `/services${urlQuery({ name, key })}`,
+  service: (name: string, key?: string, scope?: string) => `/services${urlQuery({ name, key, scope })}`,
   deployment: (id: string) => `/deployments${urlQuery({ id })}`,
-  state: (service: string, key?: string) => `/state${urlQuery({ service, key })}`,
+  state: (service: string, key?: string, scope?: string) => `/state${urlQuery({ service, key, scope })}`,
   sql: (query: string) => `/sql${urlQuery({ query })}`,
 };
 

@@ -11,7 +11,7 @@ export type Wait =
   | { kind: "awakeable"; id: string }
   | { kind: "promise" | "signal" | "run" | "result"; name: string }
   | { kind: "start" | "retry"; at: number | null }
-  | { kind: "capacity" | "resume" | "code" | "unknown" };
+  | { kind: "capacity" | "limit" | "resume" | "code" | "unknown" };
 
 /** `{"Single": id}`, or a combinator such as `{"FirstCompleted": [futures]}`. */
 type Future = { Single: NotificationId } | Record<string, Future[]>;
@@ -65,6 +65,9 @@ function waitOfFuture(json: string, invocationId: string, steps: readonly Step[]
 export const isGuess = (invocation: Invocation): boolean =>
   invocation.status === "running" && invocation.last_awaiting_on_future_json === null;
 
+export const mayWaitForKey = (invocation: Invocation): boolean =>
+  invocation.status === "pending" && invocation.inboxed_at !== null;
+
 /** `holder` is the invocation that holds the key of a pending one. A completed invocation waits for nothing. */
 export function waitOf(invocation: Invocation, steps: readonly Step[], holder?: string): Wait | undefined {
   const future = invocation.suspended_waiting_future_json ?? invocation.last_awaiting_on_future_json;
@@ -76,7 +79,7 @@ export function waitOf(invocation: Invocation, steps: readonly Step[], holder?: 
     case "scheduled":
       return { kind: "start", at: invocation.scheduled_start_at };
     case "pending":
-      return { kind: "key", holder };
+      return mayWaitForKey(invocation) && holder !== invocation.id ? { kind: "key", holder } : { kind: "limit" };
     case "ready":
       return { kind: "capacity" };
     case "backing-off":

@@ -26,6 +26,11 @@ async function load(id: string, signal: AbortSignal) {
   return { invocation, steps, events };
 }
 
+function originOf({ invoked_by_schedule: schedule, invoked_by_subscription_id: subscription }: Invocation): string {
+  if (schedule !== null) return `Schedule ${clip(schedule)}`;
+  return subscription === null ? "Ingress" : `Subscription ${subscription}`;
+}
+
 function Details({ invocation }: { invocation: Invocation }) {
   const {
     target_service_name: service,
@@ -33,21 +38,24 @@ function Details({ invocation }: { invocation: Invocation }) {
     completed_at: completedAt,
     completion_retention: retention,
   } = invocation;
+  const scope = invocation.scope ?? undefined;
   const deployment = invocation.pinned_deployment_id ?? invocation.last_attempt_deployment_id;
   const facts = {
     Service: <Link to={links.service(service)}>{service}</Link>,
     Key: key !== null && (
       <>
-        <bdi>{clip(key)}</bdi> · <Link to={links.state(service, key)}>state</Link> ·{" "}
-        <Link to={links.invocations({ service, key })}>calls</Link>
+        <bdi>{clip(key)}</bdi> · <Link to={links.state(service, key, scope)}>state</Link> ·{" "}
+        <Link to={links.invocations({ service, key, scope })}>calls</Link>
       </>
     ),
+    Scope: scope && <Link to={links.invocations({ scope })}>{scope}</Link>,
+    "Limit key": invocation.limit_key,
     Caller: invocation.invoked_by_id ? (
       <Link to={links.invocation(invocation.invoked_by_id)}>
         {clip(invocation.invoked_by_target ?? invocation.invoked_by_id)}
       </Link>
     ) : (
-      !invocation.restarted_from && "Ingress"
+      !invocation.restarted_from && originOf(invocation)
     ),
     "Restart of": invocation.restarted_from && <InvocationLink id={invocation.restarted_from} />,
     Created: formatTime(invocation.created_at),

@@ -13,7 +13,16 @@ import { clip, formatCount, formatTime, plural } from "../../model/format.ts";
 import { type Invocation, type Status, targetOf } from "../../model/invocation.ts";
 import { links } from "../../model/links.ts";
 import { type Failure, type JournalEvent, splitFailure, type Step } from "../../model/journal.ts";
-import { blockers, deadlockOf, isGuess, type Wait, type Waiter, type WaitGraph, waitOf } from "../../model/waiting.ts";
+import {
+  blockers,
+  deadlockOf,
+  isGuess,
+  mayWaitForKey,
+  type Wait,
+  type Waiter,
+  type WaitGraph,
+  waitOf,
+} from "../../model/waiting.ts";
 import { AwakeableDialog } from "./AwakeableDialog.tsx";
 
 const LISTED_WAITS_MAX = 6;
@@ -83,7 +92,13 @@ function phrase(wait: Wait, invocation: Invocation, graph: WaitGraph): ReactNode
       return (
         <>
           the promise <Name text={wait.name} />, which{" "}
-          <Link to={links.service(invocation.target_service_name, invocation.target_service_key ?? undefined)}>
+          <Link
+            to={links.service(
+              invocation.target_service_name,
+              invocation.target_service_key ?? undefined,
+              invocation.scope ?? undefined,
+            )}
+          >
             another handler
           </Link>{" "}
           of the workflow must complete
@@ -114,7 +129,20 @@ function phrase(wait: Wait, invocation: Invocation, graph: WaitGraph): ReactNode
     case "retry":
       return <>a retry{wait.at !== null && <>, due {due(wait.at)}</>}</>;
     case "capacity":
-      return "a free slot within the server's limit on concurrent attempts";
+      return "a free slot within the limits on concurrent attempts";
+    case "limit":
+      return (
+        <>
+          its turn under the limits of{" "}
+          {invocation.scope ? (
+            <>
+              the scope <Name text={invocation.scope} />
+            </>
+          ) : (
+            "its service or deployment"
+          )}
+        </>
+      );
     case "resume":
       return "an operator to resume it";
     case "code":
@@ -296,14 +324,18 @@ export function Waiting({
     ["waiting", id, status, invocation.journal_size],
     async (signal) => ({
       graph: await loadWaitGraph([invocation], signal),
-      ahead: status === "pending" ? await queuedAhead(invocation, signal) : undefined,
+      ahead: mayWaitForKey(invocation) ? await queuedAhead(invocation, signal) : undefined,
     }),
     { every: 2000, keepPrevious: true },
   );
 
   // The invocation's own wait is known before the graph arrives, and is newer than the graph's.
   const loaded = query.data?.graph.get(id)?.wait;
-  const wait = waitOf(invocation, steps, loaded?.kind === "key" ? loaded.holder : undefined);
+  const wait = waitOf(
+    invocation,
+    steps,
+    loaded?.kind === "key" ? loaded.holder : loaded?.kind === "limit" ? id : undefined,
+  );
   if (!wait) return null;
   const graph = new Map(query.data?.graph).set(id, { invocation, wait });
   const cycle = deadlockOf(graph, id);

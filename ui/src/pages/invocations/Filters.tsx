@@ -84,6 +84,13 @@ export function Filters({ filter, onChange }: Props) {
           onApply={(key) => change({ key })}
         />
       )}
+      <AppliedInput
+        aria-label="Scope"
+        placeholder="Any scope"
+        w={120}
+        value={filter.scope}
+        onApply={(scope) => change({ scope: scope?.trim() || undefined })}
+      />
       <PeriodSelect filter={filter} onChange={onChange} />
       {filter.deployment && (
         <Button variant="light" rightSection={<X size={14} />} onClick={() => change({ deployment: undefined })}>

@@ -54,6 +54,8 @@ export function CallForm({ service }: { service: Service }) {
   const edit = (part: { body?: string; contentType?: string }) =>
     setEdited(new Map(edited).set(handler.name, { ...edited.get(handler.name), ...part }));
   const [idempotencyKey, setIdempotencyKey] = useState("");
+  const [scope, setScope] = useState(params.get("scope") ?? "");
+  const [limitKey, setLimitKey] = useState("");
   const [mode, setMode] = useState("Call");
   const [delay, setDelay] = useState("");
 
@@ -68,6 +70,8 @@ export function CallForm({ service }: { service: Service }) {
         body,
         contentType,
         idempotencyKey: idempotencyKey.trim(),
+        scope: scope.trim(),
+        limitKey: scope.trim() && limitKey.trim(),
         delay: mode === "Send" ? delay.trim() : undefined,
       };
       return callHandler(request, abort.current.signal);
@@ -98,6 +102,22 @@ export function CallForm({ service }: { service: Service }) {
               autoComplete="off"
               value={key}
               onChange={(event) => setKey(event.currentTarget.value)}
+            />
+          )}
+          <TextInput
+            label="Scope"
+            placeholder="None"
+            autoComplete="off"
+            value={scope}
+            onChange={(event) => setScope(event.currentTarget.value)}
+          />
+          {scope.trim() && (
+            <TextInput
+              label="Limit key"
+              placeholder="None"
+              autoComplete="off"
+              value={limitKey}
+              onChange={(event) => setLimitKey(event.currentTarget.value)}
             />
           )}
         </div>

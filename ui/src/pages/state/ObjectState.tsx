@@ -10,6 +10,7 @@ import {
   loadValue,
   lockHolder,
   type ObjectName,
+  objectText,
   STATE_PAGE_SIZE,
   type StateEntry,
 } from "../../api/state.ts";
@@ -92,11 +93,11 @@ export function ObjectState({ object, isWorkflow }: { object: ObjectName; isWork
         </Notice>
       )}
       <Card
-        title={clip(`${object.service}/${object.key}`, 100)}
+        title={clip(objectText(object), 100)}
         note={
           <>
             <Link to={links.invocations(object)}>Invocations</Link> ·{" "}
-            <Link to={links.service(object.service, object.key)}>Call a handler</Link>
+            <Link to={links.service(object.service, object.key, object.scope)}>Call a handler</Link>
           </>
         }
         flush

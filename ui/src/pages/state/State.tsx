@@ -3,16 +3,24 @@ import { Database, MousePointerClick, Search } from "lucide-react";
 import { Link, useNavigate, useSearchParams } from "react-router";
 import { useLive } from "../../api/live.ts";
 import { useServices } from "../../api/registry.ts";
-import { listKeys, STATE_PAGE_SIZE } from "../../api/state.ts";
+import { type KeyRow, listKeys, listKeysInScope, STATE_PAGE_SIZE } from "../../api/state.ts";
 import { AppliedInput, Pager, useCursors } from "../../components/inputs.tsx";
 import { Card, Empty, Loaded, Page } from "../../components/layout.tsx";
 import { clip } from "../../model/format.ts";
 import { links } from "../../model/links.ts";
 import { ObjectState } from "./ObjectState.tsx";
 
-function Keys({ service, chosen }: { service: string; chosen: string | null }) {
+/** Scopes come before keys. */
+const labelOf = (row: KeyRow) => (row.service_key === null ? `0${row.scope ?? ""}` : `1${row.service_key}`);
+const byLabel = (one: KeyRow, other: KeyRow) => (labelOf(one) < labelOf(other) ? -1 : 1);
+
+function Keys({ service, scope, chosen }: { service: string; scope?: string; chosen: string | null }) {
   const { after, pager } = useCursors();
-  const keys = useLive(["keys", service, after], (signal) => listKeys(service, after, signal), { every: 5000 });
+  const keys = useLive(
+    ["keys", service, scope, after],
+    (signal) => (scope ? listKeysInScope(service, scope, after, signal) : listKeys(service, after, signal)),
+    { every: 5000 },
+  );
   return (
     <Card title="Keys with state" flush>
       <Loaded query={keys}>
@@ -26,16 +34,15 @@ function Keys({ service, chosen }: { service: string; chosen: string | null }) {
             <ul className="choices">
               {rows
                 .slice(0, STATE_PAGE_SIZE)
-                .map((row) => row.service_key)
-                .sort()
-                .map((key) => (
-                  <li key={key}>
+                .sort(byLabel)
+                .map(({ scope: rowScope, service_key: key }) => (
+                  <li key={`${rowScope ?? ""}/${key ?? ""}`}>
                     <Link
                       className="ellipsis"
-                      aria-current={key === chosen || undefined}
-                      to={links.state(service, key)}
+                      aria-current={(key !== null && key === chosen) || undefined}
+                      to={links.state(service, key ?? undefined, rowScope ?? undefined)}
                     >
-                      {clip(key) || <em>the empty key</em>}
+                      {key === null ? <em>Scope {rowScope}</em> : clip(key) || <em>the empty key</em>}
                     </Link>
                   </li>
                 ))}
@@ -54,6 +61,7 @@ function Browser({ names, workflows }: { names: string[]; workflows: string[] })
   // State outlives the registration of its service, so any name in the URL is shown.
   const service = params.get("service") || names.at(0);
   const key = params.get("key");
+  const scope = params.get("scope") || undefined;
   if (service === undefined) {
     return (
       <div className="card">
@@ -82,16 +90,23 @@ function Browser({ names, workflows }: { names: string[]; workflows: string[] })
           onChange={(event) => navigate(links.state(event.currentTarget.value))}
         />
         <AppliedInput
+          aria-label="Scope"
+          placeholder="No scope"
+          w={150}
+          value={scope}
+          onApply={(typed) => navigate(links.state(service, key ?? undefined, typed?.trim() || undefined))}
+        />
+        <AppliedInput
           className="grow"
           aria-label="Key"
           placeholder="Open a key"
           leftSection={<Search size={15} />}
           value={key ?? undefined}
-          onApply={(typed) => navigate(links.state(service, typed))}
+          onApply={(typed) => navigate(links.state(service, typed, scope))}
         />
       </div>
       <div className="master-detail">
-        <Keys key={service} service={service} chosen={key} />
+        <Keys key={`${scope ?? ""}/${service}`} service={service} scope={scope} chosen={key} />
         {key === null ? (
           <div className="card">
             <Empty icon={MousePointerClick} title="Choose a key">
@@ -99,7 +114,11 @@ function Browser({ names, workflows }: { names: string[]; workflows: string[] })
             </Empty>
           </div>
         ) : (
-          <ObjectState key={`${service}/${key}`} object={{ service, key }} isWorkflow={workflows.includes(service)} />
+          <ObjectState
+            key={`${scope ?? ""}/${service}/${key}`}
+            object={{ service, key, scope }}
+            isWorkflow={workflows.includes(service)}
+          />
         )}
       </div>
     </>

@@ -1,6 +1,13 @@
 import { TextInput } from "@mantine/core";
 import { useState } from "react";
-import { changeEntry, type ChangeOutcome, clearState, type ObjectName, type StateEntry } from "../../api/state.ts";
+import {
+  changeEntry,
+  type ChangeOutcome,
+  clearState,
+  type ObjectName,
+  objectText,
+  type StateEntry,
+} from "../../api/state.ts";
 import { ConfirmDialog } from "../../components/actions.tsx";
 import { CodeInput } from "../../components/inputs.tsx";
 import { clip } from "../../model/format.ts";
@@ -62,7 +69,7 @@ export function DeleteDialog({ object, entry, onClose }: Props & { entry: StateE
   return (
     <ConfirmDialog title="Delete the entry?" confirm="Delete" isDestructive change={change} onClose={onClose}>
       <p>
-        This deletes <b>{clip(entry.key)}</b> from {clip(`${object.service}/${object.key}`)}. It cannot be undone.
+        This deletes <b>{clip(entry.key)}</b> from {clip(objectText(object))}. It cannot be undone.
       </p>
     </ConfirmDialog>
   );
@@ -80,7 +87,7 @@ export function ClearDialog({ object, onClose }: Props) {
       onClose={onClose}
     >
       <p>
-        This deletes every entry of <b>{clip(`${object.service}/${object.key}`)}</b>. It cannot be undone.
+        This deletes every entry of <b>{clip(objectText(object))}</b>. It cannot be undone.
       </p>
     </ConfirmDialog>
   );
