@@ -173,7 +173,9 @@ inline wire::Schema schema_of_tests() {
 class PretendSchemas : public ingress::Schemas {
  public:
   const wire::Schema& current() const override { return schema; }
+  bool allows_scopes() const override { return is_upgraded; }
   wire::Schema schema = schema_of_tests();
+  bool is_upgraded = true;
 };
 
 // One shard's ingress and all it stands on.

@@ -38,6 +38,33 @@ TEST(request, carries_all_that_the_partition_must_know) {
   EXPECT_EQ(bench.partitions.last.at, WallTime{});  // the leader stamps it
 }
 
+TEST(request, carries_its_scope_and_limit_key) {
+  Bench bench;
+  const auto limit_key = [&](const std::string& query, io::Headers headers = {}) {
+    EXPECT_EQ(bench.post("/restate/scope/t%31/call/O/k/echo" + query, "", std::move(headers))
+                  .reply.status,
+              200);
+    EXPECT_EQ(last_invoke(bench).target.scope, "t1");
+    EXPECT_EQ(last_invoke(bench).id.partition_key, 17391977469703564248U);  // as in Restate 1.8.1
+    return last_invoke(bench).target.limit_key;
+  };
+  EXPECT_EQ(limit_key(""), "");
+  EXPECT_EQ(limit_key("?Limit-Key=a%2Fb"), "a/b");
+  EXPECT_EQ(limit_key("?limit-key=a/"), "a");
+  EXPECT_EQ(limit_key("?limit-key=a/b/"), "a/b");
+  EXPECT_EQ(limit_key("?limit-key=a", {{"x-restate-limit-key", "b"}}), "b");
+  EXPECT_EQ(limit_key("?limit-key=a", {{"x-restate-limit-key", ""}}), "");
+  EXPECT_TRUE(has(bench.post("/restate/scope/t/call/G/echo?limit-key=a//b"), "cannot be empty"));
+  EXPECT_TRUE(has(bench.post("/restate/scope/t/call/G/echo?limit-key=a/b/c"), "too many path"));
+}
+
+TEST(request, with_a_scope_is_refused_until_the_cluster_is_upgraded) {
+  Bench bench;
+  bench.schemas.is_upgraded = false;
+  EXPECT_EQ(bench.post("/restate/scope/t/send/G/echo").reply.status, 409);
+  EXPECT_TRUE(bench.partitions.last.commands.empty());
+}
+
 TEST(request, tells_its_path_in_utf8) {
   Bench bench;
   EXPECT_EQ(bench.post("/O/k/echo?x=\xff").reply.status, 200);

@@ -4,6 +4,7 @@
 #include "engine/query/queries.h"
 #include "engine/tables/history.h"
 #include "engine/tables/index.h"
+#include "engine/wire/scope.h"
 #include "engine/wire/time_text.h"
 #include "tests/engine/query/applied_source.h"
 
@@ -366,6 +367,48 @@ TEST_F(IndexedSql, PagesThroughTheKeysOfAService) {
       "SELECT DISTINCT partition_key, service_key FROM state WHERE service_name = 'Cart' AND "
       "partition_key > 7000000000000000000 ORDER BY partition_key LIMIT 3");
   EXPECT_LT(source_.rows_read[tables::Kind::state], 30);
+}
+
+TEST_F(IndexedSql, FindsAKeyInEveryScope) {
+  source_.announce(wire::release_6);
+  // The scope "k" has the partition key of the unscoped key "k".
+  for (const std::string scope : {"", "k", "a", "b"}) {
+    const wire::Target target{.service_type = wire::ServiceType::virtual_object,
+                              .handler_type = wire::HandlerType::shared,
+                              .service = "Cart",
+                              .key = "k",
+                              .handler = "get",
+                              .scope = scope};
+    const wire::InvocationId id{.partition_key = wire::partition_key_of(scope, "k"),
+                                .uuid = {.low = draw()}};
+    source_.apply(id, {wire::PatchState{.target = target, .state = {{"x", "in " + scope}}}}, false);
+    source_.apply(id,
+                  {wire::Invoke{.id = id, .target = target, .retention = {minutes(9), minutes(9)}}},
+                  false);
+    if (scope != "b") source_.apply(id, {wire::Kill{.id = id}}, false);
+  }
+  const auto count = [&](const std::string& rows) {
+    return ask("SELECT count(*) AS n FROM " + rows);
+  };
+  const auto is = [](int rows) { return R"({"rows":[{"n":)" + std::to_string(rows) + "}]}"; };
+  const std::string state = "state WHERE service_name = 'Cart' AND service_key = 'k'";
+  EXPECT_EQ(count(state), is(4));
+  EXPECT_EQ(count(state + " AND scope IS NULL AND value_utf8 = 'in '"), is(1));
+  EXPECT_EQ(source_.rows_read[tables::Kind::state], 1);
+  EXPECT_EQ(count(state + " AND scope = 'k' AND value_utf8 = 'in k'"), is(1));
+  EXPECT_EQ(source_.rows_read[tables::Kind::state], 1);
+  EXPECT_EQ(count("(SELECT DISTINCT service_name, service_key, key FROM state)"), is(1));
+  EXPECT_EQ(count("state a FULL JOIN state b ON a.service_name = b.service_name AND "
+                  "a.service_key = b.service_key AND a.scope = b.scope"),
+            is(5));
+  EXPECT_EQ(count("sys_invocation WHERE target_service_key = 'k'"), is(4));
+  EXPECT_EQ(count("sys_invocation WHERE target_service_key = 'k' AND scope IS NULL"), is(1));
+  EXPECT_EQ(count("sys_invocation WHERE scope = 'k'"), is(1));
+  EXPECT_EQ(count("sys_invocation WHERE scope IS NOT NULL AND status = 'completed'"), is(2));
+  EXPECT_EQ(count("sys_invocation WHERE scope = 'b' AND status = 'pending'"), is(1));
+  expect_same_as_scan("SELECT scope, count(*) FROM sys_invocation GROUP BY scope ORDER BY scope");
+  expect_same_as_scan(
+      "SELECT id FROM sys_invocation WHERE scope = 'a' ORDER BY created_at, id LIMIT 3");
 }
 
 // --- history ---
