@@ -53,6 +53,7 @@ set(LIB_nghttp2 nghttp2)
 set(LIB_pugixml pugixml)
 set(LIB_rocksdb rocksdb)
 set(LIB_sqlite sqlite3)
+set(LIB_zstd zstd)
 set(LIB_flatbuffers "")  # header only
 set(LIB_json "")  # nlohmann-json, header only
 set(LIB_context boost_context)

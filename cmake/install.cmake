@@ -76,7 +76,8 @@ function(package)
   list(JOIN extended "|" extended)
   foreach(folder build_info engine faults host net sdk sim)
     install(DIRECTORY ${CMAKE_SOURCE_DIR}/${folder} DESTINATION include/perdure
-            COMPONENT development FILES_MATCHING PATTERN "*.h" REGEX "/(${extended})$" EXCLUDE)
+            COMPONENT development FILES_MATCHING PATTERN "*.h" REGEX "/(${extended})$" EXCLUDE
+            REGEX "/net/kafka$" EXCLUDE)  # Its library is not in the package.
   endforeach()
   install(DIRECTORY ${CMAKE_BINARY_DIR}/forwarding/ ${CMAKE_SOURCE_DIR}/compat/include/
           DESTINATION include/perdure COMPONENT development)

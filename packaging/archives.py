@@ -25,7 +25,7 @@ def programs(release: Release) -> Files:
 @functools.cache
 def license_files(release: Release) -> Files:
     linked = {package for program in PROGRAMS for package in portable.linked_packages(release.build, program)}
-    return {"LICENSE": licenses.own_license(), "THIRD-PARTY-LICENSES.txt": licenses.notices(linked)}
+    return {"LICENSE": licenses.own_license(), "THIRD-PARTY-LICENSES.txt": licenses.notices(release.build, linked)}
 
 
 def _sources(directory: str, *names: str) -> Files:

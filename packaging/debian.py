@@ -28,7 +28,7 @@ def debian_package(release: Release, out: Path) -> Path:
 def add_generated_files(release: Release, prefix: Path) -> None:
     write_directory(prefix, manual_files(release, zsh_directory="vendor-completions") | {
         "share/doc/perdure/copyright": licenses.own_license(),
-        "share/doc/perdure/THIRD-PARTY-LICENSES.txt": licenses.notices(),
+        "share/doc/perdure/THIRD-PARTY-LICENSES.txt": licenses.notices(release.build),
     })
 
 

@@ -6,12 +6,12 @@ from pathlib import Path
 from release import ROOT, run
 
 COMMON_LICENSES = Path("/usr/share/common-licenses")
-# Code from the headers of these Debian packages is in the programs, however they are linked.
+# Headers or data of these Debian packages are in the programs, however they are linked.
 HEADER_PACKAGES = ("libboost-dev", "libcli11-dev", "libflatbuffers-dev", "libfmt-dev", "libspdlog-dev",
-                   "libtomlplusplus-dev", "libxxhash-dev", "nlohmann-json3-dev")
+                   "libtomlplusplus-dev", "libxxhash-dev", "nlohmann-json3-dev", "tzdata")
 INTRODUCTION = """\
-Perdure's programs contain the third-party software below. Each notice is the copyright file of the
-Debian package that supplied the code, and `apt-get source NAME=VERSION` fetches that code.
+Perdure's programs contain the third-party software below. A notice with the title NAME=VERSION is the
+copyright file of a Debian package, and `apt-get source NAME=VERSION` fetches its code.
 """
 STATIC_LINKING = """
 The GNU C Library is linked statically, under the LGPL 2.1. To use a modified version of it, install
@@ -30,7 +30,7 @@ def _console_notices() -> str:
     return _section("The web console's npm packages", run("node", "--input-type=module", "-e", script, cwd=ROOT))
 
 
-def notices(linked_packages: Iterable[str] = ()) -> bytes:
+def notices(build: Path, linked_packages: Iterable[str] = ()) -> bytes:
     by_source = {run("dpkg-query", "-W", "-f", "${source:Package}=${source:Version}", package):
                  Path("/usr/share/doc", package, "copyright").read_text()
                  for package in sorted({*HEADER_PACKAGES, *linked_packages})}
@@ -40,6 +40,7 @@ def notices(linked_packages: Iterable[str] = ()) -> bytes:
     for path in sorted(COMMON_LICENSES / name for name in referenced):
         if path.exists():
             text += _section(str(path), path.read_text())
+    text += _section("librdkafka", (build / "librdkafka/LICENSES.txt").read_text())
     return (INTRODUCTION + (STATIC_LINKING if linked_packages else "") + text + _console_notices()).encode()
 
 
