@@ -1,0 +1,64 @@
+#include "net/kafka/client.h"
+
+#include <syslog.h>
+
+#include <array>
+#include <tuple>
+
+namespace perdure::net::kafka {
+
+Client::~Client() {
+  if (handle_ == nullptr) return;
+  ::rd_kafka_queue_cb_event_enable(queue_, nullptr, nullptr);
+  ::rd_kafka_queue_destroy(queue_);
+  ::rd_kafka_destroy_flags(handle_, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
+}
+
+Result<void> Client::start(Configuration configuration, ClientRole role) {
+  ::rd_kafka_conf_set_opaque(configuration.get(), this);
+  ::rd_kafka_conf_set_log_cb(configuration.get(), on_log);
+  ::rd_kafka_conf_set_error_cb(configuration.get(), on_error);
+  std::array<char, 512> why{};
+  handle_ = ::rd_kafka_new(RD_KAFKA_CONSUMER, configuration.get(), why.data(), why.size());
+  if (handle_ == nullptr) {
+    return fail(Code::invalid, "cannot create the Kafka client: " + redact_(why.data()));
+  }
+  std::ignore = configuration.release();  // The handle owns it now.
+  if (role == ClientRole::member) {
+    ::rd_kafka_poll_set_consumer(handle_);
+    queue_ = ::rd_kafka_queue_get_consumer(handle_);
+  }
+  if (queue_ == nullptr) queue_ = ::rd_kafka_queue_get_main(handle_);
+  ::rd_kafka_queue_cb_event_enable(queue_, on_event, this);
+  return {};
+}
+
+Message Client::next() { return Message(::rd_kafka_consume_queue(queue_, 0)); }
+
+void Client::report(std::string_view problem, bool fatal) {
+  channel_.report({.text = redact_(problem), .fatal = fatal});
+}
+
+void Client::on_log(const rd_kafka_t* handle, int level, const char* facility, const char* text) {
+  const std::string_view kind = facility;
+  if (kind == "FAIL" && level <= LOG_ERR) return;  // on_error() receives the same text.
+  // The library writes debug lines only if the property `debug` asks for them.
+  const bool is_warning = level <= LOG_WARNING && kind != "CONFWARN";
+  Client& client = of(::rd_kafka_opaque(handle));
+  client.channel_.log(is_warning ? io::Level::warn : io::Level::info,
+                      client.redact_(std::string(kind) + ": " + text));
+}
+
+void Client::on_error(rd_kafka_t* /*handle*/, int error, const char* text, void* opaque) {
+  // This one follows the error that names the cause, and would hide it.
+  if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) return;
+  of(opaque).report(text, error == RD_KAFKA_RESP_ERR__FATAL);
+}
+
+void Client::on_event(rd_kafka_t* /*handle*/, void* opaque) {
+  Channel& channel = of(opaque).channel_;
+  const std::scoped_lock lock(channel.mutex);
+  channel.wake_session();
+}
+
+}  // namespace perdure::net::kafka
