@@ -37,6 +37,26 @@ bool serves(const wire::Schema& schema, std::string_view subject, const std::str
              deployment->services.end();
 }
 
+bool shares_concurrency_limit(const wire::Schema& schema, const tables::InvocationRow& caller,
+                              const wire::Target& callee) {
+  const std::vector<std::string> own = counters_of(caller.target.scope, caller.target.limit_key);
+  const std::vector<std::string> other = counters_of(callee.scope, callee.limit_key);
+  for (std::size_t i = 0; i < std::min(own.size(), other.size()) && own[i] == other[i]; ++i) {
+    const wire::LimitRule* rule = rule_for(schema.flow, own[i]);
+    if (rule != nullptr && rule->limits.concurrency) return true;
+  }
+  if (!caller.flow || !caller.flow->has_permit || !caller.flow->deployment) return false;
+  const auto is_limited = [&schema](const std::string& subject) {
+    const wire::ClusterLimit* limit = cluster_limit_for(schema.flow, subject);
+    return limit != nullptr && limit->limits.concurrency.has_value();
+  };
+  const std::string deployment = subject_of(*caller.flow->deployment);
+  if (is_limited(deployment) && serves(schema, deployment, callee.service)) return true;
+  if (callee.service != caller.target.service) return false;
+  return is_limited(callee.service) || (callee.handler == caller.target.handler &&
+                                        is_limited(callee.service + '/' + callee.handler));
+}
+
 }  // namespace
 
 std::vector<std::string> counters_of(std::string_view scope, std::string_view limit_key) {
@@ -142,28 +162,14 @@ bool may_attempt(const wire::Schema& schema, const wire::InvocationId& id,
   return row.flow && row.flow->has_permit && row.flow->deployment == group.deployment;
 }
 
-bool has_concurrency_limit(const wire::Schema& schema, const tables::InvocationRow& row) {
-  return row.flow && (row.flow->has_permit || shares_concurrency_limit(schema, row, row.target));
-}
-
-bool shares_concurrency_limit(const wire::Schema& schema, const tables::InvocationRow& caller,
-                              const wire::Target& callee) {
-  const std::vector<std::string> own = counters_of(caller.target.scope, caller.target.limit_key);
-  const std::vector<std::string> other = counters_of(callee.scope, callee.limit_key);
-  for (std::size_t i = 0; i < std::min(own.size(), other.size()) && own[i] == other[i]; ++i) {
-    const wire::LimitRule* rule = rule_for(schema.flow, own[i]);
-    if (rule != nullptr && rule->limits.concurrency) return true;
-  }
-  if (!caller.flow || !caller.flow->has_permit || !caller.flow->deployment) return false;
-  const auto is_limited = [&schema](const std::string& subject) {
-    const wire::ClusterLimit* limit = cluster_limit_for(schema.flow, subject);
-    return limit != nullptr && limit->limits.concurrency.has_value();
+bool may_block_callee(const wire::Schema& schema, const tables::InvocationRow& row) {
+  if (!row.flow || tables::waits_in_flow(row)) return false;
+  const auto is_shared = [&](const wire::Target& callee) {
+    return shares_concurrency_limit(schema, row, callee);
   };
-  const std::string deployment = subject_of(*caller.flow->deployment);
-  if (is_limited(deployment) && serves(schema, deployment, callee.service)) return true;
-  if (callee.service != caller.target.service) return false;
-  return is_limited(callee.service) || (callee.handler == caller.target.handler &&
-                                        is_limited(callee.service + '/' + callee.handler));
+  // The unknown callee may be another invocation like this one.
+  if (row.flow->has_unknown_callee && is_shared(row.target)) return true;
+  return !row.open_calls.empty() && std::ranges::any_of(row.flow->callees, is_shared);
 }
 
 }  // namespace perdure::flow

@@ -55,9 +55,7 @@ bool may_hold_back(const wire::Schema& schema, const wire::Target& target);
 bool may_attempt(const wire::Schema& schema, const wire::InvocationId& id,
                  const tables::InvocationRow& row);
 
-// Of an invocation with a slot: whether others may wait for that slot, and whether `callee` may.
-bool has_concurrency_limit(const wire::Schema& schema, const tables::InvocationRow& row);
-bool shares_concurrency_limit(const wire::Schema& schema, const tables::InvocationRow& caller,
-                              const wire::Target& callee);
+// Whether the invocation runs in a slot that one of the invocations it waits for may need.
+bool may_block_callee(const wire::Schema& schema, const tables::InvocationRow& row);
 
 }  // namespace perdure::flow

@@ -70,7 +70,6 @@ struct RowChanged {
 // An invocation that has a slot of flow control has called a handler, and may wait for it.
 struct Called {
   wire::InvocationId caller;
-  std::optional<wire::Target> callee = {};  // absent: unknown
 };
 using Change = std::variant<Run, Stored, Stopped, Completed, OutboxGrew, TimerAdded, TimerRemoved,
                             WillExpire, LeaderAnnounced, RowChanged, Called>;

@@ -37,5 +37,6 @@ void on(Context&, const wire::GrantPermit&);
 void on(Context&, const wire::PermitGranted&);
 void on(Context&, const wire::ReleasePermit&);
 void on(Context&, const wire::MarkRate&);
+void on(Context&, const wire::CalleeQueued&);
 
 }  // namespace perdure::processor

@@ -1,6 +1,7 @@
 // Calls of other handlers.  The leader has resolved whom they mean, so the name of the
 // callee is known at once, wherever it lives.
 #include "engine/processor/entries.h"
+#include "engine/processor/flow_rows.h"
 
 namespace perdure::processor {
 namespace {
@@ -37,8 +38,7 @@ void call(Context& context, Live& live, const wire::CallCommand& call, const wir
                                .notification = wire::MessageType::call_completion,
                                .completion_id = call.result_completion_id,
                                .born = live.row.born};
-  if (live.row.flow)
-    context.changes.list.push_back(Called{.caller = live.id, .callee = callee.target});
+  note_call(context, live, invoke);
   context.send(callee.id, {.body = std::move(invoke)});
 }
 

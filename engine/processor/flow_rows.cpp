@@ -1,5 +1,6 @@
 #include "engine/processor/flow_rows.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/base/bytes.h"
@@ -9,6 +10,9 @@ namespace perdure::processor {
 namespace {
 
 using tables::FlowStage;
+
+constexpr std::size_t slot_holders_max = 8;
+constexpr std::size_t callees_max = 16;
 
 void put_watched(Context& context, const tables::Key& key, std::string value) {
   context.changes.list.push_back(RowChanged{.key = key.str(), .value = value});
@@ -42,10 +46,40 @@ tables::FlowState& flow_state(Context& context, Live& live) {
   return *row.flow;
 }
 
+bool may_wait_for_callee(const tables::InvocationRow& row) {
+  return !row.open_calls.empty() || (row.flow && row.flow->has_unknown_callee);
+}
+
+void note_callee(Context& context, Live& live, const wire::Target& callee) {
+  context.changes.list.push_back(Called{.caller = live.id});
+  const auto is_same = [&callee](const wire::Target& known) {
+    return known.service == callee.service && known.handler == callee.handler &&
+           known.scope == callee.scope && known.limit_key == callee.limit_key;
+  };
+  tables::FlowState& flow = flow_state(context, live);
+  if (std::ranges::any_of(flow.callees, is_same)) return;
+  if (flow.callees.size() >= callees_max) {
+    flow.has_unknown_callee = true;
+    return;
+  }
+  flow.callees.push_back(callee);
+  flow.callees.back().key.clear();
+}
+
+// The direct caller knows its callee already.
+void tell_slot_holders(Context& context, const Live& live) {
+  for (const wire::InvocationId& holder : live.row.slot_holders) {
+    if (holder == live.row.invoked_by) continue;
+    context.send_by_outbox(holder,
+                           {.body = wire::CalleeQueued{.id = holder, .callee = live.row.target}});
+  }
+}
+
 void join_lane(Context& context, Live& live, std::string paused_queue = {}) {
   tables::FlowState& flow = flow_state(context, live);
   CHECK(flow.stage == FlowStage::idle);
   flow.stage = FlowStage::waiting;
+  if (flow.ticket == 0) tell_slot_holders(context, live);
   flow.ticket = ++context.partition.last_ticket;
   ++context.partition.waiting;
   flow.deployment = live.row.deployment;
@@ -123,7 +157,8 @@ void leave_flow(Context& context, Live& live) {
   flow = {.ticket = flow.ticket,
           .has_started = flow.has_started,
           .since = context.at,
-          .has_attached = flow.has_attached};
+          .callees = std::move(flow.callees),
+          .has_unknown_callee = flow.has_unknown_callee};
 }
 
 void end_backoff(Context& context, Live& live) {
@@ -137,14 +172,26 @@ bool waits_for_first_slot(const tables::InvocationRow& row) {
          row.flow && !row.flow->has_started;
 }
 
+void note_call(Context& context, Live& live, wire::Invoke& callee) {
+  callee.slot_holders = live.row.slot_holders;
+  if (!live.row.flow) return;
+  if (callee.slot_holders.size() >= slot_holders_max) {
+    callee.slot_holders.erase(callee.slot_holders.begin());
+  }
+  callee.slot_holders.push_back(live.id);
+  if (live.row.open_calls.size() == 1) flow_state(context, live).callees.clear();
+  note_callee(context, live, callee.target);
+}
+
 void note_attach(Context& context, Live& live) {
   if (!live.row.flow) return;
-  flow_state(context, live).has_attached = true;
+  flow_state(context, live).has_unknown_callee = true;
   context.changes.list.push_back(Called{.caller = live.id});
 }
 
-bool may_wait_for_callee(const tables::InvocationRow& row) {
-  return !row.open_calls.empty() || (row.flow && row.flow->has_attached);
+void on(Context& context, const wire::CalleeQueued& queued) {
+  Live* live = context.live(queued.id);
+  if (live != nullptr && live->row.flow) note_callee(context, *live, queued.callee);
 }
 
 void on(Context& context, const wire::Enqueue& enqueue) {

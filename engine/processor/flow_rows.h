@@ -19,8 +19,9 @@ void end_backoff(Context& context, Live& live);
 // Whether it waits for a slot or a permit, and has not started yet.
 bool waits_for_first_slot(const tables::InvocationRow& row);
 
-// It has attached to another invocation, which flow control treats like a call.
+// It waits for another invocation, which its slot may keep from running (idle_callers.h).
+// `callee` is its last open call, and learns who waits for it.
+void note_call(Context& context, Live& live, wire::Invoke& callee);
 void note_attach(Context& context, Live& live);
-bool may_wait_for_callee(const tables::InvocationRow& row);
 
 }  // namespace perdure::processor

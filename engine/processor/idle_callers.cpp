@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "engine/flow/policy.h"
-#include "engine/processor/flow_rows.h"
 
 namespace perdure::processor {
 namespace {
@@ -20,14 +19,7 @@ bool has_limits(const wire::Schema* schema) {
 
 bool IdleCallers::called(const Called& change, Instant now) {
   if (!has_limits(handlers_.schema())) return false;
-  const auto caller = recent_.try_emplace(change.caller, Caller{.callee = change.callee}).first;
-  caller->second.since = now;
-  const std::optional<wire::Target>& known = caller->second.callee;
-  const bool is_same = known && change.callee && known->service == change.callee->service &&
-                       known->handler == change.callee->handler &&
-                       known->scope == change.callee->scope &&
-                       known->limit_key == change.callee->limit_key;
-  if (!is_same) caller->second.callee.reset();
+  recent_[change.caller] = now;
   if (next_recent_ != io::never) return false;
   next_recent_ = now + short_silence;
   return true;
@@ -50,36 +42,30 @@ Result<std::size_t> IdleCallers::look(Instant now) {
   return asked;
 }
 
-// Absent unless the invocation runs in a slot and may wait for a callee.
-Result<std::optional<tables::InvocationRow>> IdleCallers::running_caller(
-    const wire::InvocationId& id) {
+Result<bool> IdleCallers::may_block_callee(const wire::InvocationId& id) {
   const auto bytes = store_.read(tables::live_key(id));
   if (!bytes && bytes.error().code != Code::retry_later) return std::unexpected(bytes.error());
-  if (!bytes || !*bytes) return std::nullopt;
-  TRY(row, wire::decode<tables::InvocationRow>(**bytes));
-  if (!row.flow || tables::waits_in_flow(row) || !may_wait_for_callee(row)) return std::nullopt;
-  return std::optional(std::move(row));
+  const std::optional<std::string> value = bytes.value_or(std::nullopt);
+  const wire::Schema* schema = handlers_.schema();
+  if (!value || schema == nullptr) return false;
+  TRY(row, wire::decode<tables::InvocationRow>(*value));
+  return flow::may_block_callee(*schema, row);
 }
 
 Result<std::size_t> IdleCallers::look_at_recent(Instant now) {
   next_recent_ = io::never;
   std::size_t asked = 0;
-  for (auto& [id, caller] : std::exchange(recent_, {})) {
-    if (now - caller.since > long_silence) continue;  // look_at_all() takes over.
-    if (now - caller.since >= short_silence) {
-      TRY(row, running_caller(id));
-      const wire::Schema* schema = handlers_.schema();
-      if (!row || schema == nullptr) continue;
-      const bool may_block = caller.callee
-                                 ? flow::shares_concurrency_limit(*schema, *row, *caller.callee)
-                                 : flow::has_concurrency_limit(*schema, *row);
+  for (const auto& [id, since] : std::exchange(recent_, {})) {
+    if (now - since > long_silence) continue;  // look_at_all() takes over.
+    if (now - since >= short_silence) {
+      TRY(may_block, may_block_callee(id));
       if (!may_block) continue;
       if (handlers_.suspend_if_idle(id, now - short_silence)) {
         ++asked;
         continue;
       }
     }
-    recent_.try_emplace(id, std::move(caller));
+    recent_.try_emplace(id, since);
     next_recent_ = now + short_silence / 2;
   }
   return asked;
@@ -90,9 +76,8 @@ Result<std::size_t> IdleCallers::look_at_all(Instant now) {
   std::size_t asked = 0;
   for (const auto& [id, scope] : scheduler_.running()) {
     if (!scheduler_.waits_for_capacity(scope)) {
-      TRY(row, running_caller(id));
-      const wire::Schema* schema = handlers_.schema();
-      if (!row || schema == nullptr || !flow::has_concurrency_limit(*schema, *row)) continue;
+      TRY(may_block, may_block_callee(id));
+      if (!may_block) continue;
     }
     if (handlers_.suspend_if_idle(id, now - long_silence)) ++asked;
   }

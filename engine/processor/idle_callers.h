@@ -1,15 +1,13 @@
 // Asks handlers that have a slot of flow control to suspend while they only wait.
 //
-// A caller that keeps its slot while it waits for a callee may keep that callee from getting one.
-// The inactivity timeout would end that wait, but only after a minute for each caller. So a caller
-// under a concurrency limit is asked after 20 ms if it shares a limit with its callee, and
-// otherwise after a second, which also covers longer chains of calls. Any handler that has been
-// silent for a second is asked while its scope waits for the shard's attempts.
+// A caller that keeps its slot while it waits for a callee under the same concurrency limit may
+// keep that callee from running. The inactivity timeout would end that wait, but only after a
+// minute for each caller, so the caller is asked once it has been silent for 20 ms. Other callers
+// keep their slots: that is how a limit bounds the calls to a downstream service. Any handler that
+// has been silent for a second is asked while its scope waits for the shard's attempts.
 #pragma once
 
 #include <map>
-#include <optional>
-#include <vector>
 
 #include "engine/flow/scheduler.h"
 #include "engine/io/fibers.h"
@@ -32,19 +30,14 @@ class IdleCallers {
   Instant next_look() const;
 
  private:
-  struct Caller {
-    Instant since;
-    std::optional<wire::Target> callee;  // absent: unknown, or more than one
-  };
-
-  Result<std::optional<tables::InvocationRow>> running_caller(const wire::InvocationId& id);
+  Result<bool> may_block_callee(const wire::InvocationId& id);
   Result<std::size_t> look_at_recent(Instant now);
   Result<std::size_t> look_at_all(Instant now);
 
   tables::Store& store_;
   Handlers& handlers_;
   const flow::Scheduler& scheduler_;
-  std::map<wire::InvocationId, Caller> recent_;
+  std::map<wire::InvocationId, Instant> recent_;  // when each made its last call
   Instant next_recent_ = io::never;
   Instant next_all_ = io::never;
 };

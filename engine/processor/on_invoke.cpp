@@ -75,6 +75,7 @@ void begin(Context& context, const wire::Invoke& invoke) {
   row.idempotency_key = invoke.idempotency_key;
   row.traceparent = invoke.traceparent;
   row.trigger = invoke.trigger;
+  row.slot_holders = invoke.slot_holders;
   if (context.uses(wire::births)) row.born = context.partition.applied;
   if (context.uses(wire::release_3)) {
     row.restarted_from = invoke.restarted_from;

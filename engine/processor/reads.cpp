@@ -196,6 +196,7 @@ class Gather {
   void command(const wire::PermitGranted& c) { have(tables::live_key(c.id)); }
   void command(const wire::ReleasePermit&) {}
   void command(const wire::MarkRate&) {}
+  void command(const wire::CalleeQueued& c) { have(tables::live_key(c.id)); }
   void command(const wire::PutSchedule& c) { schedule(c.definition.name); }
   void command(const wire::DeleteSchedule& c) { schedule(c.name); }
   void command(const wire::PauseSchedule& c) { schedule(c.name); }

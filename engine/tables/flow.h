@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/base/result.h"
 #include "engine/tables/keys.h"
@@ -46,10 +47,12 @@ struct FlowState {
   bool has_permit = false;   // requested or granted
   // While `waiting`: the pinned deployment, if any. With a slot: the one it was dispatched to.
   std::optional<wire::DeploymentId> deployment;
-  std::string paused_queue;   // while `waiting`: as in Lane
-  WallTime since;             // when the stage began
-  WallTime retry_at;          // while `backing_off`
-  bool has_attached = false;  // It has attached to another invocation, and may still wait for it.
+  std::string paused_queue;  // while `waiting`: as in Lane
+  WallTime since;            // when the stage began
+  WallTime retry_at;         // while `backing_off`
+  // What it has called, directly or not, since it last had no open call. Without their keys.
+  std::vector<wire::Target> callees;
+  bool has_unknown_callee = false;  // It has attached to an invocation, or `callees` is full.
   static constexpr auto fields = wire::list(
       wire::field(1, "stage", &FlowState::stage), wire::field(2, "ticket", &FlowState::ticket),
       wire::field(3, "has_started", &FlowState::has_started),
@@ -57,7 +60,8 @@ struct FlowState {
       wire::field(5, "deployment", &FlowState::deployment),
       wire::field(6, "paused_queue", &FlowState::paused_queue),
       wire::field(7, "since", &FlowState::since), wire::field(8, "retry_at", &FlowState::retry_at),
-      wire::field(9, "has_attached", &FlowState::has_attached));
+      wire::field(9, "callees", &FlowState::callees),
+      wire::field(10, "has_unknown_callee", &FlowState::has_unknown_callee));
 };
 
 // A first-in, first-out queue of invocations to which the same limits apply.

@@ -186,6 +186,7 @@ struct InvocationRow {
   std::uint64_t output_payload = 0;
   std::optional<FlowState> flow = {};  // absent: it has never been in a lane
   std::optional<wire::Trigger> trigger = {};
+  std::vector<wire::InvocationId> slot_holders = {};  // as in wire::Invoke
   static constexpr auto fields =
       wire::list(wire::one_of("status", &InvocationRow::status, 1, 2, 3, 4),
                  wire::field(5, "target", &InvocationRow::target),
@@ -210,7 +211,8 @@ struct InvocationRow {
                  wire::field(25, "stacktrace", &InvocationRow::stacktrace),
                  wire::field(26, "output_payload", &InvocationRow::output_payload),
                  wire::field(27, "flow", &InvocationRow::flow),
-                 wire::field(28, "trigger", &InvocationRow::trigger));
+                 wire::field(28, "trigger", &InvocationRow::trigger),
+                 wire::field(30, "slot_holders", &InvocationRow::slot_holders));
 };
 
 // Whether an attempt has stored anything.

@@ -43,6 +43,7 @@ std::string_view name_of(const Command& command) {
       [](const SetStateTtl&) -> string_view { return "SetStateTtl"; },
       [](const TrackObjects&) -> string_view { return "TrackObjects"; },
       [](const ExpireState&) -> string_view { return "ExpireState"; },
+      [](const CalleeQueued&) -> string_view { return "CalleeQueued"; },
       [](const MarkRate&) -> string_view { return "MarkRate"; });
 }
 

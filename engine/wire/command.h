@@ -62,6 +62,8 @@ struct Invoke {
   std::optional<Inherited> inherited;  // then it has no headers and no input of its own
   std::optional<InvocationId> restarted_from;
   std::optional<Trigger> trigger = {};
+  // The nearest of those who wait for it, through calls, and had a slot of flow control then.
+  std::vector<InvocationId> slot_holders = {};
   static constexpr auto fields = list(
       field(1, "id", &Invoke::id), field(2, "target", &Invoke::target),
       field(3, "headers", &Invoke::headers), field(4, "input", &Invoke::input),
@@ -71,7 +73,8 @@ struct Invoke {
       field(10, "idempotency_key", &Invoke::idempotency_key),
       field(11, "random_seed", &Invoke::random_seed),
       field(12, "traceparent", &Invoke::traceparent), field(13, "inherited", &Invoke::inherited),
-      field(14, "restarted_from", &Invoke::restarted_from), field(15, "trigger", &Invoke::trigger));
+      field(14, "restarted_from", &Invoke::restarted_from), field(15, "trigger", &Invoke::trigger),
+      field(17, "slot_holders", &Invoke::slot_holders));
 };
 
 // --- steps of a running handler, proposed by the leader's invoker --------------------
@@ -311,12 +314,12 @@ struct Command {
                AnnounceLeader, RecordFailure, SealIndex, Enqueue, Dispatch, RequestPermit,
                GrantPermit, PermitGranted, ReleasePermit, MarkRate, PutSchedule, DeleteSchedule,
                PauseSchedule, TriggerSchedule, AdvanceSchedule, SetStateTtl, TrackObjects,
-               ExpireState>
+               ExpireState, CalleeQueued>
       body;
   // A number once given to a command is never given to another: 20 was UpdateSchema.
   static constexpr auto fields =
       list(one_of("is", &Command::body, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17,
-                  18, 19, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37));
+                  18, 19, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 40));
 };
 std::string_view name_of(const Command&);  // "Invoke"
 

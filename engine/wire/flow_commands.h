@@ -18,6 +18,7 @@
 
 #include "engine/wire/codec.h"
 #include "engine/wire/ids.h"
+#include "engine/wire/invocation.h"
 
 namespace perdure::wire {
 
@@ -93,6 +94,14 @@ struct ReleasePermit {
   std::uint64_t ticket = 0;
   static constexpr auto fields =
       list(field(1, "id", &ReleasePermit::id), field(2, "ticket", &ReleasePermit::ticket));
+};
+
+// An invocation has joined a lane, and `id` waits for it through a chain of calls.
+struct CalleeQueued {
+  InvocationId id;
+  Target callee;
+  static constexpr auto fields =
+      list(field(1, "id", &CalleeQueued::id), field(2, "callee", &CalleeQueued::callee));
 };
 
 // Stores how much of a rate is used, in the record whose decisions used it.
