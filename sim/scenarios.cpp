@@ -19,6 +19,7 @@
 #include "sim/cluster/scoped_objects.h"
 #include "sim/cluster/single_node.h"
 #include "sim/cluster/traced_calls.h"
+#include "sim/flow/flow_control.h"
 #include "sim/orchestration/stateful_set.h"
 #include "sim/rehearsal/features.h"
 #include "sim/s3/s3_client.h"
@@ -44,6 +45,7 @@ constexpr auto shares = std::to_array<Share>({{"cluster", 16},
                                               {"raft_cluster", 6},
                                               {"backup", 6},
                                               {"follower_reads", 2},
+                                              {"flow_control", 5},
                                               {"bad_deployment", 3},
                                               {"handler_features", 1},
                                               {"s3_client", 1},
@@ -56,7 +58,7 @@ constexpr auto shares = std::to_array<Share>({{"cluster", 16},
                                               {"traced_calls", 1},
                                               {"failover", 1},
                                               {"stateful_set", 1}});
-constexpr std::size_t period = 65;
+constexpr std::size_t period = 70;
 
 // Smooth weighted round robin, so that every short range of seeds has about the same mix.
 constexpr std::array<std::string_view, period> server_of_seed = [] {
@@ -102,6 +104,9 @@ std::vector<Scenario>& all_scenarios() {
       Scenario{"scoped_objects",
                "Equal keys in different scopes share no state, promise, lock or result.",
                scoped_objects},
+      Scenario{"flow_control",
+               "Limits, rates and pauses hold through failovers, and tenants take turns.",
+               flow_control},
       Scenario{"bulk_jobs",
                "A job acts exactly once on each invocation that matches, and on no other.",
                bulk_jobs},

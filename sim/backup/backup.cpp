@@ -15,6 +15,7 @@
 #include "sim/cluster/serving.h"
 #include "sim/cluster/trims.h"
 #include "sim/disk/disk_store.h"
+#include "sim/flow/flow_workload.h"
 #include "sim/tables/tables.h"
 #include "sim/workload/requests.h"
 #include "sim/workload/schedule_client.h"
@@ -172,6 +173,7 @@ class BackupRun {
       experiment_->have_fair_weather(false);
       transfers_.start(original_->names());
       schedules_.start(original_->names());
+      flow_->start();
       universe_.loop.after(nanos(restore_at_), Life(), Kind::nemesis, 0,
                            [this] { begin_restore(); });
       faults::Victims victims{
@@ -199,6 +201,7 @@ class BackupRun {
     restored_.emplace(
         *experiment_, restored_shape_, options_, replicas_, restored_group_,
         [this](Host& host, node::Options& options) { return prepare_restored(host, options); });
+    flow_.emplace(*experiment_, replicas_, original_->hosts(), FlowWorkload::Use::sometimes);
     openings_.watch(*restored_->hosts().front());
     for (Host* const host : original_->hosts()) keep_looking_inside(universe_, *host);
     for (Host* const host : restored_->hosts()) keep_looking_inside(universe_, *host);
@@ -274,6 +277,7 @@ class BackupRun {
   void begin_restore() {
     if (std::exchange(restoring_, true)) return;
     trims_.stop();
+    flow_->forget_history();
     const backup::Catalog& catalog = *bucket_.catalog(bucket_.original());
     oldest_acceptable_ = catalog.latest->number;
     if (!original_survives_) {
@@ -314,6 +318,8 @@ class BackupRun {
     if (!experiment_->heal(backup_heal, [this] { return transfers_.audited(); })) return;
     schedules_.finish(restored_->names(), /*is_restored=*/true);
     if (!experiment_->heal(backup_heal, [this] { return schedules_.finished(); })) return;
+    flow_->audit_restored(restored_->hosts());
+    if (!experiment_->heal(backup_heal, [this] { return flow_->finished(); })) return;
     const std::uint64_t restored =
         rooms_on(*restored_->hosts().front()).front()->layout.fingerprint;
     const auto garbage = [&] {
@@ -393,6 +399,7 @@ class BackupRun {
   BackgroundSchedules schedules_;
   FirstOpenings openings_;
   std::optional<Fleet> original_, restored_;
+  std::optional<FlowWorkload> flow_;
 
   Duration restore_at_ = {};
   bool original_survives_ = false, restores_manual_point_ = false, damages_snapshots_ = false;

@@ -15,6 +15,7 @@
 #include "sim/cluster/node_guest.h"
 #include "sim/cluster/serving.h"
 #include "sim/cluster/trims.h"
+#include "sim/flow/flow_workload.h"
 #include "sim/network/network.h"
 #include "sim/workload/operator.h"
 #include "sim/workload/schedule_client.h"
@@ -229,6 +230,9 @@ Verdict cluster(const Config& config) {
               history, journals);
     RaceWorkload races(*experiment, timeline, fleet.names());
     BackgroundSchedules schedules(*experiment);
+    FlowWorkload flow(
+        *experiment, replicas, fleet.hosts(),
+        shape.upgraded_in.empty() ? FlowWorkload::Use::sometimes : FlowWorkload::Use::never);
     Operator foreman(*experiment,
                      {.nodes = fleet.names(), .copies = shape.copies, .zones = shape.zones});
     // Beside a disk that is lost this would be one loss too many.
@@ -242,6 +246,7 @@ Verdict cluster(const Config& config) {
     tour.start();
     races.start();
     schedules.start(fleet.names());
+    flow.start();
     if (operated) foreman.start();
     if (loses_disk_at > Duration()) {
       universe.loop.after(nanos(loses_disk_at), Life(), Kind::nemesis, 0,
@@ -251,13 +256,14 @@ Verdict cluster(const Config& config) {
         .nodes = fleet.names(), .helpers = {"handlers", "client1"}, .marks = crash_marks};
     const bool survived = experiment->chaos(victims, chaos_of_servers(*experiment));
     races.stop();
+    flow.stop();
     foreman.finish();
     schedules.finish(fleet.names());
     if (survived &&
         experiment->heal(heal,
                          [&] {
                            return foreman.finished() && workload.finished() && tour.finished() &&
-                                  races.finished() && schedules.finished();
+                                  races.finished() && flow.finished() && schedules.finished();
                          }) &&
         comes_to_rest(*experiment, fleet) &&
         goes_on_without_one(*experiment, fleet, probe_within) &&
