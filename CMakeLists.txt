@@ -5,6 +5,7 @@ include(cmake/build.cmake)  # flags, sanitizers, libraries, room(), tests()
 include(cmake/beast.cmake)
 include(cmake/zones.cmake)
 include(cmake/build_info.cmake)
+include(cmake/librdkafka.cmake)
 
 # The house.  A room is a folder, a library and a namespace of the same name; ON is
 # all that its files may include of ours (tests/layers.py holds us to it), USES the
@@ -76,6 +77,7 @@ room(net               ON build_info host net/tools engine/node engine/backup en
                           engine/telemetry
                        USES fmt spdlog cli11 tomlplusplus json ssl)
 room(net/allocator)
+room(net/kafka         ON net engine/io engine/base USES rdkafka)
 room(sdk/serve         ON sdk net host engine/http engine/io engine/base)
 if(PERDURE_SIMULATOR)
 proto(sim_text sim/scenario.proto)
@@ -94,7 +96,7 @@ set_source_files_properties(sim/trace/page.cpp PROPERTIES COMPILE_DEFINITIONS PE
   OBJECT_DEPENDS "${CMAKE_SOURCE_DIR}/sim/trace/page.html;${CMAKE_SOURCE_DIR}/sim/trace/page.css;${CMAKE_SOURCE_DIR}/sim/trace/page_draw.js;${CMAKE_SOURCE_DIR}/sim/trace/page_act.js")
 endif()
 
-program(perdure     net/main.cpp ON net)
+program(perdure     net/main.cpp ON net net/kafka)
 allocator(perdure)
 include(cmake/console.cmake)
 target_link_libraries(perdure PRIVATE console_assets)

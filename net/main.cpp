@@ -27,6 +27,7 @@
 #include "net/config/review.h"
 #include "net/crash.h"
 #include "net/disk/private_files.h"
+#include "net/kafka/kafka.h"
 #include "net/memory/guard.h"
 #include "net/memory/setting.h"
 #include "net/objects/open.h"
@@ -265,6 +266,12 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
     return open_bucket(url, host.bucket_parts(world.peers.self().shard));
   };
   settings.node.leaves_on_stop = [&] { return leaves_the_cluster(**process, settings); };
+  kafka::Consumers consumers(
+      [&host = **process](io::World& world) -> Loop& {
+        return host.bucket_parts(world.peers.self().shard).offload.loop();
+      },
+      kafka::prefetch_bytes_for(settings.memory->total_bytes));
+  settings.node.kafka = &consumers;
   Server server(**process, settings.node);
   Result<node::Addresses> bound = fail(Code::cancelled, "startup was interrupted by a stop signal");
   LineWriter standard_output(STDOUT_FILENO);
