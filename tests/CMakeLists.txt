@@ -10,6 +10,7 @@ tests(tests/engine/log       ON engine/log host)
 tests(tests/engine/rocks     ON engine/rocks host)
 tests(tests/engine/tables    ON engine/tables host)
 tests(tests/engine/flow      ON engine/flow)
+tests(tests/engine/schedule  ON engine/schedule)
 tests(tests/engine/processor ON engine/processor host)
 tests(tests/engine/invoker   ON engine/invoker host)
 tests(tests/engine/ingress   ON engine/ingress host)
@@ -132,7 +133,7 @@ if(TARGET perdure AND NOT PERDURE_SANITIZE)
     set_tests_properties(e2e/sdk_${language} PROPERTIES ${real_processes} COST 900 TIMEOUT 900)
   endforeach()
   foreach(suite features crash follower_reads https management query refusals secured signed snapshots traces upgrade
-                connections history proxy registration jobs failing_deployments)
+                connections history proxy registration jobs schedules failing_deployments)
     add_test(NAME e2e/${suite}
              COMMAND ${CMAKE_SOURCE_DIR}/tests/e2e/run $<TARGET_FILE:perdure> ${suite}.test.ts)
     # The last of them: their packages may still be on the way.
@@ -150,7 +151,7 @@ if(TARGET perdure AND NOT PERDURE_SANITIZE)
   set(arguments_of_cluster --seconds 22 --seed 1)
   set(arguments_of_log_servers --seconds 10 --seed 1)
   foreach(script separate_nodes cluster cluster_verbs moved_server one_list operator_verbs log_verbs log_servers tls
-                 access host_limits monitoring scrub leaving shards overload)
+                 access host_limits monitoring schedules scrub leaving shards overload)
     add_test(NAME cluster/${script}
              COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/cluster/${script}.py
                      $<TARGET_FILE:perdure> ${arguments_of_${script}})

@@ -12,6 +12,7 @@ import { InvocationPage } from "./pages/invocation/Invocation.tsx";
 import { InvocationsPage } from "./pages/invocations/Invocations.tsx";
 import { JobsPage } from "./pages/Jobs.tsx";
 import { OverviewPage } from "./pages/overview/Overview.tsx";
+import { SchedulesPage } from "./pages/schedules/Schedules.tsx";
 import { ServicesPage } from "./pages/services/Services.tsx";
 import { SignIn } from "./pages/SignIn.tsx";
 import { SqlPage } from "./pages/sql/Sql.tsx";
@@ -52,6 +53,7 @@ export function App() {
             <Route path="/invocations" element={<InvocationsPage />} />
             <Route path="/invocations/:id" element={<InvocationPage />} />
             <Route path="/jobs" element={<JobsPage />} />
+            <Route path="/schedules" element={<SchedulesPage />} />
             <Route path="/services" element={<ServicesPage />} />
             <Route path="/deployments" element={<DeploymentsPage />} />
             <Route path="/state" element={<StatePage />} />

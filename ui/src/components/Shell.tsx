@@ -13,6 +13,7 @@ import { useHotkeys, useMediaQuery } from "@mantine/hooks";
 import {
   Activity,
   Boxes,
+  CalendarClock,
   Database,
   LayoutDashboard,
   ListChecks,
@@ -46,6 +47,7 @@ const SECTIONS = [
     pages: [
       ["/services", "Services", Boxes],
       ["/deployments", "Deployments", Rocket],
+      ["/schedules", "Schedules", CalendarClock],
       ["/jobs", "Bulk jobs", ListChecks],
       ["/cluster", "Cluster", Network],
     ],
