@@ -76,30 +76,57 @@ Result<Lease> lease_from_json(std::string_view text) {
                     field("Expiration"));
 }
 
-Result<Lease> assume_role(const Context& context, const WebIdentity& identity, Instant deadline) {
-  const std::string form = encode_query({{"Action", "AssumeRoleWithWebIdentity"},
-                                         {"Version", "2011-06-15"},
-                                         {"RoleArn", identity.role_arn},
-                                         {"RoleSessionName", identity.session_name},
-                                         {"WebIdentityToken", identity.token}});
-  io::Request request = {.method = "POST",
-                         .target = identity.sts.path + "/",
-                         .headers = {{"content-type", "application/x-www-form-urlencoded"}}};
-  TRY(reply, round_trip(context, identity.sts, std::move(request), form,
-                        {deadline, sts_stall, credential_reply_bytes_max}));
+io::Request sts_request(const Endpoint& sts) {
+  return {.method = "POST",
+          .target = sts.path + "/",
+          .authority = sts.authority,
+          .headers = {{"content-type", "application/x-www-form-urlencoded"}}};
+}
+
+Result<Lease> lease_from_sts(const Reply& reply, const std::string& action,
+                             std::initializer_list<std::string_view> secrets) {
   const Xml xml(reply.body);
   if (!reply.succeeded()) {
     const std::string code = xml.text("Error/Code");
     const bool transient = code == "IDPCommunicationError" || code == "Throttling";
     return fail(transient ? Code::failed : code_of_refusal(reply.status),
                 "HTTP " + std::to_string(reply.status) + " " +
-                    printable(code + ": " + xml.text("Error/Message"), {identity.token}));
+                    printable(code + ": " + xml.text("Error/Message"), secrets));
   }
   const auto field = [&](const std::string& name) {
-    return xml.text(("AssumeRoleWithWebIdentityResult/Credentials/" + name).c_str());
+    return xml.text((action + "Result/Credentials/" + name).c_str());
   };
   return make_lease({field("AccessKeyId"), field("SecretAccessKey"), field("SessionToken")},
                     field("Expiration"));
+}
+
+Result<Lease> exchange_web_identity(const Context& context, const WebIdentity& identity,
+                                    Instant deadline) {
+  const std::string action = "AssumeRoleWithWebIdentity";
+  const std::string form = encode_query({{"Action", action},
+                                         {"Version", "2011-06-15"},
+                                         {"RoleArn", identity.role_arn},
+                                         {"RoleSessionName", identity.session_name},
+                                         {"WebIdentityToken", identity.token}});
+  TRY(reply, round_trip(context, identity.sts, sts_request(identity.sts), form,
+                        {deadline, sts_stall, credential_reply_bytes_max}));
+  return lease_from_sts(reply, action, {identity.token});
+}
+
+Result<Lease> exchange_credentials(const Context& context, const AssumedRole& role,
+                                   const Credentials& own, Instant deadline) {
+  const std::string action = "AssumeRole";
+  Query fields = {{"Action", action},
+                  {"Version", "2011-06-15"},
+                  {"RoleArn", role.role_arn},
+                  {"RoleSessionName", "perdure"}};
+  if (!role.external_id.empty()) fields["ExternalId"] = role.external_id;
+  const std::string form = encode_query(fields);
+  io::Request request = sts_request(role.sts);
+  sign_for("sts", request, sha256_hex(form), own, role.region, context.clock.wall());
+  TRY(reply, round_trip(context, role.sts, std::move(request), form,
+                        {deadline, sts_stall, credential_reply_bytes_max}));
+  return lease_from_sts(reply, action, {own.secret, own.session_token});
 }
 
 Result<Lease> ask_container_agent(const Context& context, const ContainerRole& role,
@@ -143,7 +170,7 @@ Result<Lease> fetch_credentials(const Context& context, const CredentialSource& 
       source, [](const Credentials& keys) -> Result<Lease> { return Lease{.credentials = keys}; },
       [&](const WebIdentity& identity) {
         return explained(
-            assume_role(context, identity, deadline), "STS at " + identity.sts.authority,
+            exchange_web_identity(context, identity, deadline), "STS at " + identity.sts.authority,
             "check the web identity token and the trust policy of " + identity.role_arn);
       },
       [&](const ContainerRole& role) {
@@ -157,6 +184,13 @@ Result<Lease> fetch_credentials(const Context& context, const CredentialSource& 
                          "attach a role to the instance, or set AWS_ACCESS_KEY_ID and "
                          "AWS_SECRET_ACCESS_KEY");
       });
+}
+
+Result<Lease> assume_role(const Context& context, const AssumedRole& role, const Credentials& own,
+                          Instant deadline) {
+  return explained(exchange_credentials(context, role, own, deadline),
+                   "STS at " + role.sts.authority,
+                   "check the trust policy of " + role.role_arn + " and the external ID");
 }
 
 bool CredentialCache::usable() const {

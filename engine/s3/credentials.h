@@ -45,6 +45,17 @@ struct Lease {
 Result<Lease> fetch_credentials(const Context& context, const CredentialSource& source,
                                 Instant deadline);
 
+struct AssumedRole {
+  Endpoint sts;
+  std::string region;
+  std::string role_arn;
+  std::string external_id;  // may be empty
+};
+
+// Exchanges `own` for credentials of the role. Errors: as of fetch_credentials().
+Result<Lease> assume_role(const Context& context, const AssumedRole& role, const Credentials& own,
+                          Instant deadline);
+
 // Fetches again five minutes before the expiry, and at least every fifteen minutes, so that a
 // rotated file is noticed. One fiber fetches at a time. If a renewal fails, requests continue with
 // the old credentials until those expire.

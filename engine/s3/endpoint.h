@@ -27,7 +27,7 @@ Result<Endpoint> parse_endpoint(std::string_view url, std::string_view setting);
 
 // Whether `text` can be a region. A region becomes a part of host names and of headers.
 bool is_region(std::string_view text);
-// `service` is "s3" or "sts".
+// `service` is "s3", "sts" or "lambda".
 Endpoint aws_endpoint(std::string_view service, std::string_view region);
 
 struct Location {

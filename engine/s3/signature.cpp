@@ -88,6 +88,11 @@ std::string sha256_hex(std::string_view bytes, const std::function<void()>& paus
 
 void sign(io::Request& request, std::string_view body_sha256, const Credentials& credentials,
           std::string_view region, WallTime now) {
+  sign_for("s3", request, body_sha256, credentials, region, now);
+}
+
+void sign_for(std::string_view service, io::Request& request, std::string_view body_sha256,
+              const Credentials& credentials, std::string_view region, WallTime now) {
   const std::string time = basic_time(now);
   request.headers.push_back({"x-amz-content-sha256", std::string(body_sha256)});
   request.headers.push_back({"x-amz-date", time});
@@ -99,7 +104,10 @@ void sign(io::Request& request, std::string_view body_sha256, const Credentials&
   headers.push_back({"host", request.authority});
   std::ranges::sort(headers, {}, &io::Header::name);
   const std::size_t question_mark = std::min(request.target.find('?'), request.target.size());
-  std::string canonical = request.method + "\n" + request.target.substr(0, question_mark) + "\n";
+  const std::string path = request.target.substr(0, question_mark);
+  // Every service but S3 signs the path with its escapes escaped again.
+  std::string canonical =
+      request.method + "\n" + (service == "s3" ? path : encode_path(path)) + "\n";
   if (question_mark < request.target.size()) canonical += request.target.substr(question_mark + 1);
   canonical += '\n';
   std::string names;
@@ -113,7 +121,7 @@ void sign(io::Request& request, std::string_view body_sha256, const Credentials&
   std::string key = "AWS4" + credentials.secret;
   std::string scope;
   for (const std::string_view part :
-       std::array<std::string_view, 4>{date, region, "s3", "aws4_request"}) {
+       std::array<std::string_view, 4>{date, region, service, "aws4_request"}) {
     key = hmac_sha256(key, part);
     scope.append(scope.empty() ? "" : "/").append(part);
   }

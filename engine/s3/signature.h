@@ -36,5 +36,8 @@ std::string sha256_hex(std::string_view bytes, const std::function<void()>& paus
 // come from encode_path() and encode_query().
 void sign(io::Request& request, std::string_view body_sha256, const Credentials& credentials,
           std::string_view region, WallTime now);
+// The same for any service, such as "lambda" or "sts".
+void sign_for(std::string_view service, io::Request& request, std::string_view body_sha256,
+              const Credentials& credentials, std::string_view region, WallTime now);
 
 }  // namespace perdure::s3

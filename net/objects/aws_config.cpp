@@ -16,27 +16,8 @@ namespace {
 
 constexpr std::size_t aws_file_bytes_max = 1 << 20;
 
-// Errors: not_found, invalid.
-Result<std::string> read_aws_file(const std::string& path) {
-  const auto unreadable = [&] {
-    const int error = errno;
-    return fail(error == ENOENT || error == ENOTDIR ? Code::not_found : Code::invalid,
-                "cannot read '" + path + "': " + std::generic_category().message(error));
-  };
-  const Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  if (!file.open()) return unreadable();
-  std::string text(aws_file_bytes_max + 1, '\0');
-  for (std::size_t size = 0; size < text.size();) {
-    const ::ssize_t count = ::read(file.get(), text.data() + size, text.size() - size);
-    if (count < 0) return unreadable();
-    if (count == 0) return text.substr(0, size);
-    size += static_cast<std::size_t>(count);
-  }
-  return fail(Code::invalid, "cannot read '" + path + "': it exceeds 1 MiB");
-}
-
 Result<std::string> read_token_file(const std::string& path) {
-  const Result<std::string> text = read_aws_file(path);
+  const Result<std::string> text = read_credentials_file(path);
   if (!text) return fail(Code::invalid, "no token for AWS credentials: " + text.error().detail);
   return std::string(trim_whitespace(*text));
 }
@@ -163,7 +144,7 @@ class AwsConfig {
     const std::string path = expand_home(named.empty() ? usual_path : named);
     // A service often may not enter its home directory, as under systemd's ProtectHome.
     if (named.empty() && ::access(path.c_str(), F_OK) != 0) return IniSections();
-    const Result<std::string> text = read_aws_file(path);
+    const Result<std::string> text = read_credentials_file(path);
     if (text) return parse_aws_ini(*text, path);
     if (text.error().code == Code::not_found) return IniSections();
     return std::unexpected(text.error());
@@ -278,6 +259,35 @@ Result<S3Settings> resolve_s3_settings(s3::Location location, const AwsVariables
   }
   return S3Settings{.location = std::move(location),
                     .ca_bundle = config.expand_home(config.either("AWS_CA_BUNDLE", "ca_bundle"))};
+}
+
+Result<LambdaSettings> resolve_lambda_settings(const AwsVariables& variables,
+                                               const std::string& region) {
+  TRY(config, AwsConfig::load(variables));
+  TRY(lambda, config.endpoint("lambda", "AWS_ENDPOINT_URL_LAMBDA"));
+  TRY(sts, config.endpoint("sts", "AWS_ENDPOINT_URL_STS"));
+  return LambdaSettings{
+      .lambda = lambda.value_or(s3::aws_endpoint("lambda", region)),
+      .sts = sts.value_or(s3::aws_endpoint("sts", region)),
+      .ca_bundle = config.expand_home(config.either("AWS_CA_BUNDLE", "ca_bundle"))};
+}
+
+Result<std::string> read_credentials_file(const std::string& path) {
+  const auto unreadable = [&] {
+    const int error = errno;
+    return fail(error == ENOENT || error == ENOTDIR ? Code::not_found : Code::invalid,
+                "cannot read '" + path + "': " + std::generic_category().message(error));
+  };
+  const Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!file.open()) return unreadable();
+  std::string text(aws_file_bytes_max + 1, '\0');
+  for (std::size_t size = 0; size < text.size();) {
+    const ::ssize_t count = ::read(file.get(), text.data() + size, text.size() - size);
+    if (count < 0) return unreadable();
+    if (count == 0) return text.substr(0, size);
+    size += static_cast<std::size_t>(count);
+  }
+  return fail(Code::invalid, "cannot read '" + path + "': it exceeds 1 MiB");
 }
 
 Result<s3::CredentialSource> find_credential_source(const AwsVariables& variables,

@@ -27,6 +27,18 @@ struct S3Settings {
 // Adds what the URL left open. Error: invalid.
 Result<S3Settings> resolve_s3_settings(s3::Location location, const AwsVariables& variables);
 
+struct LambdaSettings {
+  s3::Endpoint lambda, sts;
+  std::string ca_bundle;  // as in S3Settings
+};
+
+// The endpoints for functions in `region`. Error: invalid.
+Result<LambdaSettings> resolve_lambda_settings(const AwsVariables& variables,
+                                               const std::string& region);
+
+// Reads a file of at most 1 MiB. Errors: not_found, invalid.
+Result<std::string> read_credentials_file(const std::string& path);
+
 // The first source that is configured: keys in variables, web identity in variables, the profile,
 // a container role, the instance role. A source that is configured wrongly is an error (invalid),
 // so that the server never acts under an identity that the operator did not intend.
