@@ -110,16 +110,19 @@ std::string RequestSigner::token(std::string_view path, const std::string* servi
   return token.append(".").append(wire::base64url(signature));
 }
 
+void RequestSigner::sign(io::Request& request, WallTime now) const {
+  const std::string_view audience = audience_of(request.target);
+  if (audience.empty()) return;
+  const std::string* const encoded = io::find_header(request.headers, "x-restate-service-key");
+  const std::string key = encoded != nullptr ? percent_decode(*encoded) : std::string();
+  std::string jwt = token(audience, encoded != nullptr ? &key : nullptr, now);
+  request.headers.push_back({"x-restate-signature-scheme", "v1"});
+  request.headers.push_back({"x-restate-jwt-v1", std::move(jwt)});
+}
+
 Result<std::unique_ptr<io::HttpCall>> SignedHttp::call(const io::HttpTarget& target,
                                                        io::Request request, Instant deadline) {
-  if (const std::string_view audience = audience_of(request.target); !audience.empty()) {
-    const std::string* const encoded = io::find_header(request.headers, "x-restate-service-key");
-    const std::string key = encoded != nullptr ? percent_decode(*encoded) : std::string();
-    std::string token =
-        signer_->token(audience, encoded != nullptr ? &key : nullptr, clock_.wall());
-    request.headers.push_back({"x-restate-signature-scheme", "v1"});
-    request.headers.push_back({"x-restate-jwt-v1", std::move(token)});
-  }
+  signer_->sign(request, clock_.wall());
   return http_->call(target, std::move(request), deadline);
 }
 

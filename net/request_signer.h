@@ -33,6 +33,8 @@ class RequestSigner {
   const std::string& public_key() const { return public_key_; }  // "publickeyv1_" + base58
   // service_key: of an object or workflow; nullptr: there is none.
   std::string token(std::string_view path, const std::string* service_key, WallTime now) const;
+  // Adds the two headers if the request is an invocation or a discovery.
+  void sign(io::Request& request, WallTime now) const;
 
  private:
   struct Free {

@@ -30,6 +30,7 @@
 #include <vector>
 
 #include "engine/base/result.h"
+#include "engine/io/cloud_target.h"
 #include "engine/io/fibers.h"
 
 namespace perdure::io {
@@ -113,6 +114,7 @@ struct HttpTarget {
   // Set for calls to a deployment: the path and query of its URI. Deployments behind one gateway
   // then share no connection, and the configured proxy applies.
   std::optional<std::string> deployment = std::nullopt;
+  std::optional<CloudTarget> cloud = std::nullopt;  // Only serverless::CloudHttp takes these.
   friend auto operator<=>(const HttpTarget&, const HttpTarget&) = default;
 };
 
