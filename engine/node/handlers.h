@@ -70,6 +70,7 @@ class InvokerHandlers final : public processor::Handlers {
 
   // While the cluster is paused, invocations wait here instead of starting.
   void set_paused(bool paused);
+  bool is_cluster_paused() const override { return is_paused_; }
   // The number of invocations that run, or wait for an attempt.
   std::size_t backlog() const { return invoker_.backlog() + deferred_.size(); }
   // The lanes of flow control. Each takes about as much memory as an invocation of the backlog.

@@ -44,6 +44,7 @@ class Handlers {
   virtual const wire::Schema* schema() { return nullptr; }
   // The server's settings for what the schema leaves open. Null: the built-in ones.
   virtual const wire::EffectiveOptions* handler_defaults() const { return nullptr; }
+  virtual bool is_cluster_paused() const { return false; }  // No handler starts meanwhile.
   // Parks until schema() has every change that was made before this call.
   virtual Result<void> catch_up_schema(Instant /*deadline*/) { return {}; }
   // Parks until schema() has at least this version. Errors: timed_out; cancelled, also if the

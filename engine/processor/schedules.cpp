@@ -170,6 +170,10 @@ std::optional<wire::AdvanceSchedule> Schedules::plan(const std::string& key, Wal
   Entry& entry = entries_.at(key);
   const wire::ScheduleRow& row = entry.row;
   if (row.is_paused) return std::nullopt;
+  if (handlers_.is_cluster_paused()) {  // After a restore, the operator may still drop the ticks.
+    wake(key, now + held_poll);
+    return std::nullopt;
+  }
   if (!entry.timetable) {
     auto parsed = schedule::Timetable::of(row.definition.timing, row.anchor);
     if (!parsed) return hold(key, now, parsed.error().detail);
