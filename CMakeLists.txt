@@ -31,6 +31,7 @@ room(engine/log        ON engine/base engine/io engine/wire engine/wal)
 room(engine/tables     ON engine/base engine/io engine/wire)
 room(engine/rpc        ON engine/base engine/io)
 room(engine/s3         ON engine/base engine/io engine/wire USES crypto json pugixml)
+room(engine/serverless ON engine/base engine/io engine/wire engine/s3 USES json zstd)
 room(engine/telemetry  ON engine/base engine/io engine/wire USES json)
 room(engine/flow       ON engine/base engine/wire engine/tables)
 room(engine/schedule   ON engine/base engine/io engine/wire USES zones)
@@ -64,7 +65,7 @@ room(engine/ops        ON engine/base engine/io engine/wire engine/rpc engine/ra
 room(engine/node       ON engine/base engine/io engine/wire engine/rpc engine/wal engine/log engine/tables engine/processor
                           engine/invoker engine/ingress engine/admin engine/membership engine/metadata engine/registry
                           engine/cluster engine/routing engine/reads engine/replica engine/backup engine/scrub engine/ops
-                          engine/jobs engine/console engine/telemetry engine/reshard engine/query)
+                          engine/jobs engine/console engine/telemetry engine/reshard engine/query engine/serverless)
 # floor 5: hosts, each ignorant of the other; what both need is in host.  Handlers in C++ know
 # the service protocol, not the engine; sdk/serve makes a program of them
 generate_build_info(build_info_source)
@@ -74,7 +75,7 @@ room(sdk               ON engine/base engine/io engine/wire USES json)
 room(net/tools         ON engine/base engine/io engine/wire engine/rpc engine/wal engine/log engine/tables engine/metadata
                           engine/membership engine/registry engine/cluster engine/replica engine/backup engine/ops USES json)
 room(net               ON build_info host net/tools engine/node engine/backup engine/console engine/query engine/http engine/rocks engine/s3 engine/wire engine/io engine/base
-                          engine/telemetry
+                          engine/serverless engine/telemetry
                        USES fmt spdlog cli11 tomlplusplus json ssl)
 room(net/allocator)
 room(net/kafka         ON net engine/io engine/base USES rdkafka)
@@ -83,8 +84,8 @@ if(PERDURE_SIMULATOR)
 proto(sim_text sim/scenario.proto)
 proto(sim_mutant_text sim/exam/mutant.proto)
 room(sim               ON build_info host engine/node engine/backup engine/processor engine/tables engine/metadata engine/http engine/rocks engine/log
-                          engine/s3 engine/wal engine/raft engine/rpc engine/wire engine/io engine/base faults sdk
-                       USES fmt cli11 rocksdb sim_text sim_mutant_text)  # rooms below node: each without the rest of a node
+                          engine/s3 engine/serverless engine/wal engine/raft engine/rpc engine/wire engine/io engine/base faults sdk
+                       USES fmt cli11 json rocksdb sim_text sim_mutant_text)  # rooms below node: each without the rest of a node
 texts(${CMAKE_BINARY_DIR}/scenario_texts.cpp scenarios)
 target_sources(sim PRIVATE ${CMAKE_BINARY_DIR}/scenario_texts.cpp)
 # `perdure-sim test` needs both hosts: it calls a real endpoint from a simulated cluster.

@@ -37,6 +37,7 @@
 #include "net/proxy_settings.h"
 #include "net/request_signer.h"
 #include "net/secret.h"
+#include "net/serverless/cloud_environment.h"
 #include "net/trace/line_writer.h"
 #include "net/trace/metric_catalog.h"
 #include "net/trace/otel_settings.h"
@@ -265,6 +266,8 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
   settings.node.backup.open = [&host = **process](const io::World& world, std::string_view url) {
     return open_bucket(url, host.bucket_parts(world.peers.self().shard));
   };
+  CloudEnvironment cloud(**process, environment, signer);
+  settings.node.serverless.environment = &cloud;
   settings.node.leaves_on_stop = [&] { return leaves_the_cluster(**process, settings); };
   kafka::Consumers consumers(
       [&host = **process](io::World& world) -> Loop& {

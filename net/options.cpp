@@ -642,6 +642,15 @@ std::vector<Option> invocation_options() {
                           "its cold start."},
                          milliseconds(100), hours(1),
                          [](Settings& s) -> auto& { return s.node.discovery_timeout; }),
+      text(
+          {"aws-assume-role-external-id",
+           "External ID that the server presents when it assumes the role of a Lambda deployment."},
+          "ID", [](Settings& s) -> std::string& { return s.node.serverless.external_id; }),
+      bytes<std::size_t>(
+          {"request-compression-threshold",
+           "Compress a request to a Lambda function from this size on, if its SDK supports that."},
+          0, 4u << 20,
+          [](Settings& s) -> auto& { return s.node.serverless.compression_threshold_bytes; }),
       truth({"protocol-v7",
              "Offer version 7 of the service protocol to new invocations. If false, they use at "
              "most version 6. Invocations that have started keep their version."},

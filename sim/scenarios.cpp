@@ -25,6 +25,7 @@
 #include "sim/s3/s3_client.h"
 #include "sim/scenario.h"
 #include "sim/selftest/journal.h"
+#include "sim/serverless/serverless_calls.h"
 
 namespace perdure::sim {
 
@@ -54,11 +55,12 @@ constexpr auto shares = std::to_array<Share>({{"cluster", 16},
                                               {"expiring_state", 1},
                                               {"canary", 1},
                                               {"schedules", 2},
+                                              {"serverless", 1},
                                               {"bulk_jobs", 1},
                                               {"traced_calls", 1},
                                               {"failover", 1},
                                               {"stateful_set", 1}});
-constexpr std::size_t period = 70;
+constexpr std::size_t period = 71;
 
 // Smooth weighted round robin, so that every short range of seeds has about the same mix.
 constexpr std::array<std::string_view, period> server_of_seed = [] {
@@ -122,6 +124,9 @@ std::vector<Scenario>& all_scenarios() {
       Scenario{"schedules",
                "Each tick of a schedule starts one invocation, through crashes and clock steps.",
                scheduled_calls},
+      Scenario{"serverless",
+               "Calls to Lambda and Cloud Run carry the right credentials, and run exactly once.",
+               serverless_calls},
       Scenario{"follower_reads",
                "Shared handlers that run on followers are linearizable, or stale within the bound.",
                follower_reads},

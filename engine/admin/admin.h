@@ -41,6 +41,9 @@ struct Registration {
   bool use_http_11 = false;
   std::vector<wire::KeyValue> additional_headers, metadata;
   bool force = false, breaking = false, dry_run = false;
+  bool is_lambda = false;  // `uri` is an ARN
+  wire::CloudAccess cloud = {};
+  std::optional<std::uint32_t> traffic_share = {};
 };
 struct Registered {
   wire::Schema schema;  // in which it stands
@@ -52,6 +55,7 @@ struct DeploymentUpdate {
   std::optional<bool> use_http_11;
   std::optional<std::vector<wire::KeyValue>> additional_headers;
   bool overwrite = false, dry_run = false;
+  std::optional<std::string> arn = {}, assume_role_arn = {};
 };
 using ServicePatch = wire::ServicePatch;
 

@@ -22,18 +22,21 @@ constexpr Shape all_shapes[] = {
      "error? text"},
     {"DeletionMode", "Cancel | Kill | Purge"},
     {"DeploymentResponse",
-     "type! text, id! text, uri! text, protocol_type! ProtocolType, http_version! text, "
+     "type! text, id! text, uri? text, protocol_type? ProtocolType, http_version? text, "
+     "auth? HttpAuth, arn? text, assume_role_arn? text, compression? text, "
      "additional_headers? {text}, metadata? {text}, created_at! text, "
      "min_protocol_version! number, max_protocol_version! number, sdk_version? text, "
      "services! [ServiceNameRevPair]"},
     {"DetailedDeploymentResponse",
-     "type! text, id! text, uri! text, protocol_type! ProtocolType, http_version! text, "
+     "type! text, id! text, uri? text, protocol_type? ProtocolType, http_version? text, "
+     "auth? HttpAuth, arn? text, assume_role_arn? text, compression? text, "
      "additional_headers? {text}, metadata? {text}, created_at! text, "
      "min_protocol_version! number, max_protocol_version! number, sdk_version? text, "
      "services! [ServiceMetadata], info? [Info]"},
     {"EmbeddedMetadataClusterHealth", "members! [number]"},
     {"ErrorDescriptionResponse", "message! text, restate_code? text"},
     {"FailedDeploymentDeletion", "deployment_id! text, reason! text, error! text"},
+    {"GoogleIdTokenAuth", "audience? text, impersonate_service_account? text"},
     {"HandlerMetadata",
      "name! text, ty? HandlerType, documentation? text, metadata? {text}, "
      "idempotency_retention? text, workflow_completion_retention? text, journal_retention? text, "
@@ -41,6 +44,7 @@ constexpr Shape all_shapes[] = {
      "input_description! text, output_description! text, input_json_schema? any, "
      "output_json_schema? any, state_preload_policy? any, retry_policy? RetryPolicyMetadata"},
     {"HandlerType", "Exclusive | Shared | Workflow"},
+    {"HttpAuth", "GoogleIdToken! GoogleIdTokenAuth"},
     {"Info", "message! text"},
     {"Job",
      "id! text, action! JobAction, filter! text, state! JobState, created_at! text, finished_at? "
@@ -73,8 +77,9 @@ constexpr Shape all_shapes[] = {
     {"QueryResponse", "rows! [object]"},
     {"ReadMode", "leader | follower | stale"},
     {"RegisterDeploymentRequest",
-     "uri! text, use_http_11? bool, additional_headers? {text}, metadata? {text}, force? bool, "
-     "breaking? bool, dry_run? bool"},
+     "uri? text, use_http_11? bool, auth? HttpAuth, arn? text, assume_role_arn? text, "
+     "additional_headers? {text}, metadata? {text}, force? bool, breaking? bool, dry_run? bool, "
+     "traffic_percent? number"},
     {"RegisterDeploymentResponse",
      "id! text, services! [ServiceMetadata], min_protocol_version! number, "
      "max_protocol_version! number, sdk_version? text, info? [Info]"},
@@ -106,7 +111,8 @@ constexpr Shape all_shapes[] = {
     {"TrafficResponse", "deployment_id! text, services! [ServiceTraffic]"},
     {"TrafficRole", "stable | canary | rolled_back | replaced"},
     {"UpdateDeploymentRequest",
-     "uri? text, use_http_11? bool, additional_headers? {text}, overwrite? bool, dry_run? bool"},
+     "uri? text, use_http_11? bool, arn? text, assume_role_arn? text, "
+     "additional_headers? {text}, overwrite? bool, dry_run? bool"},
     {"VersionInformation",
      "version! text, min_admin_api_version! number, max_admin_api_version! number, "
      "ingress_endpoint? text, features! {bool}"},

@@ -23,6 +23,7 @@
 #include "engine/log/quorum.h"
 #include "engine/membership/nodes.h"
 #include "engine/processor/bounds.h"
+#include "engine/serverless/options.h"
 #include "engine/telemetry/options.h"
 #include "engine/wire/features.h"
 #include "engine/wire/schema.h"
@@ -120,6 +121,7 @@ struct Options {
   bool start_paused = false;  // no handler starts until an operator resumes the cluster
   std::span<const console::Asset> console_assets;  // empty: the admin port has no web console
   telemetry::TracingOptions tracing;
+  serverless::Options serverless;
 
   Duration provision_timeout = std::chrono::seconds(5);  // cluster/founding.h; max: unlimited
   Duration stop_delay = {};                              // see Shard::announce_stop()

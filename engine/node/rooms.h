@@ -41,6 +41,7 @@
 #include "engine/routing/partitions.h"
 #include "engine/routing/query_source.h"
 #include "engine/scrub/scrubber.h"
+#include "engine/serverless/cloud_http.h"
 #include "engine/telemetry/telemetry.h"
 #include "engine/wal/storage_marker.h"
 #include "engine/wal/wal.h"
@@ -81,6 +82,7 @@ struct Shard::Rooms {
   Rooms(const Options& told, const io::World& given);
 
   Options options;
+  serverless::CloudHttp cloud_http;  // the HTTP of `world`
   io::World world;
   rpc::Rpc rpc;
   cluster::Layout layout;

@@ -40,6 +40,13 @@ invoker::Options invoker_options(const Options& options) {
           .memory = options.memory};
 }
 
+serverless::Options serverless_options(const Options& options) {
+  serverless::Options budgeted = options.serverless;
+  budgeted.buffered_bytes_max =
+      std::min(budgeted.buffered_bytes_max, options.budgets.attempts_bytes / 4);
+  return budgeted;
+}
+
 ingress::Options ingress_options(const Options& options) {
   return {.body_bytes_max = options.request_bytes_max,
           .bodies_bytes_max = options.budgets.request_bodies_bytes,
@@ -208,7 +215,8 @@ Result<void> open_rooms(Shard::Rooms& r) {
 // which knows where everything is.
 Shard::Rooms::Rooms(const Options& told, const io::World& given)
     : options(told),
-      world(given),
+      cloud_http(given, serverless_options(told)),
+      world(cloud_http.world()),
       rpc(world),
       failure_watch(world.fibers),
       group_members(rpc),

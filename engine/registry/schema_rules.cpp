@@ -35,6 +35,7 @@ void take_address(wire::Deployment& deployment, const Declared& declared) {
   deployment.max_protocol_version = declared.manifest.max_protocol_version;
   deployment.sdk_version = declared.sdk_version;
   deployment.additional_headers = declared.additional_headers;
+  deployment.cloud = declared.cloud;
 }
 
 std::string versions(const auto& spoken) {

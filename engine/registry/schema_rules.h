@@ -34,6 +34,7 @@ struct Declared {  // what discovery found
   std::string sdk_version;
   std::vector<wire::KeyValue> additional_headers;
   std::vector<wire::KeyValue> metadata;
+  wire::CloudAccess cloud = {};
 };
 
 struct RegisterOptions {

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/wire/cloud_access.h"
 #include "engine/wire/flow_rules.h"
 #include "engine/wire/invocation.h"
 #include "engine/wire/rollout.h"
@@ -115,15 +116,17 @@ struct Deployment {
   std::vector<KeyValue> additional_headers;
   std::vector<KeyValue> metadata;
   std::vector<Service> services;  // as this deployment declared them, with their revisions
-  static constexpr auto fields = list(
-      field(1, "id", &Deployment::id), field(2, "uri", &Deployment::uri),
-      field(3, "mode", &Deployment::mode), field(4, "http", &Deployment::http),
-      field(5, "min_protocol_version", &Deployment::min_protocol_version),
-      field(6, "max_protocol_version", &Deployment::max_protocol_version),
-      field(7, "sdk_version", &Deployment::sdk_version),
-      field(8, "created_at", &Deployment::created_at),
-      field(9, "additional_headers", &Deployment::additional_headers),
-      field(10, "metadata", &Deployment::metadata), field(11, "services", &Deployment::services));
+  CloudAccess cloud = {};         // Feature 6, like an ARN in `uri`.
+  static constexpr auto fields =
+      list(field(1, "id", &Deployment::id), field(2, "uri", &Deployment::uri),
+           field(3, "mode", &Deployment::mode), field(4, "http", &Deployment::http),
+           field(5, "min_protocol_version", &Deployment::min_protocol_version),
+           field(6, "max_protocol_version", &Deployment::max_protocol_version),
+           field(7, "sdk_version", &Deployment::sdk_version),
+           field(8, "created_at", &Deployment::created_at),
+           field(9, "additional_headers", &Deployment::additional_headers),
+           field(10, "metadata", &Deployment::metadata),
+           field(11, "services", &Deployment::services), field(12, "cloud", &Deployment::cloud));
 };
 
 struct Schema {

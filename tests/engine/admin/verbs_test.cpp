@@ -123,13 +123,15 @@ TEST(admin, the_oldest_version_takes_what_is_known_for_a_conflict) {
   EXPECT_EQ(bench.send("POST", "/v2/deployments", R"({"uri":"http://a:1"})").reply.status, 201);
 }
 
-TEST(admin, a_deployment_that_needs_tokens_is_refused) {
+TEST(admin, an_unknown_kind_of_token_is_refused) {
   AdminBench bench;
   const auto registered = [&](const std::string& auth) {
     return bench.send("POST", "/deployments", R"({"uri":"https://a","auth":)" + auth + "}")
         .reply.status;
   };
-  EXPECT_EQ(registered(R"({"GoogleIdToken":{}})"), 400);
+  EXPECT_EQ(registered(R"({"GoogleIdToken":{}})"), 201);
+  EXPECT_EQ(registered(R"({"GoogleIdToken":{"audiance":"a"}})"), 400);
+  EXPECT_EQ(registered(R"({"Basic":{}})"), 400);
   EXPECT_EQ(registered("null"), 201);
 }
 
