@@ -108,7 +108,7 @@ if(TARGET perdure-sim)
   foreach(scenario ${scenarios})
     string(REGEX REPLACE "\\.txtpb$" "" scenario ${scenario})
     set(seeds 8)
-    if(scenario MATCHES "^(bucket|cluster|leadership|reads|telemetry)/")  # a seed of a whole cluster costs as much as four others
+    if(scenario MATCHES "^(bucket|cluster|flow|leadership|reads|telemetry)/")  # a seed of a whole cluster costs as much as four others
       set(seeds 4)
     endif()
     add_test(NAME scenarios/${scenario}
@@ -149,9 +149,10 @@ add_test(NAME cluster/judge COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/te
 if(TARGET perdure AND NOT PERDURE_SANITIZE)
   set(arguments_of_separate_nodes --seconds 9 --seed 1)
   set(arguments_of_cluster --seconds 22 --seed 1)
+  set(arguments_of_service_limit --seed 1)
   set(arguments_of_log_servers --seconds 10 --seed 1)
   foreach(script separate_nodes cluster cluster_verbs moved_server one_list operator_verbs log_verbs log_servers tls
-                 access host_limits monitoring schedules scrub leaving shards overload)
+                 access host_limits monitoring schedules scrub leaving service_limit shards overload)
     add_test(NAME cluster/${script}
              COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/cluster/${script}.py
                      $<TARGET_FILE:perdure> ${arguments_of_${script}})

@@ -158,6 +158,14 @@ def mutants(run: Run) -> str:
     return f"{require_progress(finished, 'mutants')} of {len(ids)}"
 
 
+def limits(run: Run) -> str:
+    """Kill the nodes of a real cluster while a handler counts its invocations against a limit of 5."""
+    seconds = max(10, round(run.seconds_left()))
+    output = run.require("limits", sys.executable, ROOT / "tests/cluster/service_limit.py", run.build / "perdure",
+                         "--seed", run.seed, "--seconds", seconds, limit=seconds + CHAOS_HUNG_SECONDS)
+    return str(re.findall(r"\d+ kills.*", output)[0])
+
+
 def chaos(run: Run) -> str:
     """Inject faults into clusters of real processes, and check their histories with Porcupine."""
     source = ROOT / "tests/cluster/porcupine"
@@ -227,6 +235,7 @@ PARTS = [
     Part("sdks", "1m", "release", ("perdure",), sdks, packages=("maven", "openjdk-17-jdk-headless", "cargo-web")),
     Part("console", "5m", "release", ("perdure",), console, packages=("chromium",)),
     Part("mutants", "2h", "release", ("perdure-sim",), mutants),
+    Part("limits", "5m", "release", ("perdure",), limits),
     Part("chaos", "30m", "release", ("perdure",), chaos, packages=("golang-go",)),
     Part("sql", "2m", "release", ("perdure",), sql, packages=("npm",)),
     Part("package", "10m", "release", ("perdure", "perdure-sim", "example_counter"), package,
