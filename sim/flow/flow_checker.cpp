@@ -29,6 +29,11 @@ bool is_flow_decision(const wire::Command& command) {
          std::holds_alternative<wire::MarkRate>(command.body);
 }
 
+bool has_any_clock_stepped(const Universe& universe) {
+  return std::ranges::any_of(universe.hosts(),
+                             [](const auto& host) { return host->clocks().stepped(); });
+}
+
 }  // namespace
 
 const FlowChecker::Invocation* FlowChecker::find(const Id& id) const {
@@ -197,8 +202,7 @@ void FlowChecker::check_grant(const CommittedRecord& committed,
 // A leader decides between its last record of decisions and this one.
 void FlowChecker::check_rate(const CommittedRecord& committed, const FlowCounter& counter,
                              const Invocation& started, LimitHistory::Versions versions) {
-  const auto has_stepped = [](const auto& host) { return host->clocks().stepped(); };
-  if (started.has_run || std::ranges::any_of(universe_.hosts(), has_stepped)) return;
+  if (started.has_run || has_any_clock_stepped(universe_)) return;
   const auto rate = limits_.constant_rate(counter, {started.oldest_version, versions.last});
   if (!rate) return;
   Partition& partition = partitions_[committed.partition];
@@ -221,9 +225,12 @@ void FlowChecker::check_rate(const CommittedRecord& committed, const FlowCounter
 }
 
 std::string FlowChecker::leftover() const {
+  // A rate counter that was written by a clock far ahead expires as much later.
+  const tables::Kind last =
+      has_any_clock_stepped(universe_) ? tables::permit_kind : tables::rate_kind;
   for (const auto& [number, partition] : partitions_) {
     const auto row = partition.rows->lower_bound(tables::all_of(tables::waiting_kind).from);
-    if (row == partition.rows->end() || tables::kind_of(row->first) > tables::rate_kind) continue;
+    if (row == partition.rows->end() || tables::kind_of(row->first) > last) continue;
     return fmt::format("partition {} still has a flow row of kind {:x}", number.raw(),
                        std::to_underlying(tables::kind_of(row->first)));
   }
