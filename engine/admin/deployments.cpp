@@ -5,6 +5,7 @@
 
 #include "engine/admin/routes.h"
 #include "engine/admin/text.h"
+#include "engine/admin/traffic.h"
 #include "engine/admin/views.h"
 #include "engine/wire/id_text.h"
 #include "engine/wire/values.h"
@@ -88,9 +89,10 @@ struct Members {
 using FieldNames = std::initializer_list<std::string_view>;
 
 // Every field that some request about a deployment has.
-constexpr std::array<std::string_view, 11> deployment_fields = {
-    "uri",       "use_http_11", "additional_headers", "metadata", "force", "breaking", "dry_run",
-    "overwrite", "arn",         "assume_role_arn",    "auth"};
+constexpr std::array<std::string_view, 12> deployment_fields = {
+    "uri",      "use_http_11",    "additional_headers", "metadata", "force",
+    "breaking", "dry_run",        "overwrite",          "arn",      "assume_role_arn",
+    "auth",     "traffic_percent"};
 
 bool is_listed(FieldNames names, std::string_view name) {
   return std::ranges::find(names, name) != names.end();
@@ -111,25 +113,55 @@ bool asks_for_something(const json& value) {
   return !value.empty() && value != false && value != "";
 }
 
+Reply invalid_request_field(const std::string& field, const std::string& why) {
+  return refused(400, "The request field '" + field + "' is invalid. Reason: " + why);
+}
+
+bool is_given(const json& body, const char* field) {
+  return body.contains(field) && asks_for_something(body[field]);
+}
+
+// With both fields, beyond_us() refuses the `arn`.
+bool names_a_function(const json& body) { return is_given(body, "arn") && !is_given(body, "uri"); }
+
+// A misspelt field in here would send the wrong token, so nothing unknown is ignored.
+std::variant<Reply, wire::GoogleIdToken> google_token_in(const json& auth) {
+  const auto wrong = [](const std::string& why) {
+    return invalid_request_field(
+        "auth", why + R"(; expected {"GoogleIdToken": {"audience": "...", )"
+                      R"("impersonate_service_account": "..."}}, where both fields are optional)");
+  };
+  if (!auth.is_object() || auth.size() != 1 || letters_of(auth.begin().key()) != "googleidtoken" ||
+      !auth.front().is_object()) {
+    return wrong("this kind of authentication is unknown");
+  }
+  wire::GoogleIdToken token;
+  for (const auto& [field, value] : auth.front().items()) {
+    if (value.is_null() || value == "") continue;
+    const std::string name = letters_of(field);
+    if (name != "audience" && name != "impersonateserviceaccount") {
+      return wrong("'" + field + "' is not supported");
+    }
+    if (!value.is_string()) return wrong("'" + field + "' must be a string");
+    (name == "audience" ? token.audience : token.impersonate_service_account) =
+        value.get<std::string>();
+  }
+  return token;
+}
+
 // Refuses a field that has a meaning elsewhere, or in another spelling, and would be ignored here.
 // Fields that we do not know at all may come from a newer client: see note_unknown_fields().
 MaybeReply beyond_us(const Members& members, FieldNames taken) {
-  const auto refuse = [](const std::string& field, const std::string& why) {
-    return refused(400, "The request field '" + field + "' is invalid. Reason: " + why);
-  };
-  const std::string unsupported = " are not supported by this server";
-  if (!members.has("uri") && members.has("arn"))
-    return refuse("arn", "Lambda deployments" + unsupported);
-  if (members.has("auth")) return refuse("auth", "Google identity tokens" + unsupported);
   for (const auto& [field, value] : members.object.items()) {
     if (is_listed(taken, field) || !asks_for_something(value)) continue;
     const auto* const meant = std::ranges::find(deployment_fields, letters_of(field), letters_of);
     if (meant == deployment_fields.end()) continue;
-    if (meant->ends_with("arn")) return refuse(field, "Lambda deployments" + unsupported);
-    if (is_listed(taken, *meant)) return refuse(field, "write it as '" + std::string(*meant) + "'");
+    if (is_listed(taken, *meant)) {
+      return invalid_request_field(field, "write it as '" + std::string(*meant) + "'");
+    }
     std::string list;
     for (const std::string_view name : taken) list.append(list.empty() ? "" : ", ").append(name);
-    return refuse(field, "this request does not apply it; it takes " + list);
+    return invalid_request_field(field, "this request does not apply it; it takes " + list);
   }
   return std::nullopt;
 }
@@ -156,6 +188,13 @@ std::string unapplied_fields(const Registration& wanted, const wire::Deployment&
     names += " 'additional_headers'";
   if (differ(wanted.metadata, existing.metadata)) names += " 'metadata'";
   if (wanted.use_http_11 && existing.http != wire::UsedHttp::http1) names += " 'use_http_11'";
+  const std::string& role = wanted.cloud.assume_role_arn;
+  if (!role.empty() && role != existing.cloud.assume_role_arn) names += " 'assume_role_arn'";
+  if (std::optional<wire::GoogleIdToken> token = wanted.cloud.google) {
+    const std::optional<wire::GoogleIdToken>& stored = existing.cloud.google;
+    if (stored && token->audience.empty()) token->audience = stored->audience;
+    if (token != stored) names += " 'auth'";
+  }
   return names;
 }
 
@@ -183,15 +222,28 @@ Reply described(const wire::Schema& schema, wire::DeploymentId id, const Options
   return json_reply(200, view);
 }
 
-// An update cannot change the metadata, but a client may send back what it has read.
-void drop_unchanged_metadata(Call& call, wire::DeploymentId id, json& body) {
-  if (!body.contains("metadata")) return;
+// An update cannot change `metadata` or `auth`, but a client may send back what it has read.
+void drop_unchanged_fields(Call& call, wire::DeploymentId id, json& body) {
+  if (!body.contains("metadata") && !body.contains("auth")) return;
   const auto schema = call.needs.registry.current();
   const wire::Deployment* stored = schema ? schema->find_deployment(id) : nullptr;
   if (stored == nullptr) return;
   json labels = json::object();
   for (const wire::KeyValue& label : stored->metadata) labels[label.key] = label.value;
   if (body["metadata"] == labels) body.erase("metadata");
+  const auto sent = google_token_in(body["auth"]);
+  const auto* const token = std::get_if<wire::GoogleIdToken>(&sent);
+  if (token != nullptr && *token == stored->cloud.google) body.erase("auth");
+}
+
+DeploymentUpdate update_in(Members& members) {
+  const bool is_lambda = names_a_function(members.object);
+  return {.uri = is_lambda ? std::nullopt : members.text("uri"),
+          .use_http_11 = members.flag("use_http_11"),
+          .additional_headers = members.headers("additional_headers"),
+          .dry_run = members.flag("dry_run").value_or(false),
+          .arn = is_lambda ? members.text("arn") : std::nullopt,
+          .assume_role_arn = members.text("assume_role_arn")};
 }
 
 }  // namespace
@@ -214,22 +266,39 @@ MaybeReply create_deployment(Call& call) {
   const json& body = std::get<json>(parsed);
   if (!body.is_object()) return wrong_shape(std::string(not_a_registration));
   Members members{body};
-  const FieldNames taken = {"uri",      "use_http_11", "additional_headers", "metadata", "force",
-                            "breaking", "dry_run"};
+  const bool is_lambda = names_a_function(body);
+  const FieldNames of_http = {"uri",   "use_http_11", "auth",    "additional_headers", "metadata",
+                              "force", "breaking",    "dry_run", "traffic_percent"};
+  const FieldNames of_lambda = {"arn",      "assume_role_arn", "additional_headers",
+                                "metadata", "force",           "breaking",
+                                "dry_run",  "traffic_percent"};
+  const FieldNames taken = is_lambda ? of_lambda : of_http;
   if (MaybeReply refusal = beyond_us(members, taken)) return refusal;
 
   const bool is_old = call.api_version == oldest_version;
   const bool force = members.flag("force").value_or(is_old);
   Registration wanted{
-      .uri = members.text("uri").value_or(""),
+      .uri = members.text(is_lambda ? "arn" : "uri").value_or(""),
       .use_http_11 = members.flag("use_http_11").value_or(false),
       .additional_headers =
           members.headers("additional_headers").value_or(std::vector<wire::KeyValue>{}),
       .metadata = members.texts("metadata").value_or(std::vector<wire::KeyValue>{}),
       .force = force,
       .breaking = members.flag("breaking").value_or(false),
-      .dry_run = members.flag("dry_run").value_or(false)};
+      .dry_run = members.flag("dry_run").value_or(false),
+      .is_lambda = is_lambda,
+      .cloud = {.assume_role_arn = members.text("assume_role_arn").value_or("")}};
   if (members.wrong || wanted.uri.empty()) return wrong_shape(std::string(not_a_registration));
+  if (!is_lambda && members.has("auth")) {
+    const auto token = google_token_in(body["auth"]);
+    if (const auto* instead = std::get_if<Reply>(&token)) return *instead;
+    wanted.cloud.google = std::get<wire::GoogleIdToken>(token);
+  }
+  if (members.has("traffic_percent")) {
+    const auto share = share_in(body["traffic_percent"]);
+    if (!share) return refused(share.error());
+    wanted.traffic_share = *share;
+  }
 
   const auto registered = call.needs.registry.add(wanted);
   if (!registered) return refused(registered.error());
@@ -239,9 +308,11 @@ MaybeReply create_deployment(Call& call) {
   }
   ordered_json view = view_of<ordered_json>(*registered, call.options.handler_defaults);
   const wire::Deployment& stored = *registered->schema.find_deployment(registered->deployment);
-  const std::string unapplied = unapplied_fields(wanted, stored);
+  std::string unapplied = unapplied_fields(wanted, stored);
+  if (wanted.traffic_share && !registered->created && !force) unapplied += " 'traffic_percent'";
   if (!unapplied.empty()) {
-    view["info"].push_back({{"message", "This URI is already registered. Not applied:" + unapplied +
+    view["info"].push_back({{"message", std::string(is_lambda ? "This ARN" : "This URI") +
+                                            " is already registered. Not applied:" + unapplied +
                                             ". Set 'force' to overwrite the deployment."}});
   }
   note_unknown_fields(members, taken, view);
@@ -267,15 +338,17 @@ MaybeReply update_deployment(Call& call) {
   if (const auto* instead = std::get_if<Reply>(&parsed)) return *instead;
   json body = std::get<json>(parsed);
   if (!body.is_object()) return wrong_shape("expected an object");
-  drop_unchanged_metadata(call, std::get<wire::DeploymentId>(id), body);
+  drop_unchanged_fields(call, std::get<wire::DeploymentId>(id), body);
   Members members{body};
-  const FieldNames taken = {"uri", "use_http_11", "additional_headers", "overwrite", "dry_run"};
+  const FieldNames taken = {names_a_function(body) ? "arn" : "uri",
+                            "use_http_11",
+                            "assume_role_arn",
+                            "additional_headers",
+                            "overwrite",
+                            "dry_run"};
   if (MaybeReply refusal = beyond_us(members, taken)) return refusal;
-  DeploymentUpdate wanted{.uri = members.text("uri"),
-                          .use_http_11 = members.flag("use_http_11"),
-                          .additional_headers = members.headers("additional_headers"),
-                          .overwrite = members.flag("overwrite").value_or(false),
-                          .dry_run = members.flag("dry_run").value_or(false)};
+  DeploymentUpdate wanted = update_in(members);
+  wanted.overwrite = members.flag("overwrite").value_or(false);
   if (members.wrong) return wrong_shape("a field of UpdateDeploymentRequest has the wrong type");
   const auto updated =
       call.needs.registry.update(std::get<wire::DeploymentId>(id), std::move(wanted));
@@ -291,18 +364,21 @@ MaybeReply replace_deployment(Call& call) {
   if (const auto* instead = std::get_if<Reply>(&parsed)) return *instead;
   json body = std::get<json>(parsed);
   if (!body.is_object()) return wrong_shape(std::string(not_a_registration));
-  drop_unchanged_metadata(call, std::get<wire::DeploymentId>(id), body);
+  drop_unchanged_fields(call, std::get<wire::DeploymentId>(id), body);
   Members members{body};
   // A replacement always overwrites, which is what `force` and `overwrite` ask for.
-  const FieldNames taken = {"uri",     "use_http_11", "additional_headers",
-                            "dry_run", "force",       "overwrite"};
+  const FieldNames taken = {names_a_function(body) ? "arn" : "uri",
+                            "use_http_11",
+                            "assume_role_arn",
+                            "additional_headers",
+                            "dry_run",
+                            "force",
+                            "overwrite"};
   if (MaybeReply refusal = beyond_us(members, taken)) return refusal;
-  DeploymentUpdate wanted{.uri = members.text("uri"),
-                          .use_http_11 = members.flag("use_http_11"),
-                          .additional_headers = members.headers("additional_headers"),
-                          .overwrite = true,
-                          .dry_run = members.flag("dry_run").value_or(false)};
-  if (members.wrong || !wanted.uri) return wrong_shape(std::string(not_a_registration));
+  DeploymentUpdate wanted = update_in(members);
+  wanted.overwrite = true;
+  if (members.wrong || (!wanted.uri && !wanted.arn))
+    return wrong_shape(std::string(not_a_registration));
   const auto updated =
       call.needs.registry.update(std::get<wire::DeploymentId>(id), std::move(wanted));
   if (!updated) return refused(updated.error());

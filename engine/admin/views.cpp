@@ -168,11 +168,25 @@ ordered_json view_of(const wire::Deployment& deployment, Services services,
                      const wire::EffectiveOptions& defaults) {
   const bool bidi = deployment.mode == wire::ProtocolMode::bidi_stream;
   ordered_json out;
-  out["type"] = "http";
+  const bool is_lambda = wire::is_lambda(deployment.uri);
+  const wire::CloudAccess& cloud = deployment.cloud;
+  out["type"] = is_lambda ? "lambda" : "http";
   out["id"] = deployment.id.text();
-  out["uri"] = shown_uri(deployment.uri);
-  out["protocol_type"] = bidi ? "BidiStream" : "RequestResponse";
-  out["http_version"] = deployment.http == wire::UsedHttp::http1 ? "HTTP/1.1" : "HTTP/2.0";
+  if (is_lambda) {
+    out["arn"] = deployment.uri;
+    if (!cloud.assume_role_arn.empty()) out["assume_role_arn"] = cloud.assume_role_arn;
+    if (cloud.zstd) out["compression"] = "Zstd";
+  } else {
+    out["uri"] = shown_uri(deployment.uri);
+    out["protocol_type"] = bidi ? "BidiStream" : "RequestResponse";
+    out["http_version"] = deployment.http == wire::UsedHttp::http1 ? "HTTP/1.1" : "HTTP/2.0";
+  }
+  if (cloud.google) {
+    ordered_json& token = out["auth"]["GoogleIdToken"];
+    const std::string& account = cloud.google->impersonate_service_account;
+    if (!account.empty()) token["impersonate_service_account"] = account;
+    token["audience"] = cloud.google->audience;
+  }
   if (!deployment.additional_headers.empty()) {
     out["additional_headers"] = labels(deployment.additional_headers);
   }

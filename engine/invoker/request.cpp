@@ -11,6 +11,7 @@ namespace {
 
 // A head that a stranger set must not be kept in full.
 constexpr std::size_t shown_bytes_max = 200;
+constexpr std::size_t cloud_error_bytes_max = 500;
 
 // "Wed, 21 Oct 2015 07:28:00 GMT" as HTTP has it, or " +0000" as mail has it.
 std::optional<WallTime> parse_http_date(std::string_view text) {
@@ -37,8 +38,10 @@ std::optional<WallTime> parse_http_date(std::string_view text) {
 std::string shown(std::string_view text) { return std::string(text.substr(0, shown_bytes_max)); }
 
 AttemptFailure status_failure(const io::Response& response, WallTime now) {
-  const std::string what =
-      "the deployment responded with HTTP status " + std::to_string(response.status);
+  const std::string* const reason = io::find_header(response.headers, io::cloud_error_header);
+  const std::string what = reason != nullptr ? reason->substr(0, cloud_error_bytes_max)
+                                             : "the deployment responded with HTTP status " +
+                                                   std::to_string(response.status);
   switch (response.status) {
     case 502:
     case 504: return failure("RT0010", what);
@@ -60,6 +63,17 @@ AttemptFailure status_failure(const io::Response& response, WallTime now) {
     }
     default: return failure("RT0012", what);
   }
+}
+
+std::optional<io::CloudTarget> cloud_target_of(const wire::Deployment& deployment) {
+  const wire::CloudAccess& cloud = deployment.cloud;
+  if (wire::is_lambda(deployment.uri)) {
+    return io::CloudTarget{.identity = cloud.assume_role_arn, .zstd = cloud.zstd};
+  }
+  if (!cloud.google) return std::nullopt;
+  return io::CloudTarget{.kind = io::CloudTarget::Kind::google_id_token,
+                         .identity = cloud.google->impersonate_service_account,
+                         .audience = cloud.google->audience};
 }
 
 }  // namespace
@@ -93,6 +107,7 @@ std::string url_encode(std::string_view text) {
 }
 
 Result<Address> parse_address(std::string_view uri) {
+  if (wire::is_lambda(uri)) return Address{.scheme = {}, .authority = uri, .path = {}};
   const std::size_t colon = uri.find("://");
   if (colon == std::string_view::npos) return fail(Code::invalid, "address has no scheme");
   const std::size_t question = std::min(uri.find('?', colon), uri.size());
@@ -142,7 +157,8 @@ Result<OutgoingRequest> request_for(const RequestPlan& plan) {
       .target = {.scheme = std::string(address.scheme),
                  .authority = std::string(address.authority),
                  .version = http1 ? io::HttpVersion::http1 : io::HttpVersion::http2,
-                 .deployment = std::string(address.path).append(address.query)},
+                 .deployment = std::string(address.path).append(address.query),
+                 .cloud = cloud_target_of(plan.deployment)},
       .request = {.method = "POST",
                   .target = std::move(path),
                   .authority = std::string(host),

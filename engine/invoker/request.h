@@ -43,7 +43,7 @@ std::string content_type_of(std::uint32_t version);  // application/vnd.restate.
 // Nothing: it is a conversation.  `now` resolves a Retry-After that is a date.
 std::optional<AttemptFailure> judge(const io::Response&, std::uint32_t version, WallTime now);
 
-// "http://host:port/a/b/" in its parts.  Error: invalid.
+// "http://host:port/a/b/" in its parts. An ARN becomes the authority. Error: invalid.
 struct Address {
   std::string_view scheme, authority, path;  // path: "" or "/a/b", no slash at its end
   std::string_view query = {};               // "" or "?a=b"

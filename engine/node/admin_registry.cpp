@@ -19,10 +19,14 @@ admin::OrRefused<admin::Registered> AdminRegistry::add(admin::Registration asked
   registry::OrSchemaError<registry::Changed> changed = registry_.add(
       {.address = {.uri = std::move(asked.uri),
                    .http = asked.use_http_11 ? wire::UsedHttp::http1 : wire::UsedHttp::http2,
-                   .additional_headers = std::move(asked.additional_headers)},
+                   .additional_headers = std::move(asked.additional_headers),
+                   .cloud = std::move(asked.cloud)},
        .metadata = std::move(asked.metadata),
-       .options = {.force = asked.force, .breaking = asked.breaking},
-       .dry_run = dry_run});
+       .options = {.force = asked.force,
+                   .breaking = asked.breaking,
+                   .traffic_share = asked.traffic_share},
+       .dry_run = dry_run,
+       .is_lambda = asked.is_lambda});
   if (!changed) return std::unexpected(std::move(changed.error()));
   if (!dry_run) spread(changed->schema.version);
   return admin::Registered{.schema = std::move(changed->schema),
@@ -38,7 +42,9 @@ admin::OrRefused<wire::Schema> AdminRegistry::update(wire::DeploymentId id,
                             .additional_headers = std::move(asked.additional_headers),
                             .use_http_11 = asked.use_http_11,
                             .overwrite = asked.overwrite,
-                            .dry_run = dry_run});
+                            .dry_run = dry_run,
+                            .arn = std::move(asked.arn),
+                            .assume_role_arn = std::move(asked.assume_role_arn)});
   if (!changed) return std::unexpected(std::move(changed.error()));
   if (!dry_run) spread(changed->version);
   return std::move(*changed);

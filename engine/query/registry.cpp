@@ -28,8 +28,9 @@ const std::vector<D>& deployments(const wire::Schema& schema) { return schema.de
 constexpr std::array deployment_cells = {
     Cell<D>{{"id", Type::text, "Deployment ID, starting with `dp_1`."},
             [](const D& d) -> Value { return d.id.text(); }},
-    Cell<D>{{"ty", Type::text, "Always `http`."}, [](const D&) -> Value { return "http"; }},
-    Cell<D>{{"endpoint", Type::text, "URI of the deployment."},
+    Cell<D>{{"ty", Type::text, "`http` or `lambda`."},
+            [](const D& d) -> Value { return wire::is_lambda(d.uri) ? "lambda" : "http"; }},
+    Cell<D>{{"endpoint", Type::text, "URI of the deployment, or ARN of its Lambda function."},
             [](const D& d) -> Value { return d.uri; }},
     Cell<D>{{"created_at", Type::time, "Time of creation."},
             [](const D& d) { return time_or_null(d.created_at); }},

@@ -41,6 +41,7 @@ struct Parts {
   std::string scheme, authority, path, query;
 };
 Parts parts_of(const std::string& uri) {
+  if (wire::is_lambda(uri)) return {.authority = uri, .path = "/"};
   const std::size_t colon = uri.find("://");
   CHECK(colon != std::string::npos);  // normalised
   const std::size_t slash = uri.find('/', colon + 3);
@@ -50,6 +51,16 @@ Parts parts_of(const std::string& uri) {
           .authority = uri.substr(colon + 3, slash - colon - 3),
           .path = uri.substr(slash, question - slash),
           .query = uri.substr(question)};
+}
+
+// Compression is not negotiated yet.
+std::optional<io::CloudTarget> cloud_target_of(const Address& address) {
+  const wire::CloudAccess& cloud = address.cloud;
+  if (wire::is_lambda(address.uri)) return io::CloudTarget{.identity = cloud.assume_role_arn};
+  if (!cloud.google) return std::nullopt;
+  return io::CloudTarget{.kind = io::CloudTarget::Kind::google_id_token,
+                         .identity = cloud.google->impersonate_service_account,
+                         .audience = cloud.google->audience};
 }
 
 }  // namespace
@@ -89,7 +100,7 @@ std::string Discovery::why_unreachable(const Address& address, const Error& erro
     return start + "no response within " + wire::duration_text(limit) + " (--discovery-timeout)";
   }
   const bool may_be_older = address.http == wire::UsedHttp::http2 && error.code == Code::failed &&
-                            address.uri.starts_with("http:");
+                            address.uri.starts_with("http:") && !address.cloud.google;
   return start + error.detail +
          (may_be_older ? " (if the deployment supports only HTTP/1.1, register it with use_http_11)"
                        : "");
@@ -126,7 +137,8 @@ Result<Discovery::Answer> Discovery::ask(const Address& address, Instant deadlin
                               .version = address.http == wire::UsedHttp::http1
                                              ? io::HttpVersion::http1
                                              : io::HttpVersion::http2,
-                              .deployment = parts.path + parts.query};
+                              .deployment = parts.path + parts.query,
+                              .cloud = cloud_target_of(address)};
   TRY(call, http_.call(target, std::move(request), deadline));
   call->finish();
   TRY(head, call->response(deadline));
@@ -145,6 +157,9 @@ Result<Discovery::Answer> Discovery::ask(const Address& address, Instant deadlin
 OrSchemaError<Declared> Discovery::understand(const Address& address, const Answer& answer) const {
   const int status = answer.head.status;
   if (status < 200 || status > 299) {
+    if (const std::string* reason = io::find_header(answer.head.headers, io::cloud_error_header)) {
+      return refuse(500, "META0003", "error when calling '" + address.uri + "': " + *reason);
+    }
     constexpr std::size_t enough = 512;  // of a body, for a person
     std::string why = "got status code '" + std::to_string(status) + "'. ";
     if (status == 404) {
@@ -175,11 +190,20 @@ OrSchemaError<Declared> Discovery::understand(const Address& address, const Answ
                       "' uses only versions that this runtime does not support. Please upgrade the "
                       "SDK and try registering again.");
   }
+  const bool is_lambda = wire::is_lambda(address.uri);
+  if (is_lambda && manifest->mode == wire::ProtocolMode::bidi_stream) {
+    return refuse(500, "META0015",
+                  "the function asks for a bidirectional stream, which Lambda does not offer; use "
+                  "the Lambda handler of its SDK");
+  }
+  wire::CloudAccess cloud = address.cloud;
+  cloud.zstd = is_lambda && manifest->lambda_zstd;
   return Declared{.uri = address.uri,
                   .manifest = std::move(*manifest),
                   .http = address.http,
                   .sdk_version = sdk ? *sdk : std::string(),
-                  .additional_headers = address.additional_headers};
+                  .additional_headers = address.additional_headers,
+                  .cloud = std::move(cloud)};
 }
 
 }  // namespace perdure::registry

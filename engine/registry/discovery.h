@@ -6,7 +6,7 @@
 // that the server does not offer HTTP/2.
 //
 // In    uri as normalised_uri() makes it, and how to speak to it
-// Out   registry::Declared, or why not (META0003 no answer, META0012, META0013)
+// Out   registry::Declared, or why not (META0003 no answer, META0012, META0013, META0015)
 #pragma once
 
 #include <string>
@@ -29,9 +29,10 @@ struct DiscoveryOptions {
 };
 
 struct Address {
-  std::string uri;
+  std::string uri;  // or the ARN of a Lambda function
   wire::UsedHttp http = wire::UsedHttp::http2;
   std::vector<wire::KeyValue> additional_headers;
+  wire::CloudAccess cloud = {};
 };
 
 class Discovery {

@@ -374,6 +374,7 @@ Manifest endpoint(const json& value) {
   manifest.max_protocol_version = protocol_version(object, "maxProtocolVersion");
   if (const json* compression = object.take("lambdaCompression")) {
     object.choice("lambdaCompression", *compression, {"zstd"});
+    manifest.lambda_zstd = true;
   }
   const json& services = object.need("services");
   if (!services.is_array()) wrong("services", "expected an array");

@@ -21,6 +21,7 @@ struct Manifest {
   wire::ProtocolMode mode = wire::ProtocolMode::bidi_stream;
   std::uint32_t min_protocol_version = 0, max_protocol_version = 0;
   std::vector<wire::Service> services;  // without revision and deployment
+  bool lambda_zstd = false;
 };
 
 OrSchemaError<Manifest> manifest_from_json(std::string_view json);

@@ -1,5 +1,6 @@
 #include "engine/registry/registry.h"
 
+#include "engine/registry/cloud_address.h"
 #include "engine/registry/support.h"
 #include "engine/wire/features.h"
 
@@ -23,6 +24,42 @@ Result<wire::Schema> schema_of(const metadata::Versioned& object) {
   return std::move(schema);
 }
 
+OrSchemaError<std::string> normalised_address(const std::string& address, bool is_lambda) {
+  if (!is_lambda) return normalised_uri(address);
+  const Result<std::string> region = wire::region_of_function(address);
+  if (region) return address;
+  return refuse(400, "",
+                "The request field 'arn' is invalid. Reason: " + region.error().detail + ".");
+}
+
+// `wanted.uri` is normalised, and stands for an ARN too.
+OrSchemaError<Address> address_after(const wire::Deployment& known,
+                                     const DeploymentUpdate& wanted) {
+  using enum wire::UsedHttp;
+  const wire::UsedHttp as_before = wanted.uri ? http2 : known.http;  // of another place: unknown
+  Address address{
+      .uri = wanted.uri.value_or(known.uri),
+      .http = wanted.use_http_11 ? (*wanted.use_http_11 ? http1 : http2) : as_before,
+      .additional_headers = wanted.additional_headers.value_or(known.additional_headers)};
+  if (wire::is_lambda(address.uri)) {
+    if (wanted.use_http_11.value_or(false)) {
+      return refuse(400, "", "'use_http_11' does not apply to a Lambda deployment");
+    }
+    address.cloud.assume_role_arn =
+        wanted.assume_role_arn.value_or(wanted.uri ? "" : known.cloud.assume_role_arn);
+    return address;
+  }
+  if (!wanted.assume_role_arn.value_or("").empty()) {
+    return refuse(400, "", "'assume_role_arn' does not apply to an HTTP deployment; give an 'arn'");
+  }
+  address.cloud.google = known.cloud.google;
+  // The new host must not receive tokens that the old one accepts.
+  if (address.cloud.google && address.cloud.google->audience == origin_of(known.uri)) {
+    address.cloud.google->audience.clear();
+  }
+  return address;
+}
+
 }  // namespace
 
 OrSchemaError<wire::Schema> Registry::current() {
@@ -38,9 +75,16 @@ Result<wire::Schema> Registry::wait_newer(std::uint64_t version, Instant deadlin
   return schema_of(object);
 }
 
-OrSchemaError<Declared> Registry::discover(const Address& address) {
+OrSchemaError<Declared> Registry::discover(Address address) {
   if (auto sendable = check_additional_headers(address.additional_headers); !sendable) {
     return std::unexpected(sendable.error());
+  }
+  if (auto valid = complete_cloud_access(address); !valid) return std::unexpected(valid.error());
+  const bool is_serverless = wire::is_lambda(address.uri) || address.cloud.google;
+  if (is_serverless && !wait_for_features(wire::release_6)) {
+    return refuse(409, "",
+                  "a serverless deployment needs feature level 6; upgrade every node, then "
+                  "register again");
   }
   OrSchemaError<Declared> declared = needs_.discovery.discover(address);
   if (!declared) return declared;
@@ -93,7 +137,7 @@ OrSchemaError<wire::Schema> Registry::change(Decide decide) {
 }
 
 OrSchemaError<Changed> Registry::add(Registration wanted) {
-  auto uri = normalised_uri(wanted.address.uri);
+  auto uri = normalised_address(wanted.address.uri, wanted.is_lambda);
   if (!uri) return std::unexpected(uri.error());
   wanted.address.uri = *uri;
 
@@ -102,6 +146,11 @@ OrSchemaError<Changed> Registry::add(Registration wanted) {
   const wire::Deployment* known = find_by_uri(*before, *uri);
   if (known && !wanted.options.force) {
     return Changed{.schema = *before, .deployment = known->id, .created = false};
+  }
+  if (wanted.options.traffic_share && !wait_for_features(wire::release_6)) {
+    return refuse(
+        409, "",
+        "'traffic_percent' needs feature level 6; upgrade every node, then register again");
   }
   auto declared = discover(wanted.address);
   if (!declared) return std::unexpected(declared.error());
@@ -122,8 +171,9 @@ OrSchemaError<Changed> Registry::add(Registration wanted) {
 }
 
 OrSchemaError<wire::Schema> Registry::update(wire::DeploymentId id, DeploymentUpdate wanted) {
+  if (wanted.arn) wanted.uri = wanted.arn;
   if (wanted.uri) {
-    auto uri = normalised_uri(*wanted.uri);
+    auto uri = normalised_address(*wanted.uri, wanted.arn.has_value());
     if (!uri) return std::unexpected(uri.error());
     wanted.uri = std::move(*uri);
   }
@@ -133,13 +183,9 @@ OrSchemaError<wire::Schema> Registry::update(wire::DeploymentId id, DeploymentUp
   if (!known) {
     return refuse(404, "", "The requested deployment '" + id.text() + "' does not exist");
   }
-  using enum wire::UsedHttp;
-  const wire::UsedHttp as_before = wanted.uri ? http2 : known->http;  // of another place: unknown
-  const Address address{
-      .uri = wanted.uri.value_or(known->uri),
-      .http = wanted.use_http_11 ? (*wanted.use_http_11 ? http1 : http2) : as_before,
-      .additional_headers = wanted.additional_headers.value_or(known->additional_headers)};
-  auto declared = discover(address);
+  const auto address = address_after(*known, wanted);
+  if (!address) return std::unexpected(address.error());
+  auto declared = discover(*address);
   if (!declared) return std::unexpected(declared.error());
   const DeploymentPatch patch{.declared = std::move(*declared), .overwrite = wanted.overwrite};
   wire::Schema after;
@@ -169,6 +215,11 @@ OrSchemaError<wire::Schema> Registry::remove_all(const std::vector<wire::Deploym
 }
 
 OrSchemaError<wire::Schema> Registry::modify(std::string_view service, const ServicePatch& patch) {
+  if (patch.state_ttl && !wait_for_features(wire::release_6)) {
+    return refuse(
+        409, "",
+        "a time to live for state needs feature level 6; upgrade every node, then try again");
+  }
   return change([&](const wire::Schema& schema) { return modify_service(schema, service, patch); });
 }
 

@@ -29,6 +29,7 @@ struct Registration {
   std::vector<wire::KeyValue> metadata;
   RegisterOptions options;
   bool dry_run = false;
+  bool is_lambda = false;  // `address.uri` was given as an ARN
 };
 
 struct DeploymentUpdate {  // absent: as it is; it is discovered anew in any case
@@ -37,6 +38,8 @@ struct DeploymentUpdate {  // absent: as it is; it is discovered anew in any cas
   std::optional<bool> use_http_11;
   bool overwrite = false;  // what it serves now replaces what it served
   bool dry_run = false;
+  std::optional<std::string> arn = {};              // in place of `uri`
+  std::optional<std::string> assume_role_arn = {};  // absent with a new `arn`, or empty: none
 };
 
 class Registry {
@@ -71,7 +74,7 @@ class Registry {
   enum class Written { done, somebody_was_faster };
 
   // Discovers the deployment, and checks that the cluster supports all that it declares.
-  OrSchemaError<Declared> discover(const Address&);
+  OrSchemaError<Declared> discover(Address);
   bool wait_for_features(std::uint32_t level);
   OrSchemaError<Written> write(const wire::Schema&);
   // Decides and writes until it is written or refused.
