@@ -9,6 +9,7 @@ import { test, type TestContext } from "node:test";
 import { zstdCompressSync } from "node:zlib";
 import * as restate from "@restatedev/restate-sdk";
 import { createEndpointHandler as lambdaHandler } from "@restatedev/restate-sdk/lambda";
+import { cloudFacts, cloudFields, EMPTY_CLOUD_FORM } from "../../ui/src/model/serverless.ts";
 import { ACCOUNT, arnOf, Cloud, type Event, lambdaError, type Reply, ROLE } from "./cloud.ts";
 import { World } from "./harness.ts";
 
@@ -222,4 +223,14 @@ test("a token is replaced when refused, and goes only to its deployment", async 
   await refuses({ uri: "http://notes.invalid", auth }, 400, /only over https/);
   await refuses({ uri: first.uri, auth, additional_headers: { "X-Serverless-Authorization": "a" } }, 400, /carries the token/);
   await refuses({ uri: first.uri, auth: { GoogleIdToken: { workload_identity_provider: "p" } } }, 400, /not supported/);
+});
+
+test("the console shows what its form has registered", async (t) => {
+  const { world, cloud, register } = await start(t);
+  const shown = async (fields: object) =>
+    Object.values(cloudFacts((await world.adminCall("GET", await register(fields))).body)).filter(Boolean);
+  const form = { ...EMPTY_CLOUD_FORM, role: ROLE, google: true, account: ACCOUNT };
+  assert.deepEqual(await shown(cloudFields(` ${arn} `, form)), [ROLE, "Zstd"]);
+  const { uri } = await cloudRun(t, cloud);
+  assert.deepEqual(await shown({ uri, ...cloudFields(uri, form) }), [uri, ACCOUNT]);
 });
