@@ -16,6 +16,7 @@ tests(tests/engine/invoker   ON engine/invoker host)
 tests(tests/engine/ingress   ON engine/ingress host)
 tests(tests/engine/rpc       ON engine/rpc host sim)
 tests(tests/engine/s3        ON engine/s3 engine/http host)
+tests(tests/engine/serverless ON engine/serverless host)
 tests(tests/engine/membership ON engine/membership host sim)
 tests(tests/engine/reshard   ON engine/reshard host)
 tests(tests/engine/metadata  ON engine/metadata host)
@@ -108,7 +109,7 @@ if(TARGET perdure-sim)
   foreach(scenario ${scenarios})
     string(REGEX REPLACE "\\.txtpb$" "" scenario ${scenario})
     set(seeds 8)
-    if(scenario MATCHES "^(bucket|cluster|flow|leadership|reads|telemetry)/")  # a seed of a whole cluster costs as much as four others
+    if(scenario MATCHES "^(bucket|cluster|flow|leadership|reads|serverless|telemetry)/")  # a seed of a whole cluster costs as much as four others
       set(seeds 4)
     endif()
     add_test(NAME scenarios/${scenario}
@@ -133,7 +134,7 @@ if(TARGET perdure AND NOT PERDURE_SANITIZE)
     set_tests_properties(e2e/sdk_${language} PROPERTIES ${real_processes} COST 900 TIMEOUT 900)
   endforeach()
   foreach(suite features crash follower_reads https management query refusals secured signed snapshots traces upgrade
-                connections history proxy registration jobs schedules failing_deployments)
+                connections history proxy registration jobs schedules serverless failing_deployments)
     add_test(NAME e2e/${suite}
              COMMAND ${CMAKE_SOURCE_DIR}/tests/e2e/run $<TARGET_FILE:perdure> ${suite}.test.ts)
     # The last of them: their packages may still be on the way.

@@ -1,5 +1,6 @@
 // Services and deployments.
 import { urlPath } from "../model/quote.ts";
+import type { CloudAccess } from "../model/serverless.ts";
 import { request, requestJson } from "./http.ts";
 import { useLive } from "./live.ts";
 
@@ -42,17 +43,18 @@ export interface Service extends ServiceSettings {
 
 export const SERVICE_TYPES = { Service: "Service", VirtualObject: "Virtual object", Workflow: "Workflow" } as const;
 
-export interface Deployment {
+export interface Deployment extends CloudAccess {
   id: string;
+  /** For a Lambda function, useDeployments() puts its ARN here. */
   uri: string;
-  http_version: string;
+  http_version?: string;
   created_at: string;
   sdk_version?: string;
   services: { name: string; revision: number }[];
 }
 
-export interface Registration {
-  uri: string;
+export interface Registration extends CloudAccess {
+  uri?: string;
   use_http_11: boolean;
   force: boolean;
   breaking: boolean;
@@ -82,7 +84,9 @@ export const useDeployments = () =>
     ["deployments"],
     async (signal) => {
       const { deployments } = await requestJson<{ deployments: Deployment[] }>("GET", "/deployments", { signal });
-      return deployments.sort((a, b) => b.created_at.localeCompare(a.created_at));
+      return deployments
+        .map((deployment) => ({ ...deployment, uri: deployment.arn ?? deployment.uri }))
+        .sort((a, b) => b.created_at.localeCompare(a.created_at));
     },
     { every: 5000 },
   );

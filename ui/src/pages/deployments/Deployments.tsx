@@ -10,6 +10,7 @@ import { Copyable, Tag, When } from "../../components/values.tsx";
 import { clip, formatCount, plural } from "../../model/format.ts";
 import { ALL_STATUSES, isCompleted } from "../../model/invocation.ts";
 import { links } from "../../model/links.ts";
+import { cloudFacts } from "../../model/serverless.ts";
 import { RegisterButton } from "./RegisterDialog.tsx";
 import { percentOf, TrafficButtons } from "./TrafficButtons.tsx";
 
@@ -89,7 +90,8 @@ function DeploymentCard({ deployment, usage, all }: { deployment: Deployment; us
       )),
     Services: <div className="row tight">{services}</div>,
     Id: <Copyable text={deployment.id} label="Copy the id" />,
-    Protocol: [deployment.http_version, deployment.sdk_version].filter(Boolean).join(" · "),
+    Protocol: [deployment.http_version ?? "AWS Lambda", deployment.sdk_version].filter(Boolean).join(" · "),
+    ...cloudFacts(deployment),
   };
   return (
     <Card

@@ -10,6 +10,8 @@ import { Notice, Problem } from "../../components/layout.tsx";
 import { Tag } from "../../components/values.tsx";
 import { clip, plural } from "../../model/format.ts";
 import { deploymentUri, parseHeaders } from "../../model/registration.ts";
+import { cloudFields, EMPTY_CLOUD_FORM, isArn } from "../../model/serverless.ts";
+import { CloudOptions } from "./CloudOptions.tsx";
 
 const OPTIONS = [
   ["use_http_11", "Use HTTP/1.1", "For an endpoint that does not speak HTTP/2."],
@@ -40,11 +42,20 @@ function Discovered({ found }: { found: Registered }) {
 
 function RegisterDialog({ onClose }: { onClose: () => void }) {
   const navigate = useNavigate();
-  const [form, setForm] = useState({ uri: "", headers: "", percent: "", use_http_11: false, force: false, breaking: false });
+  const [form, setForm] = useState({
+    uri: "",
+    headers: "",
+    percent: "",
+    cloud: EMPTY_CLOUD_FORM,
+    use_http_11: false,
+    force: false,
+    breaking: false,
+  });
   const send = async (dryRun: boolean) => {
-    const { uri, headers, percent, ...flags } = form;
-    const options = { ...flags, traffic_percent: percent.trim() || undefined };
-    return register({ ...options, uri: deploymentUri(uri), additional_headers: parseHeaders(headers) }, dryRun);
+    const { uri, headers, percent, cloud, ...flags } = form;
+    const options = { ...flags, ...cloudFields(uri, cloud), traffic_percent: percent.trim() || undefined };
+    const address = isArn(uri) ? undefined : deploymentUri(uri);
+    return register({ ...options, uri: address, additional_headers: parseHeaders(headers) }, dryRun);
   };
   const discovery = useMutation({ mutationFn: () => send(true) });
   const registration = useChange(async () => {
@@ -71,7 +82,7 @@ function RegisterDialog({ onClose }: { onClose: () => void }) {
       >
         <TextInput
           label="Address"
-          description="Where the server reaches your service."
+          description="Where the server reaches your service, or the ARN of a Lambda function."
           placeholder="http://localhost:9080"
           data-autofocus
           required
@@ -91,6 +102,7 @@ function RegisterDialog({ onClose }: { onClose: () => void }) {
                 onChange={(event) => edit({ [name]: event.currentTarget.checked })}
               />
             ))}
+            <CloudOptions isLambda={isArn(form.uri)} form={form.cloud} onChange={(cloud) => edit({ cloud })} />
             <TextInput
               label="Percent of new invocations"
               description="The earlier deployment keeps the rest."
