@@ -14,12 +14,16 @@ constexpr Shape all_shapes[] = {
     {"Canary", "deployment_id! text, revision! number, percent! number"},
     {"ClusterHealthResponse",
      "cluster_name! text, metadata_cluster_health? EmbeddedMetadataClusterHealth"},
+    {"ClusterLimit",
+     "service? text, handler? text, deployment_id? text, concurrency? number, rate? Rate, paused! "
+     "bool"},
     {"CreateJobRequest", "action! JobAction, filter! text, dry_run? bool"},
     {"CreateJobResponse",
      "matched! number, sample? [text], id? text, action? JobAction, filter? text, state? JobState, "
      "created_at? text, "
      "finished_at? text, succeeded? number, skipped? number, failed? number, errors? [JobError], "
      "error? text"},
+    {"DeleteRuleRequest", "pattern! text, expected_version? number"},
     {"DeletionMode", "Cancel | Kill | Purge"},
     {"DeploymentResponse",
      "type! text, id! text, uri? text, protocol_type? ProtocolType, http_version? text, "
@@ -57,6 +61,8 @@ constexpr Shape all_shapes[] = {
     {"ListDeploymentsResponse", "deployments! [DeploymentResponse]"},
     {"ListJobsResponse", "jobs! [Job]"},
     {"ListKafkaClustersResponse", "clusters! [object]"},
+    {"ListLimitsResponse",
+     "rules! [RuleResponse], cluster_limits! [ClusterLimit], paused_vqueues! [text]"},
     {"ListSchedulesResponse", "schedules! [Schedule]"},
     {"ListServiceHandlersResponse", "handlers! [HandlerMetadata]"},
     {"ListServicesResponse", "services! [ServiceMetadata]"},
@@ -69,12 +75,15 @@ constexpr Shape all_shapes[] = {
     {"ModifyServiceStateRequest",
      "object_key! text, new_state! {[number]}, version? text, scope? text"},
     {"OnMaxAttempts", "Pause | Kill"},
+    {"Precondition", "type! PreconditionType, version? number"},
+    {"PreconditionType", "none | matches | does_not_exist"},
     {"ProtocolType", "RequestResponse | BidiStream"},
     {"PutScheduleRequest",
      "target! text, cron? text, every? text, timezone? text, input? any, headers? {text}, overlap? "
      "ScheduleOverlap, catch_up? ScheduleCatchUp, scope? text, limit_key? text, paused? bool"},
     {"QueryRequest", "query! text"},
     {"QueryResponse", "rows! [object]"},
+    {"Rate", "count! number, interval! text, burst? number"},
     {"ReadMode", "leader | follower | stale"},
     {"RegisterDeploymentRequest",
      "uri? text, use_http_11? bool, auth? HttpAuth, arn? text, assume_role_arn? text, "
@@ -88,6 +97,9 @@ constexpr Shape all_shapes[] = {
     {"RetryPolicyMetadata",
      "initial_interval? text, exponentiation_factor? number, max_attempts? number, "
      "max_interval? text, on_max_attempts? OnMaxAttempts"},
+    {"RuleResponse",
+     "pattern! text, limits! UserLimits, description? text, disabled! bool, version! number, "
+     "last_modified_millis_since_epoch! number"},
     {"Schedule",
      "name! text, target! text, cron? text, every? text, timezone? text, input? any, headers? "
      "{text}, overlap? ScheduleOverlap, catch_up? ScheduleCatchUp, scope? text, limit_key? text, "
@@ -113,6 +125,10 @@ constexpr Shape all_shapes[] = {
     {"UpdateDeploymentRequest",
      "uri? text, use_http_11? bool, arn? text, assume_role_arn? text, "
      "additional_headers? {text}, overwrite? bool, dry_run? bool"},
+    {"UpsertRuleRequest",
+     "pattern! text, limits? UserLimits, description? text, disabled? bool, precondition? "
+     "Precondition"},
+    {"UserLimits", "concurrency? number, rate? Rate"},
     {"VersionInformation",
      "version! text, min_admin_api_version! number, max_admin_api_version! number, "
      "ingress_endpoint? text, features! {bool}"},
