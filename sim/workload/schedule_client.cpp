@@ -18,15 +18,15 @@ constexpr RegularTicks background_ticks{.period = std::chrono::seconds(3)};
 constexpr std::array<std::string_view, 2> background_overlaps = {"skip", "queue"};
 
 // What follows "name": in compact JSON.
-std::string_view schedule_member(std::string_view json, std::string_view name) {
+std::string_view schedule_member(std::string_view body, std::string_view name) {
   const std::string key = fmt::format("\"{}\":", name);
-  const std::size_t at = json.find(key);
+  const std::size_t at = body.find(key);
   CHECK(at != std::string_view::npos);
-  return json.substr(at + key.size());
+  return body.substr(at + key.size());
 }
 
-std::uint64_t schedule_number(std::string_view json, std::string_view name) {
-  const std::string_view rest = schedule_member(json, name);
+std::uint64_t schedule_number(std::string_view body, std::string_view name) {
+  const std::string_view rest = schedule_member(body, name);
   return number_in(rest.substr(0, rest.find_first_of(",}"))).value();
 }
 
