@@ -1,0 +1,148 @@
+#include "engine/kafka/feed.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/check.h"
+#include "engine/base/number.h"
+
+namespace perdure::kafka {
+namespace {
+
+std::string metadata_prefix(std::string_view subscription) {
+  return "perdure " + std::string(subscription) + " from ";
+}
+
+std::optional<std::uint64_t> origin_in(std::string_view metadata, std::string_view subscription) {
+  const std::string prefix = metadata_prefix(subscription);
+  if (!metadata.starts_with(prefix)) return std::nullopt;
+  return number_in(metadata.substr(prefix.size()));
+}
+
+}  // namespace
+
+std::string commit_metadata(std::string_view subscription, std::uint64_t origin) {
+  return metadata_prefix(subscription) + std::to_string(origin);
+}
+
+Result<std::uint64_t> choose_origin(std::string_view subscription,
+                                    const std::optional<io::KafkaCommit>& committed,
+                                    io::KafkaWatermarks watermarks, Reset reset) {
+  if (committed) {
+    if (const auto origin = origin_in(committed->metadata, subscription)) return *origin;
+    // An offset below the low watermark is kept, so that the lost records are reported.
+    if (committed->offset >= 0 && committed->offset <= watermarks.high) {
+      return static_cast<std::uint64_t>(committed->offset);
+    }
+  }
+  if (reset == Reset::error) {
+    return fail(Code::invalid, "the group has no valid offset, and auto.offset.reset is 'error'");
+  }
+  return static_cast<std::uint64_t>(reset == Reset::earliest ? watermarks.low : watermarks.high);
+}
+
+Feed::Feed(const Marks& marks) : destinations_(marks.size()) {
+  const auto first = std::ranges::find_if(marks, [](const auto& mark) { return mark.has_value(); });
+  CHECK(first != marks.end());
+  origin_ = (*first)->origin;
+  position_ = UINT64_MAX;
+  for (std::size_t i = 0; i < marks.size(); ++i) {
+    const wire::TopicMark mark = marks[i].value_or(wire::TopicMark{.next = origin_});
+    destinations_[i].next = mark.next;
+    if (mark.anchor) anchors_[mark.anchor->offset] = mark.anchor->hash;
+    if (mark.next < position_) {
+      position_ = mark.next;
+      last_ = mark.anchor;
+    }
+  }
+}
+
+Feed::Range Feed::check(io::KafkaWatermarks watermarks) const {
+  const auto is_ahead = [&](const Destination& each) {
+    return std::cmp_greater(each.next, watermarks.high);
+  };
+  if (std::ranges::any_of(destinations_, is_ahead)) return Range::replaced;
+  return std::cmp_less(position_, watermarks.low) ? Range::deleted : Range::readable;
+}
+
+std::uint64_t Feed::seek_offset(io::KafkaWatermarks watermarks) const {
+  return last_ && std::cmp_greater_equal(last_->offset, watermarks.low) ? last_->offset : position_;
+}
+
+bool Feed::recognizes(wire::TopicAnchor record) const {
+  const auto known = anchors_.find(record.offset);
+  return known == anchors_.end() || known->second == record.hash;
+}
+
+void Feed::add(wire::TopicAnchor record, PartitionId destination, std::string command) {
+  skip(record);
+  Destination& to = destinations_.at(destination.raw());
+  if (record.offset < to.next) return;
+  bytes_ += command.size();
+  to.waiting.push_back({.record = record, .command = std::move(command)});
+}
+
+void Feed::skip(wire::TopicAnchor record) {
+  CHECK(record.offset >= position_);
+  position_ = record.offset + 1;
+  last_ = record;
+}
+
+void Feed::advance(std::uint64_t offset) { position_ = std::max(position_, offset); }
+
+void Feed::flush() {
+  for (Destination& each : destinations_) each.flush_to = position_;
+}
+
+bool Feed::has_batch(PartitionId destination) const {
+  const Destination& to = destinations_.at(destination.raw());
+  return !to.in_flight && (!to.waiting.empty() || to.next < to.flush_to);
+}
+
+Feed::Batch Feed::take(PartitionId destination, Limits limits) {
+  CHECK(has_batch(destination));
+  Destination& to = destinations_[destination.raw()];
+  Batch batch{.mark = {.origin = origin_}};
+  while (!to.waiting.empty()) {
+    const Waiting& next = to.waiting.front();
+    const bool is_full = batch.offsets.size() >= limits.records ||
+                         batch.commands.size() + next.command.size() > limits.bytes;
+    if (is_full && !batch.offsets.empty()) break;
+    batch.offsets.push_back(next.record.offset);
+    batch.commands += next.command;
+    batch.mark.anchor = next.record;
+    to.waiting.pop_front();
+  }
+  const bool has_rest = !to.waiting.empty();
+  batch.mark.next = has_rest ? batch.offsets.back() + 1 : position_;
+  if (!has_rest) batch.mark.anchor = last_;
+  CHECK(batch.mark.next > to.next);
+  to.in_flight = InFlight{.next = batch.mark.next, .bytes = batch.commands.size()};
+  if (!batch.offsets.empty()) to.in_flight->first = batch.offsets.front();
+  return batch;
+}
+
+void Feed::applied(PartitionId destination) {
+  Destination& to = destinations_.at(destination.raw());
+  CHECK(to.in_flight.has_value());
+  to.next = to.in_flight->next;
+  bytes_ -= to.in_flight->bytes;
+  to.in_flight.reset();
+}
+
+std::uint64_t Feed::delivered() const {
+  std::uint64_t lowest = position_;
+  for (const Destination& each : destinations_) {
+    if (each.in_flight && each.in_flight->first) lowest = std::min(lowest, *each.in_flight->first);
+    if (!each.waiting.empty()) lowest = std::min(lowest, each.waiting.front().record.offset);
+  }
+  return lowest;
+}
+
+bool Feed::is_idle() const {
+  return std::ranges::all_of(destinations_, [](const Destination& each) {
+    return !each.in_flight && each.waiting.empty() && each.next >= each.flush_to;
+  });
+}
+
+}  // namespace perdure::kafka
