@@ -1,7 +1,7 @@
 // A loopback stand-in for Lambda, STS and Google's token services. The package aws4 checks AWS
 // signatures, and node:crypto those of Google's assertions.
 import assert from "node:assert/strict";
-import { createVerify, generateKeyPairSync } from "node:crypto";
+import { createHash, createVerify, generateKeyPairSync } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -93,6 +93,9 @@ export class Cloud {
     const [, accessKeyId, names] = request.headers.authorization!.match(/Credential=([^/]+).*SignedHeaders=([^,]+)/)!;
     const signed = names.split(";");
     assert.ok(signed.includes("host") && signed.includes("x-amz-date"));
+    // aws4 takes the body's hash from this header.
+    const hash = createHash("sha256").update(body).digest("hex");
+    assert.equal(request.headers["x-amz-content-sha256"] ?? hash, hash);
     const secretAccessKey = `SECRET-${accessKeyId}`;
     const sessionToken = accessKeyId === "own" ? undefined : `SECRET-session-${accessKeyId}`;
     const headers = Object.fromEntries(signed.map((name) => [name, request.headers[name]]));
