@@ -35,13 +35,14 @@ room(engine/serverless ON engine/base engine/io engine/wire engine/s3 USES json 
 room(engine/telemetry  ON engine/base engine/io engine/wire USES json)
 room(engine/flow       ON engine/base engine/wire engine/tables)
 room(engine/schedule   ON engine/base engine/io engine/wire USES zones)
+room(engine/kafka      ON engine/base engine/io engine/wire)
 # floor 3: roles, each ignorant of the others
 room(engine/processor  ON engine/base engine/io engine/wire engine/log engine/tables engine/flow engine/schedule)
 room(engine/invoker    ON engine/base engine/io engine/wire engine/telemetry)
 room(engine/ingress    ON engine/base engine/io engine/wire engine/telemetry USES json)
 room(engine/query      ON engine/base engine/io engine/wire engine/tables engine/flow engine/schedule
                        USES json sqlite flatbuffers)
-room(engine/admin      ON engine/base engine/io engine/wire engine/schedule USES json)
+room(engine/admin      ON engine/base engine/io engine/wire engine/schedule engine/kafka USES json)
 # layer 4: the cluster; each module builds on those listed before it
 room(engine/membership ON engine/base engine/io engine/wire engine/rpc)
 room(engine/reshard    ON engine/base engine/io engine/wire engine/wal engine/log)
@@ -65,7 +66,8 @@ room(engine/ops        ON engine/base engine/io engine/wire engine/rpc engine/ra
 room(engine/node       ON engine/base engine/io engine/wire engine/rpc engine/wal engine/log engine/tables engine/processor
                           engine/invoker engine/ingress engine/admin engine/membership engine/metadata engine/registry
                           engine/cluster engine/routing engine/reads engine/replica engine/backup engine/scrub engine/ops
-                          engine/jobs engine/console engine/telemetry engine/reshard engine/query engine/serverless)
+                          engine/jobs engine/console engine/telemetry engine/reshard engine/query engine/serverless
+                          engine/kafka)
 # floor 5: hosts, each ignorant of the other; what both need is in host.  Handlers in C++ know
 # the service protocol, not the engine; sdk/serve makes a program of them
 generate_build_info(build_info_source)

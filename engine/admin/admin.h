@@ -157,8 +157,9 @@ struct Options {
   bool protocol_v7 = true;  // reported by GET /version
 };
 
-class Jobs;       // engine/admin/jobs.h
-class Schedules;  // engine/admin/schedules.h
+class Jobs;           // engine/admin/jobs.h
+class Subscriptions;  // engine/admin/subscriptions.h
+class Schedules;      // engine/admin/schedules.h
 
 // All are borrowed, and outlive the Admin.
 struct Needs {
@@ -169,8 +170,9 @@ struct Needs {
   Registry& registry;
   Partitions& partitions;
   Queries& queries;
-  Jobs* jobs = nullptr;            // null: the routes under /jobs answer 501
-  Schedules* schedules = nullptr;  // the same for /schedules
+  Jobs* jobs = nullptr;                    // null: the routes under /jobs answer 501
+  Schedules* schedules = nullptr;          // the same for /schedules
+  Subscriptions* subscriptions = nullptr;  // null: Kafka clusters cannot be created
 };
 
 class Admin {

@@ -27,13 +27,4 @@ MaybeReply get_cluster_health(Call& call) {
   return json_reply(200, body);
 }
 
-MaybeReply list_subscriptions(Call&) {
-  return json_reply(200,
-                    nlohmann::ordered_json{{"subscriptions", nlohmann::ordered_json::array()}});
-}
-
-MaybeReply list_kafka_clusters(Call&) {
-  return json_reply(200, nlohmann::ordered_json{{"clusters", nlohmann::ordered_json::array()}});
-}
-
 }  // namespace perdure::admin

@@ -68,6 +68,7 @@ std::string metrics_text(Shard::Rooms& r) {
        .state = r.state.get(),
        .detector = r.pulse ? &r.pulse->detector() : nullptr,
        .raft = r.store_of_metadata ? &r.store_of_metadata->raft() : nullptr});
+  if (r.subscriptions) text += r.subscriptions->gauges_text();
   if (r.telemetry) r.telemetry->handlers().declare_all();
   return r.options.metrics ? text + r.options.metrics() : text;
 }

@@ -412,7 +412,8 @@ void open_administration(Rooms& r) {
                            .partitions = r.partitions,
                            .queries = *r.query_source,
                            .jobs = r.jobs.get(),
-                           .schedules = r.admin_schedules.get()};
+                           .schedules = r.admin_schedules.get(),
+                           .subscriptions = r.subscriptions.get()};
   if (r.store_of_metadata) {
     r.job_runner = std::make_unique<jobs::Runner>(jobs::Runner::Parts{
         .world = r.world, .metadata = *r.metadata, .admin = needs, .leads = [&r] {

@@ -32,6 +32,7 @@
 #include "engine/node/handlers.h"
 #include "engine/node/schema_view.h"
 #include "engine/node/shard.h"
+#include "engine/node/subscriptions.h"
 #include "engine/ops/operations.h"
 #include "engine/reads/follower_reads.h"
 #include "engine/registry/discovery.h"
@@ -114,6 +115,7 @@ struct Shard::Rooms {
   std::unique_ptr<scrub::Scrubber> scrubber;
   std::unique_ptr<routing::QuerySource> query_source;
   std::unique_ptr<reads::FollowerReads> reads;
+  std::unique_ptr<Subscriptions> subscriptions;
   std::unique_ptr<ingress::Ingress> ingress;
   // Shard 0 only.
   io::Event provisioned;  // somebody said: make a cluster

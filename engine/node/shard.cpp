@@ -83,15 +83,18 @@ void open_partitions(Shard::Rooms& r) {
   observed.telemetry = r.telemetry.get();
   r.invoker =
       std::make_unique<invoker::Invoker>(r.world, std::move(observed), *r.journal, *r.schema);
-  r.query_source = std::make_unique<routing::QuerySource>(
-      routing::QuerySource::Parts{.world = r.world,
-                                  .rpc = r.rpc,
-                                  .state = *r.state,
-                                  .partitions = r.partitions,
-                                  .invoker = *r.invoker,
-                                  .schema = *r.schema,
-                                  .count = r.layout.partitions,
-                                  .options = query_options(r.options.budgets)});
+  r.query_source = std::make_unique<routing::QuerySource>(routing::QuerySource::Parts{
+      .world = r.world,
+      .rpc = r.rpc,
+      .state = *r.state,
+      .partitions = r.partitions,
+      .invoker = *r.invoker,
+      .schema = *r.schema,
+      .count = r.layout.partitions,
+      .options = query_options(r.options.budgets),
+      .kafka_consumers = [&r] {
+        return r.subscriptions ? r.subscriptions->consumers() : std::vector<wire::ConsumerStatus>();
+      }});
   r.query_source->serve();
   r.reads =
       std::make_unique<reads::FollowerReads>(reads::FollowerReads::Parts{.world = r.world,
@@ -195,6 +198,7 @@ Result<void> open_rooms(Shard::Rooms& r) {
   serve_log_verbs(r);
   if (r.state->is_alone()) TRY_VOID(wait_for_our_partitions(r));
 
+  r.subscriptions = open_subscriptions(r);
   r.ingress = std::make_unique<ingress::Ingress>(ingress::Needs{.clock = r.world.clock,
                                                                 .fibers = r.world.fibers,
                                                                 .random = r.world.random,
@@ -288,6 +292,7 @@ void Shard::stop() {
   Rooms& r = *rooms_;
   if (r.stopped) return;
   r.stopped = true;
+  if (r.subscriptions) r.subscriptions->stop();
   if (r.invoker) r.invoker->shut_down();
   if (r.job_runner) r.job_runner->stop();
   if (r.backup_coordinator) r.backup_coordinator->stop();

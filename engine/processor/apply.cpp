@@ -4,6 +4,7 @@
 #include "engine/base/match.h"
 #include "engine/processor/commands.h"
 #include "engine/processor/on_schedule.h"
+#include "engine/processor/on_topic.h"
 
 namespace perdure::processor {
 namespace {
@@ -132,7 +133,9 @@ Result<void> apply(Lsn lsn, const wire::Record& record, const Owner& owner, tabl
   if (changes.verdict == Verdict::applied) {
     const auto* source = std::get_if<wire::SourceProducer>(&record.producer);
     Context context(record, owner, store, partition, changes);
+    const std::size_t repeated = repeated_kafka_records(record, store);
     for (std::size_t i = 0; i < record.commands.size(); ++i) {
+      if (i > 0 && i <= repeated) continue;
       if (source && i < source->seqs.size() && source->seqs[i] <= mark) continue;
       apply_command(context, record.commands[i]);
       while (const auto sent = context.take_pending()) apply_command(context, *sent);

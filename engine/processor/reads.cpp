@@ -17,6 +17,7 @@
 #include "engine/tables/index.h"
 #include "engine/tables/payloads.h"
 #include "engine/tables/schedules.h"
+#include "engine/tables/topic_marks.h"
 
 namespace perdure::processor {
 namespace {
@@ -197,6 +198,11 @@ class Gather {
   void command(const wire::ReleasePermit&) {}
   void command(const wire::MarkRate&) {}
   void command(const wire::CalleeQueued& c) { have(tables::live_key(c.id)); }
+  void command(const wire::MarkTopic& c) {
+    have(tables::subscription_tombstone_key(c.subscription));
+    have(tables::topic_mark_key(c.subscription, c.partition));
+  }
+  void command(const wire::ForgetSubscription&) {}
   void command(const wire::PutSchedule& c) { schedule(c.definition.name); }
   void command(const wire::DeleteSchedule& c) { schedule(c.name); }
   void command(const wire::PauseSchedule& c) { schedule(c.name); }

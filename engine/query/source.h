@@ -71,6 +71,8 @@ class Source {
   // one.
   using Values = std::vector<std::optional<std::string>>;
   virtual Result<Values> values(PartitionId, std::span<const std::string> keys, Instant deadline);
+  // Parks. The Kafka consumers of all nodes that respond.
+  virtual std::vector<wire::ConsumerStatus> kafka_consumers() { return {}; }
 };
 
 }  // namespace perdure::query

@@ -169,6 +169,7 @@ extern const Table sys_journal, sys_journal_events;
 extern const Table object_state, sys_inbox, sys_keyed_service_status, sys_locks, sys_promise;
 extern const Table sys_state_expiry, sys_traffic;
 extern const Table sys_deployment, sys_service, sys_schedule;
+extern const Table sys_subscription, sys_subscription_partition;
 extern const Table information_schema_columns, information_schema_tables;
 std::span<const Table> empty_tables();
 

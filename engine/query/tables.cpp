@@ -119,6 +119,8 @@ std::vector<const Table*> tables() {
                                    &sys_deployment,
                                    &sys_service,
                                    &sys_schedule,
+                                   &sys_subscription,
+                                   &sys_subscription_partition,
                                    &sys_traffic,
                                    &sys_state_expiry,
                                    &information_schema_tables,

@@ -29,6 +29,7 @@ class QuerySource final : public query::Source, public admin::Queries {
     const ingress::Schemas& schema;
     std::uint64_t count;  // of partitions
     query::Options options = {};
+    std::function<std::vector<wire::ConsumerStatus>()> kafka_consumers = {};
   };
   explicit QuerySource(const Parts& parts)
       : parts_(parts),
@@ -46,6 +47,9 @@ class QuerySource final : public query::Source, public admin::Queries {
                                                Instant deadline) override;
   Result<Piece> piece(PartitionId, const tables::KeyRange&, Instant deadline) override;
   Result<Values> values(PartitionId, std::span<const std::string> keys, Instant deadline) override;
+  std::vector<wire::ConsumerStatus> kafka_consumers() override {
+    return parts_.kafka_consumers ? parts_.kafka_consumers() : Source::kafka_consumers();
+  }
   // --- admin::Queries ---
   Result<std::string> query(std::string_view sql, bool as_json, Instant deadline) override {
     return query_shard_.run(sql, as_json ? query::Format::json : query::Format::arrow, deadline);

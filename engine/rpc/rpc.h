@@ -79,6 +79,7 @@ enum class Verb : std::uint8_t {
   backup_control = 32,  // an operator's request to the backup coordinator
   read_index = 40,      // the LSN that a replica must apply before it serves a linearizable read
   follower_read = 41,   // run a shared handler against this replica's state
+  consumers = 45,       // the status of a shard's Kafka consumers
 };
 
 // Whose question is served.

@@ -44,6 +44,8 @@ std::string_view name_of(const Command& command) {
       [](const TrackObjects&) -> string_view { return "TrackObjects"; },
       [](const ExpireState&) -> string_view { return "ExpireState"; },
       [](const CalleeQueued&) -> string_view { return "CalleeQueued"; },
+      [](const MarkTopic&) -> string_view { return "MarkTopic"; },
+      [](const ForgetSubscription&) -> string_view { return "ForgetSubscription"; },
       [](const MarkRate&) -> string_view { return "MarkRate"; });
 }
 

@@ -28,6 +28,7 @@
 
 #include "engine/wire/flow_commands.h"
 #include "engine/wire/invocation.h"
+#include "engine/wire/kafka.h"
 #include "engine/wire/schedule.h"
 #include "engine/wire/state_ttl.h"
 
@@ -314,12 +315,12 @@ struct Command {
                AnnounceLeader, RecordFailure, SealIndex, Enqueue, Dispatch, RequestPermit,
                GrantPermit, PermitGranted, ReleasePermit, MarkRate, PutSchedule, DeleteSchedule,
                PauseSchedule, TriggerSchedule, AdvanceSchedule, SetStateTtl, TrackObjects,
-               ExpireState, CalleeQueued>
+               ExpireState, CalleeQueued, MarkTopic, ForgetSubscription>
       body;
   // A number once given to a command is never given to another: 20 was UpdateSchema.
-  static constexpr auto fields =
-      list(one_of("is", &Command::body, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17,
-                  18, 19, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 40));
+  static constexpr auto fields = list(
+      one_of("is", &Command::body, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18,
+             19, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 40, 38, 39));
 };
 std::string_view name_of(const Command&);  // "Invoke"
 

@@ -16,6 +16,7 @@
 #include "engine/wire/cloud_access.h"
 #include "engine/wire/flow_rules.h"
 #include "engine/wire/invocation.h"
+#include "engine/wire/kafka.h"
 #include "engine/wire/rollout.h"
 #include "engine/wire/state_ttl.h"
 
@@ -134,9 +135,13 @@ struct Schema {
   std::vector<Deployment> deployments;  // by id, which is by age
   std::vector<Service> services;        // by name; what new invocations see
   FlowRules flow = {};
+  std::vector<KafkaCluster> kafka_clusters = {};  // by name
+  std::vector<Subscription> subscriptions = {};   // in the order of creation
   static constexpr auto fields =
       list(field(1, "version", &Schema::version), field(2, "deployments", &Schema::deployments),
-           field(3, "services", &Schema::services), field(4, "flow", &Schema::flow));
+           field(3, "services", &Schema::services), field(4, "flow", &Schema::flow),
+           field(5, "kafka_clusters", &Schema::kafka_clusters),
+           field(6, "subscriptions", &Schema::subscriptions));
 
   const Service* find_service(std::string_view name) const;
   const Deployment* find_deployment(DeploymentId) const;

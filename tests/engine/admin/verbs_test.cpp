@@ -186,8 +186,8 @@ TEST(admin, what_there_cannot_be_is_listed_as_nothing_and_not_made) {
   AdminBench bench;
   EXPECT_EQ(bench.send("GET", "/v4/subscriptions?sink=x").body, R"({"subscriptions":[]})");
   EXPECT_EQ(bench.send("GET", "/v4/kafka-clusters").body, R"({"clusters":[]})");
-  EXPECT_EQ(bench.send("POST", "/subscriptions", "{}").reply.status, 501);
-  EXPECT_EQ(bench.send("GET", "/kafka-clusters/c").reply.status, 501);
+  EXPECT_EQ(bench.send("POST", "/subscriptions", "{}").reply.status / 100, 4);
+  EXPECT_EQ(bench.send("GET", "/kafka-clusters/c").reply.status, 404);
 }
 
 TEST(admin, sql_is_answered_as_its_client_accepts_it) {
