@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "engine/query/flow_tables.h"
 #include "engine/query/sql/types.h"
 #include "engine/query/table.h"
 #include "engine/wire/json.h"
@@ -123,9 +124,15 @@ std::vector<const Table*> tables() {
                                    &sys_subscription_partition,
                                    &sys_traffic,
                                    &sys_state_expiry,
+                                   &sys_rules,
+                                   &sys_user_limits,
+                                   &sys_cluster_limits,
+                                   &sys_vqueues,
+                                   &sys_vqueue_meta,
+                                   &sys_vqueue_entry_status,
+                                   &sys_scheduler,
                                    &information_schema_tables,
                                    &information_schema_columns};
-  for (const Table& table : empty_tables()) all.push_back(&table);
   return all;
 }
 
@@ -133,9 +140,6 @@ std::string tables_as_markdown() {
   std::string page(introduction);
   for (const Table* table : tables()) {
     page += "\n## " + std::string(table->name) + "\n\n" + std::string(table->sentence) + "\n";
-    const bool has_rows = std::ranges::any_of(
-        table->columns, [](const Column& column) { return !column.sentence.empty(); });
-    if (!has_rows) continue;
     page += "\n| column | type | description |\n|---|---|---|\n";
     for (const Column& column : table->columns) {
       page += "| `" + std::string(column.name) + "` | " +

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/query/flow_tables.h"
 #include "engine/query/routines.h"
 #include "engine/query/scopes.h"
 
@@ -111,7 +112,16 @@ int best_index(sqlite3_vtab* of, sqlite3_index_info* asked) {
   // SQLite would look up the ids of a list one after the other, and the cursor does it in parallel.
   const bool has_ids = planned != nullptr && planned->ids().has_value();
   if (has_ids && (id < 0 || ::sqlite3_vtab_in(asked, id, -1) != 0)) return found_by(all, {});
-  if (id >= 0) return found_by(by_id, {id});
+  if (const int entry = equality_with(*asked, table, "entry_id"); entry >= 0) {
+    return found_by(by_id, {entry});
+  }
+  const bool names_queue = &table == &sys_vqueue_entry_status;
+  if (const int by = names_queue ? equality_with(*asked, table, "vqueue_id") : id; by >= 0) {
+    found_by(by_id, {by});
+    // Such a lookup reads a whole queue for one row, so a join should start from this table.
+    if (&table == &sys_vqueue_meta || &table == &sys_scheduler) asked->estimatedCost = 1e5;
+    return SQLITE_OK;
+  }
   const int service = equality_with(*asked, table, "service_name");
   const int key = equality_with(*asked, table, "service_key");
   if (service < 0 || key < 0) return SQLITE_OK;
