@@ -21,6 +21,7 @@ std::unexpected<SchemaError> no_metadata(const Error& error) {
 Result<wire::Schema> schema_of(const metadata::Versioned& object) {
   if (object.version == 0) return wire::Schema{};
   TRY(schema, wire::decode<wire::Schema>(object.value));
+  schema.version = object.version;  // They differ after a restore, whose store counts from 1.
   return std::move(schema);
 }
 
