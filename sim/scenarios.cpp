@@ -20,6 +20,7 @@
 #include "sim/cluster/single_node.h"
 #include "sim/cluster/traced_calls.h"
 #include "sim/flow/flow_control.h"
+#include "sim/kafka/topic_workload.h"
 #include "sim/orchestration/stateful_set.h"
 #include "sim/rehearsal/features.h"
 #include "sim/s3/s3_client.h"
@@ -40,27 +41,15 @@ struct Share {
 };
 
 // A cluster runs nearly all of the engine, so it gets the most, although its seeds cost the most.
-constexpr auto shares = std::to_array<Share>({{"cluster", 16},
-                                              {"single_node", 12},
-                                              {"log_cluster", 8},
-                                              {"raft_cluster", 6},
-                                              {"backup", 6},
-                                              {"follower_reads", 2},
-                                              {"flow_control", 5},
-                                              {"bad_deployment", 3},
-                                              {"handler_features", 1},
-                                              {"s3_client", 1},
-                                              {"scoped_objects", 1},
-                                              {"expiring_promises", 1},
-                                              {"expiring_state", 1},
-                                              {"canary", 1},
-                                              {"schedules", 2},
-                                              {"serverless", 1},
-                                              {"bulk_jobs", 1},
-                                              {"traced_calls", 1},
-                                              {"failover", 1},
-                                              {"stateful_set", 1}});
-constexpr std::size_t period = 71;
+constexpr auto shares =
+    std::to_array<Share>({{"cluster", 16},       {"single_node", 12},   {"log_cluster", 8},
+                          {"raft_cluster", 6},   {"backup", 6},         {"follower_reads", 2},
+                          {"flow_control", 5},   {"bad_deployment", 3}, {"handler_features", 1},
+                          {"s3_client", 1},      {"scoped_objects", 1}, {"expiring_promises", 1},
+                          {"expiring_state", 1}, {"canary", 1},         {"schedules", 2},
+                          {"kafka", 2},          {"serverless", 1},     {"bulk_jobs", 1},
+                          {"traced_calls", 1},   {"failover", 1},       {"stateful_set", 1}});
+constexpr std::size_t period = 73;
 
 // Smooth weighted round robin, so that every short range of seeds has about the same mix.
 constexpr std::array<std::string_view, period> server_of_seed = [] {
@@ -121,6 +110,9 @@ std::vector<Scenario>& all_scenarios() {
       Scenario{"canary",
                "A canary receives its share of new invocations, and none after a rollback.",
                canary},
+      Scenario{"kafka",
+               "Each record of a topic starts one invocation, through rebalances and crashes.",
+               kafka_subscriptions},
       Scenario{"schedules",
                "Each tick of a schedule starts one invocation, through crashes and clock steps.",
                scheduled_calls},

@@ -16,6 +16,7 @@
 #include "sim/cluster/trims.h"
 #include "sim/disk/disk_store.h"
 #include "sim/flow/flow_workload.h"
+#include "sim/kafka/topic_workload.h"
 #include "sim/tables/tables.h"
 #include "sim/workload/requests.h"
 #include "sim/workload/schedule_client.h"
@@ -161,6 +162,8 @@ class BackupRun {
     damages_snapshots_ = flag("limit.damage_bucket_snapshots", 4);
     starts_paused_ = flag("limit.start_paused", 4);
     loses_local_copies_ = flag("limit.lose_local_snapshots", 4);
+    // Two clusters in one consumer group would each get only some of its partitions.
+    if (!original_survives_) topics_.enable_sometimes(*experiment_, options_);
     journals_.set_clock([this] { return universe_.loop.now(); });
   }
 
@@ -173,6 +176,7 @@ class BackupRun {
       experiment_->have_fair_weather(false);
       transfers_.start(original_->names());
       schedules_.start(original_->names());
+      topics_.start(replicas_, original_->names());
       flow_->start();
       universe_.loop.after(nanos(restore_at_), Life(), Kind::nemesis, 0,
                            [this] { begin_restore(); });
@@ -277,6 +281,7 @@ class BackupRun {
   void begin_restore() {
     if (std::exchange(restoring_, true)) return;
     trims_.stop();
+    topics_.forget_history();
     flow_->forget_history();
     const backup::Catalog& catalog = *bucket_.catalog(bucket_.original());
     oldest_acceptable_ = catalog.latest->number;
@@ -318,6 +323,8 @@ class BackupRun {
     if (!experiment_->heal(backup_heal, [this] { return transfers_.audited(); })) return;
     schedules_.finish(restored_->names(), /*is_restored=*/true);
     if (!experiment_->heal(backup_heal, [this] { return schedules_.finished(); })) return;
+    topics_.finish(restored_->names());
+    if (!experiment_->heal(backup_heal, [this] { return topics_.finished(); })) return;
     flow_->audit_restored(restored_->hosts());
     if (!experiment_->heal(backup_heal, [this] { return flow_->finished(); })) return;
     const std::uint64_t restored =
@@ -397,6 +404,7 @@ class BackupRun {
   BucketChecker bucket_;
   Transfers transfers_;
   BackgroundSchedules schedules_;
+  TopicWorkload topics_;
   FirstOpenings openings_;
   std::optional<Fleet> original_, restored_;
   std::optional<FlowWorkload> flow_;

@@ -16,6 +16,7 @@
 #include "sim/cluster/serving.h"
 #include "sim/cluster/trims.h"
 #include "sim/flow/flow_workload.h"
+#include "sim/kafka/topic_workload.h"
 #include "sim/network/network.h"
 #include "sim/workload/operator.h"
 #include "sim/workload/schedule_client.h"
@@ -175,6 +176,7 @@ std::vector<std::string> ingress_of(const Fleet& fleet) {
 Verdict cluster(const Config& config) {
   // These outlive the fibers that know them.
   bool registered = false;
+  TopicWorkload topics;
   std::optional<LatentCorruption> corruption;
   std::optional<Experiment> experiment(std::in_place, config);
   corruption.emplace(*experiment);
@@ -196,7 +198,8 @@ Verdict cluster(const Config& config) {
       experiment->extra("limit.failover_within_ms", failover_at_most / milliseconds(1)));
   const Duration heal = experiment->setting_ms("time.heal_ms", heal_at_most);
   RaftGroup group(report);  // the metadata
-  const node::Options options = draw_node_options(*experiment);
+  node::Options options = draw_node_options(*experiment);
+  if (shape.upgraded_in.empty()) topics.enable_sometimes(*experiment, options);
   const Fleet fleet(*experiment, shape, options, replicas, group);
   for (Host* host : fleet.hosts()) keep_looking_inside(universe, *host, &leaders);
   const bool disks_go = may_lose_disks(*experiment, config.plan);
@@ -246,6 +249,7 @@ Verdict cluster(const Config& config) {
     tour.start();
     races.start();
     schedules.start(fleet.names());
+    topics.start(replicas, fleet.names());
     flow.start();
     if (operated) foreman.start();
     if (loses_disk_at > Duration()) {
@@ -259,11 +263,13 @@ Verdict cluster(const Config& config) {
     flow.stop();
     foreman.finish();
     schedules.finish(fleet.names());
+    topics.finish(fleet.names());
     if (survived &&
         experiment->heal(heal,
                          [&] {
                            return foreman.finished() && workload.finished() && tour.finished() &&
-                                  races.finished() && flow.finished() && schedules.finished();
+                                  races.finished() && flow.finished() && schedules.finished() &&
+                                  topics.finished();
                          }) &&
         comes_to_rest(*experiment, fleet) &&
         goes_on_without_one(*experiment, fleet, probe_within) &&
