@@ -17,6 +17,7 @@ import { ServicesPage } from "./pages/services/Services.tsx";
 import { SignIn } from "./pages/SignIn.tsx";
 import { SqlPage } from "./pages/sql/Sql.tsx";
 import { StatePage } from "./pages/state/State.tsx";
+import { SubscriptionsPage } from "./pages/subscriptions/Subscriptions.tsx";
 
 function NotFound() {
   return (
@@ -54,6 +55,7 @@ export function App() {
             <Route path="/invocations/:id" element={<InvocationPage />} />
             <Route path="/jobs" element={<JobsPage />} />
             <Route path="/schedules" element={<SchedulesPage />} />
+            <Route path="/subscriptions" element={<SubscriptionsPage />} />
             <Route path="/services" element={<ServicesPage />} />
             <Route path="/deployments" element={<DeploymentsPage />} />
             <Route path="/state" element={<StatePage />} />
