@@ -170,8 +170,8 @@ OrRefused<void> set_options(const Call& call, wire::Schema& schema, wire::Subscr
     for (const auto& each : schema.kafka_clusters) {
       names += (names.empty() ? "\"" : ", \"") + each.name + "\"";
     }
-    return invalid_subscription("Kafka cluster '" + added.cluster +
-                                "' not found. Available clusters: [" + names + "]");
+    return refuse(400, "Kafka cluster '" + added.cluster + "' not found. Available clusters: [" +
+                           names + "]");
   }
   io::KafkaProperties inherited = kafka::combined((*cluster)->properties);
   options.try_emplace("group.id",
