@@ -135,7 +135,7 @@ if(TARGET perdure AND NOT PERDURE_SANITIZE)
     set_tests_properties(e2e/sdk_${language} PROPERTIES ${real_processes} COST 900 TIMEOUT 900)
   endforeach()
   foreach(suite features crash follower_reads https management query refusals secured signed snapshots traces upgrade
-                connections history proxy registration jobs schedules serverless failing_deployments)
+                connections history proxy registration jobs limits schedules serverless failing_deployments)
     add_test(NAME e2e/${suite}
              COMMAND ${CMAKE_SOURCE_DIR}/tests/e2e/run $<TARGET_FILE:perdure> ${suite}.test.ts)
     # The last of them: their packages may still be on the way.

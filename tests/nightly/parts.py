@@ -106,11 +106,11 @@ def fuzz(run: Run) -> str:
 
 
 def cli(run: Run) -> str:
-    """Run Restate's command line against a server with TLS and tokens, once."""
+    """Run Restate's command line against a server with TLS and tokens, and on rules and queues, once."""
     package = "@restatedev/restate-linux-x64"
     run.require("npm", "npm", "install", "--no-save", "--prefix", run.directory, f"{package}@{RESTATE_CLI_VERSION}")
     run.require("secured", "env", f"RESTATE_CLI={run.directory}/node_modules/{package}/bin/restate",
-                ROOT / "tests/e2e/run", run.build / "perdure", "secured.test.ts")
+                ROOT / "tests/e2e/run", run.build / "perdure", "secured.test.ts", "limits.test.ts")
     return f"restate {RESTATE_CLI_VERSION}"
 
 

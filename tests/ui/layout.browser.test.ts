@@ -24,6 +24,7 @@ async function auditPages(ui: Console, variant: string) {
     deadlock: [await suspended("Account/ann/transfer"), "wait for each other"],
     state: ["/state?service=Cart&key=ann", "kettle"],
     sql: ["/sql", "sys_journal"],
+    flow: ["/flow", "Rules for scopes"],
     services: ["/services", "Virtual object"],
     service: ["/services?name=Checkout", LARGE_ORDER],
     deployments: ["/deployments", "Active"],

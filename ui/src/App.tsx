@@ -8,6 +8,7 @@ import { Empty, Loaded, Page } from "./components/layout.tsx";
 import { Shell } from "./components/Shell.tsx";
 import { ClusterPage } from "./pages/Cluster.tsx";
 import { DeploymentsPage } from "./pages/deployments/Deployments.tsx";
+import { FlowPage } from "./pages/flow/Flow.tsx";
 import { InvocationPage } from "./pages/invocation/Invocation.tsx";
 import { InvocationsPage } from "./pages/invocations/Invocations.tsx";
 import { JobsPage } from "./pages/Jobs.tsx";
@@ -54,6 +55,7 @@ export function App() {
             <Route path="/invocations" element={<InvocationsPage />} />
             <Route path="/invocations/:id" element={<InvocationPage />} />
             <Route path="/jobs" element={<JobsPage />} />
+            <Route path="/flow" element={<FlowPage />} />
             <Route path="/schedules" element={<SchedulesPage />} />
             <Route path="/subscriptions" element={<SubscriptionsPage />} />
             <Route path="/services" element={<ServicesPage />} />

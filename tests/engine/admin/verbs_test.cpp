@@ -177,7 +177,6 @@ TEST(admin, what_we_do_not_have_is_said_in_words) {
   const PretendExchange ui = bench.send("GET", "/ui");
   EXPECT_EQ(ui.reply.status, 501);
   EXPECT_EQ(ui.body, R"({"message":"This server does not have web UI.","restate_code":null})");
-  EXPECT_EQ(bench.send("PUT", "/limits/rules", "[]").reply.status, 501);
   EXPECT_EQ(bench.send("GET", "/queryx").reply.status, 404);
 }
 

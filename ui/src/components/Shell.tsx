@@ -15,6 +15,7 @@ import {
   Boxes,
   CalendarClock,
   Database,
+  Gauge,
   LayoutDashboard,
   ListChecks,
   LogOut,
@@ -48,6 +49,7 @@ const SECTIONS = [
     pages: [
       ["/services", "Services", Boxes],
       ["/deployments", "Deployments", Rocket],
+      ["/flow", "Flow control", Gauge],
       ["/schedules", "Schedules", CalendarClock],
       ["/subscriptions", "Subscriptions", Rss],
       ["/jobs", "Bulk jobs", ListChecks],
