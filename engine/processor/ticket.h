@@ -22,7 +22,7 @@ class Ticket {
   void resolve(Result<T> with) {
     if (resolved_) return;
     resolved_ = true;
-    result_ = std::move(with);
+    result_.emplace(std::move(with));
     fibers_.wake(waiting_);
   }
   bool resolved() const { return resolved_; }
