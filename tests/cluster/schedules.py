@@ -61,7 +61,7 @@ def each_tick_once(binary, folder):
     cluster = Cluster(binary, folder, 3, random.Random(1))
     try:
         cluster.start()
-        wait_until(lambda: cluster.fault() is None, 60, "the cluster forms")
+        cluster.wait_whole()
         first = cluster.nodes[0]
         register(first, f"http://127.0.0.1:{handlers.server_port}/")
         created = {}
@@ -84,8 +84,7 @@ def each_tick_once(binary, folder):
                 yield f"no tick of {name} had two invocations", all(len(ids) == 1 for ids in ticks.values())
         print(f"{sum(map(len, handlers.ticks.values()))} ticks, {kills} kills")
     finally:
-        for node in cluster.nodes:
-            node.kill()
+        cluster.close()
         handlers.shutdown()
 
 
