@@ -39,7 +39,7 @@ bool FlowProbes::send(wire::Target target, std::string steps, std::string tag) {
 
 bool FlowProbes::send_as_small_tenants() {
   return std::ranges::all_of(small_tenants, [this](std::string_view scope) {
-    return send(open_work(scope), "", fmt::format("small {}", scope));
+    return send(open_work(scope), "", fmt::format("small-{}", scope));
   });
 }
 
