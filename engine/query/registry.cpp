@@ -47,7 +47,18 @@ constexpr std::array deployment_cells = {
                 names += (names.empty() ? "\"" : ",\"") + service.name + "\"";
               }
               return "[" + names + "]";
-            }}};
+            }},
+    Cell<D>{
+        {"cloud_identity", Type::text,
+         "The AWS role that calls assume, or the Google service account that they impersonate."},
+        [](const D& d) {
+          const wire::CloudAccess& cloud = d.cloud;
+          return text_or_null(cloud.google ? cloud.google->impersonate_service_account
+                                           : cloud.assume_role_arn);
+        }},
+    Cell<D>{
+        {"token_audience", Type::text, "Audience of the Google ID token that calls carry."},
+        [](const D& d) { return text_or_null(d.cloud.google ? d.cloud.google->audience : ""); }}};
 constexpr auto deployment_columns = columns_of(deployment_cells);
 
 // --- services ---

@@ -62,7 +62,7 @@ OrSchemaError<void> check_function(const Address& address) {
   if (const auto region = wire::region_of_function(address.uri); !region) {
     return invalid_field("arn", region.error().detail);
   }
-  for (const std::string name : {"content-encoding", "accept-encoding"}) {
+  for (const std::string name : {"content-encoding", "accept-encoding", "host"}) {
     if (!sets_header(address, name)) continue;
     return invalid_field("additional_headers",
                          "the server sets the header '" + name + "' for a Lambda function");

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 namespace perdure::serverless {
 namespace {
@@ -16,6 +17,7 @@ struct SecretCache::Entry {
   s3::CredentialCache::Fetch fetch;
   std::optional<s3::CredentialCache> cache;
   std::optional<Error> failure;  // of the last fetch
+  std::optional<s3::Credentials> rejected;
   Instant fetched_at, used_at;
 };
 
@@ -35,6 +37,9 @@ Result<s3::Credentials> SecretCache::get(const std::string& name,
   }
   const std::shared_ptr<Entry> entry = found->second;  // It may be dropped while this fiber parks.
   entry->used_at = context_.fibers.now();
+  if (entry->rejected && entry->used_at - entry->fetched_at >= fetch_interval_min) {
+    entry->cache->reject(*std::exchange(entry->rejected, std::nullopt));
+  }
   return entry->cache->get(deadline);
 }
 
@@ -58,9 +63,7 @@ Result<s3::Lease> SecretCache::renew(Entry& entry, Instant deadline) {
 void SecretCache::reject(const std::string& name, const s3::Credentials& secret) {
   context_.trace.count("serverless.credential_rejections");
   const auto found = entries_.find(name);
-  if (found == entries_.end()) return;
-  Entry& entry = *found->second;
-  if (context_.fibers.now() - entry.fetched_at >= fetch_interval_min) entry.cache->reject(secret);
+  if (found != entries_.end()) found->second->rejected = secret;
 }
 
 }  // namespace perdure::serverless

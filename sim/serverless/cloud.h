@@ -26,7 +26,7 @@ namespace perdure::sim {
 
 class Cloud final : public serverless::Environment {
  public:
-  static constexpr std::string_view host = "10.0.0.9";
+  static constexpr std::string_view host = "192.168.0.9";  // It may get tokens without TLS.
   static constexpr std::string_view external_id = "simulated";
   static constexpr Duration short_lifetime = std::chrono::seconds(40);
 

@@ -105,9 +105,11 @@ class ServerlessClients final : public SdkWorkload {
     std::string& expected = baskets_[basket];
     const std::string item = fmt::format("item{};", expected.size());
     expected += item;
+    const io::Headers headers = {{"idempotency-key", item},
+                                 {"content-type", "application/octet-stream"}};
     std::optional<std::string> items;
     do {
-      items = post(world, 8080, "/Basket/" + basket + "/add", {{"idempotency-key", item}}, item);
+      items = post(world, 8080, "/Basket/" + basket + "/add", headers, item);
     } while (!items && pause(world, std::chrono::milliseconds(200)));
     if (items && *items != expected) {
       report("serverless-exactly-once",

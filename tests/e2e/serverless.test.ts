@@ -35,6 +35,13 @@ function sdkFunction(identityKeys?: string[]) {
   return async (event: Event): Promise<Reply> => ({ body: await handler(event, { awsRequestId: "1" }) });
 }
 
+async function deploymentRows(world: World, columns: string) {
+  const response = await fetch(`http://127.0.0.1:${world.admin}/query`, {
+    method: "POST", headers: { "content-type": "application/json", accept: "application/json" },
+    body: JSON.stringify({ query: `SELECT ${columns} FROM sys_deployment` }) });
+  return (await response.json()).rows;
+}
+
 async function start(t: TestContext, more: (cloud: Cloud, folder: string) => Record<string, string> = () => ({})) {
   const [world, cloud] = [await World.make(), new Cloud()];
   await cloud.start();
@@ -83,10 +90,7 @@ test("a function runs under its role, with signed requests, and after a restart"
   assert.equal(await world.call("/Notes/a%20key/add", "c"), "ébc");
   assert.equal(cloud.issued, 3);
 
-  const rows = await fetch(`http://127.0.0.1:${world.admin}/query`, {
-    method: "POST", headers: { "content-type": "application/json", accept: "application/json" },
-    body: JSON.stringify({ query: "SELECT ty, endpoint FROM sys_deployment" }) });
-  assert.deepEqual((await rows.json()).rows, [{ ty: "lambda", endpoint: arn }]);
+  assert.deepEqual(await deploymentRows(world, "ty, endpoint, cloud_identity"), [{ ty: "lambda", endpoint: arn, cloud_identity: ROLE }]);
   const metrics = await (await fetch(`http://127.0.0.1:${world.node}/metrics`)).text();
   assert.match(metrics, /^perdure_serverless_credential_rejections\S* [1-9]/m);
 });
@@ -201,6 +205,7 @@ for (const source of ["machine", "service_account", "authorized_user"] as const)
     const auth = { GoogleIdToken: { impersonate_service_account: ACCOUNT, audience: "https://notes.example" } };
     const path = await register({ uri, auth });
     assert.deepEqual((await world.adminCall("GET", path)).body.auth, auth);
+    assert.deepEqual(await deploymentRows(world, "cloud_identity, token_audience"), [{ cloud_identity: ACCOUNT, token_audience: "https://notes.example" }]);
     assert.equal(await world.call("/Notes/k/add", "x"), "x");
     assert.equal(callers.at(-1), `${ACCOUNT} for https://notes.example`);
   });

@@ -90,7 +90,6 @@ TEST(SecretCache, FailuresAndRejectionsDoNotFloodTheIssuer) {
     cache.reject("a", {.secret = "2"});
     EXPECT_EQ(get("a"), "2");
     loop.clock.advance(1s);
-    cache.reject("a", {.secret = "2"});
     EXPECT_EQ(get("a"), "3");
 
     loop.clock.advance(1s);
