@@ -199,7 +199,11 @@ void on(Context& context, const wire::Enqueue& enqueue) {
   if (live == nullptr || context.queued(*live)) return;
   leave_flow(context, *live);
   if (!enqueue.retry_at) {
-    if (!tables::has_run(live->row)) live->row.times.running = {};
+    // A pause may have come between its dispatch and its first attempt.
+    if (!tables::has_run(live->row)) {
+      flow_state(context, *live).has_started = false;
+      live->row.times.running = {};
+    }
     join_lane(context, *live);
     context.changes.list.push_back(Stopped{.id = live->id});
     return;
