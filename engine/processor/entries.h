@@ -31,7 +31,7 @@ void attach(Context&, Live&, wire::MessageType, const wire::AttachCommand&);
 
 // Whom an AttachInvocation or GetInvocationOutput means; nothing when it names nobody.
 std::optional<wire::InvocationId> target_of(const wire::AttachCommand&);
-// The same, also in a scope. Earlier releases ignored the command's scope, so it counts only where
+// The same for an entry of the log. Earlier releases ignored the scope, so it counts only where
 // the leader has resolved it into `entry.callee`.
 std::optional<wire::InvocationId> target_of(const wire::Entry& entry, const wire::AttachCommand&);
 

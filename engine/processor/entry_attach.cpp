@@ -3,24 +3,9 @@
 #include "engine/base/match.h"
 #include "engine/processor/entries.h"
 #include "engine/processor/flow_rows.h"
+#include "engine/wire/scope.h"
 
 namespace perdure::processor {
-namespace {
-
-std::optional<wire::InvocationId> by_key(const wire::IdempotentRequestTarget& target) {
-  const wire::Uuid uuid = wire::idempotent_uuid(target.service_name, target.service_key,
-                                                target.handler_name, target.idempotency_key);
-  if (target.service_key) {
-    return wire::InvocationId{.partition_key = wire::keyed_partition_key(*target.service_key),
-                              .uuid = uuid};
-  }
-  return wire::InvocationId{
-      .partition_key = wire::unkeyed_partition_key(target.service_name,
-                                                   wire::idempotent_bucket(target.idempotency_key)),
-      .uuid = uuid};
-}
-
-}  // namespace
 
 std::optional<wire::InvocationId> target_of(const wire::AttachCommand& attach) {
   using Id = std::optional<wire::InvocationId>;
@@ -30,17 +15,17 @@ std::optional<wire::InvocationId> target_of(const wire::AttachCommand& attach) {
         const auto id = wire::InvocationId::from_text(text);
         return id ? Id(*id) : std::nullopt;
       },
-      [](const wire::IdempotentRequestTarget& target) -> Id { return by_key(target); },
-      [](const wire::WorkflowTarget& target) -> Id {
-        return wire::InvocationId{
-            .partition_key = wire::keyed_partition_key(target.workflow_key),
-            .uuid = wire::workflow_uuid(target.workflow_name, target.workflow_key)};
-      });
+      [](const auto& by_name) -> Id { return wire::attached_id(by_name); });
 }
 
 std::optional<wire::InvocationId> target_of(const wire::Entry& entry,
                                             const wire::AttachCommand& attach) {
-  return entry.callee ? entry.callee->id : target_of(attach);
+  if (entry.callee.has_value()) return entry.callee->id;
+  wire::AttachCommand unscoped = attach;
+  match(
+      unscoped.target, [](std::monostate&) {}, [](std::string&) {},
+      [](auto& by_name) { by_name.scope.reset(); });
+  return target_of(unscoped);
 }
 
 void attach(Context& context, Live& live, wire::MessageType type,
