@@ -371,6 +371,7 @@ TEST_F(IndexedSql, PagesThroughTheKeysOfAService) {
 
 TEST_F(IndexedSql, FindsAKeyInEveryScope) {
   source_.announce(wire::release_6);
+  std::map<PartitionId, std::uint64_t> tickets;
   // The scope "k" has the partition key of the unscoped key "k".
   for (const std::string scope : {"", "k", "a", "b"}) {
     const wire::Target target{.service_type = wire::ServiceType::virtual_object,
@@ -385,7 +386,11 @@ TEST_F(IndexedSql, FindsAKeyInEveryScope) {
     source_.apply(id,
                   {wire::Invoke{.id = id, .target = target, .retention = {minutes(9), minutes(9)}}},
                   false);
-    if (scope != "b") source_.apply(id, {wire::Kill{.id = id}}, false);
+    if (scope == "b") continue;
+    const PartitionId partition = wire::partition_of(id.partition_key, AppliedSource::count);
+    if (!scope.empty())
+      source_.apply(id, {wire::Dispatch{.id = id, .ticket = ++tickets[partition]}});
+    succeed(id);
   }
   const auto count = [&](const std::string& rows) {
     return ask("SELECT count(*) AS n FROM " + rows);

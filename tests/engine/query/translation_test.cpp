@@ -274,8 +274,12 @@ TEST_F(Translation, StillLooksUpByKey) {
     EXPECT_LT(range_reads(std::string(select).append(" WHERE ").append(condition)), scan)
         << condition;
   }
-  EXPECT_LT(range_reads("SELECT key FROM state WHERE service_name = 'Cart' AND service_key = 'a'"),
-            range_reads("SELECT key FROM state"));
+  const std::string by_key =
+      "SELECT key FROM state WHERE service_name = 'Cart' AND service_key = 'a'";
+  const int unscoped = range_reads(by_key + " AND scope IS NULL");
+  EXPECT_LT(unscoped, range_reads("SELECT key FROM state"));
+  // Otherwise one row of each partition tells that it has no scopes.
+  EXPECT_EQ(range_reads(by_key), unscoped + static_cast<int>(source_.partitions()));
 }
 
 TEST_F(Translation, ListsLocks) {
