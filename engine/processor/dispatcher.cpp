@@ -13,8 +13,9 @@ namespace perdure::processor {
 namespace {
 
 constexpr Duration dispatch_pause = std::chrono::milliseconds(10);  // while something is busy
-// Nothing tells a leader about a new schema or a step of the clock, so one with waiters polls.
-constexpr Duration schema_poll = std::chrono::milliseconds(200);
+// Nothing tells a leader about a step of the wall clock, so one with waiters polls.
+constexpr Duration waiters_poll = std::chrono::seconds(1);
+constexpr Duration confirmation_wait = std::chrono::milliseconds(200);
 constexpr Duration schema_wait = std::chrono::seconds(1);
 constexpr std::size_t refills_per_record = 16;
 constexpr std::size_t lane_scan_bytes = 4 << 10;
@@ -200,7 +201,7 @@ Result<bool> Dispatcher::decide() {
 Instant Dispatcher::next_look() const {
   const Instant now = parts_.world.fibers.now();
   Instant next = callers_.next_look();
-  if (scheduler_.lanes() > 0 || permits_.waiting() > 0) next = std::min(next, now + schema_poll);
+  if (scheduler_.lanes() > 0 || permits_.waiting() > 0) next = std::min(next, now + waiters_poll);
   if (scheduler_.waits_for_capacity() || scheduler_.has_work()) {
     next = std::min(next, now + dispatch_pause);
   }
@@ -220,6 +221,13 @@ Result<void> Dispatcher::run() {
   if (!current && current.error().code == Code::cancelled) return current;
   has_current_schema_ = true;
   TRY_VOID(load());
+  io::Group watcher(fibers);
+  watcher.start("dispatcher.schema", [this] {
+    while (parts_.handlers.wait_for_schema(schema().version + 1, io::never)) {
+      has_news_ = true;
+      changed_.notify_all();
+    }
+  });
   Instant next_confirmation;
   while (true) {
     has_news_ = false;
@@ -233,7 +241,7 @@ Result<void> Dispatcher::run() {
     if (asked > 0) parts_.world.trace.count("flow.callers_suspended", asked);
     if (permits_.doubts_schema() && fibers.now() >= next_confirmation) {
       const std::uint64_t received = permits_.received();
-      if (parts_.handlers.catch_up_schema(fibers.now() + schema_poll)) {
+      if (parts_.handlers.catch_up_schema(fibers.now() + confirmation_wait)) {
         permits_.confirm_schema(received);
         continue;
       }
