@@ -214,6 +214,14 @@ Instant Dispatcher::next_look() const {
   return next;
 }
 
+Result<void> Dispatcher::watch_schema() {
+  while (true) {
+    TRY_VOID(parts_.handlers.wait_for_schema(schema().version + 1, io::never));
+    has_news_ = true;
+    changed_.notify_all();
+  }
+}
+
 Result<void> Dispatcher::run() {
   io::Fibers& fibers = parts_.world.fibers;
   // Without the metadata store, the partition goes on with the limits that this node knows.
@@ -221,13 +229,6 @@ Result<void> Dispatcher::run() {
   if (!current && current.error().code == Code::cancelled) return current;
   has_current_schema_ = true;
   TRY_VOID(load());
-  io::Group watcher(fibers);
-  watcher.start("dispatcher.schema", [this] {
-    while (parts_.handlers.wait_for_schema(schema().version + 1, io::never)) {
-      has_news_ = true;
-      changed_.notify_all();
-    }
-  });
   Instant next_confirmation;
   while (true) {
     has_news_ = false;

@@ -42,6 +42,7 @@ class Dispatcher {
   bool may_attempt(const wire::InvocationId& id, const tables::InvocationRow& row) const;
   // Until cancelled. Errors: fenced; the store's, when rows cannot be read.
   Result<void> run();
+  Result<void> watch_schema();  // beside run(), until cancelled
 
  private:
   const wire::Schema& schema() const;

@@ -54,9 +54,11 @@ void Leader::start() {
   guard("outbox", [this] { return outbox_.run(fibers_); });
   guard("expiry", [this] { return expiry_.run(); });
   if (indexer_.is_enabled()) guard("indexer", [this] { return indexer_.run(); });
-  if (has_flow_control_) guard("state_sweeper", [this] { return state_sweeper_.run(); });
-  if (has_flow_control_) guard("dispatcher", [this] { return dispatcher_.run(); });
-  if (has_flow_control_) guard("schedules", [this] { return schedules_.run(); });
+  if (!has_flow_control_) return;
+  guard("state_sweeper", [this] { return state_sweeper_.run(); });
+  guard("dispatcher", [this] { return dispatcher_.run(); });
+  guard("schedules", [this] { return schedules_.run(); });
+  guard("dispatcher.schema", [this] { return dispatcher_.watch_schema(); });
 }
 
 // A service ends when it is cancelled, when the leadership is over, or because it cannot
