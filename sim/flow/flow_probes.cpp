@@ -134,7 +134,7 @@ bool FlowProbes::take_turns() {
     return limits_.settled() == limits_.latest().version;
   });
   for (std::size_t sent = 0; sent < hog_backlog; ++sent) {
-    if (!send(open_work("hog"), "", "hog")) return false;
+    if (!send(open_work("hog"), "w", "hog")) return false;
   }
   if (!send_as_small_tenants() || !client_.admin_until_done("POST", "/services/Open/resume")) {
     return false;

@@ -52,7 +52,8 @@ class GateDeployment final : public Guest, private HandlerWatch {
     if (!context.begin()) return;
     const wire::InvocationId id = wire::InvocationId::from_bytes(context.start().id).value();
     if (gates_.count != nullptr) gates_.count->attempt_began(id);
-    if (std::string tag = context.header("x-tag"); !tag.empty())
+    if (std::string tag = context.header("x-tag");
+        !tag.empty() && context.start().known_entries == 1)
       gates_.tags.push_back(std::move(tag));
     Result<void> done;
     for (std::size_t step = 0; done && step < context.input().size(); ++step) {
