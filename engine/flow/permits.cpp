@@ -23,12 +23,12 @@ void Permits::put(const tables::PermitRow& row) {
     if (group->second.waiting.empty()) group->second.last_turn = ++turns_;
     ++group->second.permits;
     group->second.waiting[wire::partition_of(request.id.partition_key, partitions_)].emplace(
-        name, Request{.schema_version = request.schema_version, .number = ++received_});
+        ++received_, Request{.name = name, .schema_version = request.schema_version});
     ++waiting_;
-    permit = permits_.emplace(name, Permit{.group = group}).first;
+    permit = permits_.emplace(name, Permit{.group = group, .arrival = received_}).first;
   }
   if (!row.is_granted || permit->second.is_granted) return;
-  stop_waiting(permit->second.group->second, name);
+  stop_waiting(name);
   count_granted(permit->second);
   inherited_.push_back(name);
 }
@@ -42,17 +42,19 @@ void Permits::erase(const wire::InvocationId& id, std::uint64_t ticket) {
       if (--granted_.at(subject) == 0) granted_.erase(subject);
     }
   } else {
-    stop_waiting(group, permit->first);
+    stop_waiting(permit->first);
   }
   if (--group.permits == 0) groups_.erase(permit->second.group);
   permits_.erase(permit);
 }
 
-void Permits::stop_waiting(Group& group, const Name& name) {
+void Permits::stop_waiting(const Name& name) {
+  const Permit& permit = permits_.at(name);
+  Group& group = permit.group->second;
   const auto source =
       group.waiting.find(wire::partition_of(name.second.partition_key, partitions_));
   CHECK(source != group.waiting.end());
-  const std::size_t erased = source->second.erase(name);
+  const std::size_t erased = source->second.erase(permit.arrival);
   CHECK(erased == 1);
   if (source->second.empty()) group.waiting.erase(source);
   --waiting_;
@@ -88,8 +90,9 @@ std::optional<Permits::Name> Permits::grant_next(Groups::value_type& entry,
   if (group.waiting.empty()) return std::nullopt;
   auto source = group.waiting.upper_bound(group.last_served);
   if (source == group.waiting.end()) source = group.waiting.begin();
-  const auto [name, request] = *source->second.begin();
-  if (request.schema_version > schema.version && request.number > confirmed_) {
+  const auto [arrival, request] = *source->second.begin();
+  const Name name = request.name;
+  if (request.schema_version > schema.version && arrival > confirmed_) {
     doubts_schema_ = true;
     return std::nullopt;
   }
@@ -101,7 +104,7 @@ std::optional<Permits::Name> Permits::grant_next(Groups::value_type& entry,
   }
   group.last_served = source->first;
   group.last_turn = ++turns_;
-  stop_waiting(group, name);
+  stop_waiting(name);
   count_granted(permits_.at(name));
   return name;
 }

@@ -46,14 +46,15 @@ class Permits {
   std::size_t waiting() const { return waiting_; }
 
  private:
-  using Name = std::pair<std::uint64_t, wire::InvocationId>;  // ticket first: the order of requests
+  using Name = std::pair<std::uint64_t, wire::InvocationId>;  // with its ticket
   struct Request {
+    Name name;
     std::uint64_t schema_version = 0;
-    std::uint64_t number = 0;  // by received()
   };
   struct Group {
     std::array<std::string, 3> subjects;
-    std::map<PartitionId, std::map<Name, Request>> waiting;
+    // By arrival. By ticket, a backlog would overtake a later invocation of another scope.
+    std::map<PartitionId, std::map<std::uint64_t, Request>> waiting;
     PartitionId last_served;
     std::uint64_t last_turn = 0;
     std::size_t permits = 0;
@@ -61,13 +62,14 @@ class Permits {
   using Groups = std::map<wire::PermitGroup, Group>;
   struct Permit {
     Groups::iterator group;
+    std::uint64_t arrival = 0;  // by received()
     bool is_granted = false;
   };
 
   bool has_capacity(const Groups::value_type& group, const wire::FlowRules& rules, WallTime now);
   std::optional<Name> grant_next(Groups::value_type& group, const wire::Schema& schema,
                                  WallTime now);
-  void stop_waiting(Group& group, const Name& name);
+  void stop_waiting(const Name& name);
   void count_granted(Permit& permit);
 
   Rates& rates_;

@@ -1,7 +1,7 @@
 // Drives the permits of cluster limits from text. A request is named by its ticket, and there are
 // four partitions. script_rules.h has further commands.
 //
-//   request SERVICE/HANDLER [from=2] [count=3] [started] [schema=5]
+//   request SERVICE/HANDLER [from=2] [count=3] [started] [schema=5] [ticket=90]
 //   decide      release 1 2      failover      confirm (the schema is up to date)
 #include <map>
 #include <memory>
@@ -50,7 +50,8 @@ class Driver {
   std::string request(const tests::Command& c) {
     const std::string& target = c.words.at(0);
     const std::uint64_t partition_key = (UINT64_MAX / partitions) * tests::number(c, "from") + 1000;
-    const std::uint64_t first = last_ticket_ + 1;
+    const std::uint64_t first = tests::number(c, "ticket", last_ticket_ + 1);
+    last_ticket_ = first - 1;
     for (std::uint64_t i = 0; i < tests::number(c, "count", 1); ++i) {
       tables::PermitRow& row = rows_[++last_ticket_];
       row.request = {.id = {.partition_key = partition_key},
