@@ -142,10 +142,11 @@ void FlowWorkload::run_with_resumes(FlowClient& client, const std::function<bool
 
 bool FlowWorkload::run_probes(FlowClient& client) {
   gates_.mischief = {};
-  std::size_t attempts_max = 0;
+  std::size_t attempts_max = SIZE_MAX;  // the lowest, because a restart may change it
   for (Host* const node : nodes_) {
     const auto shards = rooms_on(*node);
-    if (!shards.empty()) attempts_max = shards.front()->options.concurrent_invocations_max;
+    const std::size_t own = shards.empty() ? 0 : shards.front()->options.concurrent_invocations_max;
+    attempts_max = std::min(attempts_max, own);
   }
   // Other workloads may keep attempts for longer than a probe lasts.
   if (!is_alone_) attempts_max /= 2;
