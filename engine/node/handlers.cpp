@@ -15,7 +15,6 @@ std::unexpected<Error> not_here() {
 void InvokerHandlers::drop_partition(PartitionId partition) {
   std::erase_if(deferred_, [partition](const auto& entry) { return entry.second == partition; });
   invoker_.drop_partition(partition);
-  report_flow(partition, {});
   if (telemetry_) telemetry_->drop_partition(partition);
   report_backlog();
 }

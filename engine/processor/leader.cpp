@@ -214,6 +214,7 @@ void Leader::end(const Error& why) {
   waiting_.clear();
   handlers_.drop_partition(partition_);
   fibers_.stop();
+  handlers_.report_flow(partition_, {});  // only now, when the dispatcher reports no more
 }
 
 }  // namespace perdure::processor
