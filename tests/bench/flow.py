@@ -1,9 +1,8 @@
 """Measures flow control on one node with 2 shards and 24 partitions.
 
 The first table gives the throughput of echo calls under limits that are never reached, and under tight ones. The
-second gives the latency of a small tenant while a large one has a backlog. The large tenant is held back by a rule,
-or by a limit on the service that both use, and its handlers run all the time. Each figure is also given as a ratio
-to the first row of its case in the same run.
+second gives the latency of a small tenant while a large one has a backlog, as a ratio to a second server without
+that backlog. The two servers are measured in alternating rounds.
 """
 
 import argparse
@@ -31,14 +30,22 @@ IN_FLIGHT = 256
 UNSCOPED = "/Bench/echo"
 MANY_SCOPES = "/restate/scope/{}/call/Bench/echo"
 ONE_SCOPE = "/restate/scope/small/call/Bench/echo"
-# Name, path, the concurrency of a rule for every scope, and that of the service.
+Limits = dict[str, object] | None
+LOOSE: Limits = {"concurrency": 1000}
+TIGHT: Limits = {"concurrency": 5}
+# Name, path, the limits of a rule for every scope, and those of the service.
 THROUGHPUT_CASES = [("no scope, no limit", UNSCOPED, None, None),
                     ("one scope, no rule", ONE_SCOPE, None, None),
-                    ("one scope, rule of 1,000", ONE_SCOPE, 1000, None),
-                    ("one scope, rule of 5", ONE_SCOPE, 5, None),
-                    ("a new scope for each call, rule of 5", MANY_SCOPES, 5, None),
-                    ("service limit of 1,000", UNSCOPED, None, 1000),
-                    ("service limit of 5", UNSCOPED, None, 5)]
+                    ("one scope, rule of 1,000", ONE_SCOPE, LOOSE, None),
+                    ("one scope, rule of 5", ONE_SCOPE, TIGHT, None),
+                    ("a new scope for each call, rule of 5", MANY_SCOPES, TIGHT, None),
+                    ("service limit of 1,000", UNSCOPED, None, LOOSE),
+                    ("service limit of 5", UNSCOPED, None, TIGHT)]
+# The limits of the large tenant's rule, and those of the service. In the first case it does next to no work.
+BACKLOG_CASES: dict[str, tuple[Limits, Limits]] = {
+    "a rate of 10 per second": ({"rate": {"count": 10, "interval": "1s", "burst": 1}}, None),
+    "a rule of 5": (TIGHT, None),
+    "the service's limit of 5": (None, TIGHT)}
 
 
 @contextlib.contextmanager
@@ -59,12 +66,11 @@ def admin(node: Node, method: str, path: str, body: object = None) -> None:
         sys.exit(f"{method} {path} returned {response.status}: {response.text}")
 
 
-def set_limits(node: Node, pattern: str, rule: int | None, of_service: int | None) -> None:
+def set_limits(node: Node, pattern: str, rule: Limits, of_service: Limits) -> None:
     admin(node, "POST", "/limits/rules/bulk-delete", [{"pattern": pattern}])
     if rule:
-        admin(node, "PUT", "/limits/rules", [{"pattern": pattern, "limits": {"concurrency": rule}}])
-    admin(node, "PUT" if of_service else "DELETE", "/limits/services/Bench",
-          {"concurrency": of_service} if of_service else None)
+        admin(node, "PUT", "/limits/rules", [{"pattern": pattern, "limits": rule}])
+    admin(node, "PUT" if of_service else "DELETE", "/limits/services/Bench", of_service)
 
 
 def checked_load(node: Node, scenario: str, in_flight: int, **options: object) -> dict[str, Any]:
@@ -97,34 +103,39 @@ def measure_throughput(options: argparse.Namespace) -> None:
         print(f"| {name} | {statistics.median(each):,.0f} | {ratio:.2f} |", flush=True)
 
 
+def small_tenant(node: Node, seconds: float) -> dict[str, Any]:
+    """The service is paused between measurements, so that the backlog stays and the other server is undisturbed."""
+    admin(node, "POST", "/services/Bench/resume")
+    result = checked_load(node, "echo", 1, path=ONE_SCOPE, seconds=seconds, warmup=0.2)
+    admin(node, "POST", "/services/Bench/pause")
+    return result
+
+
 def measure_backlog(options: argparse.Namespace) -> None:
-    """The first row of each case has no backlog. In the second, the large tenant's handlers run too."""
-    print("\n| Large tenant held by | Waiting | p50 ms | Ratio | p99 ms | Ratio | Resident MiB |\n" + "|---" * 7 + "|")
-    cases = {"a rule of 5": (5, None), "the service's limit of 5": (None, 5)}
-    sizes = sorted({0, *(size for size in (10_000, 100_000) if size < options.backlog), options.backlog})
-    first: dict[str, dict[str, Any]] = {}
-    with server(options.binary) as node:
-        for size in sizes:
-            admin(node, "POST", "/services/Bench/pause")
-            if missing := max(size - waiting(node), 0):
-                checked_load(node, "send", IN_FLIGHT, path="/restate/scope/large/send/Bench/echo", requests=missing,
-                             seconds=3600, warmup=0)
-            for name, (rule, of_service) in cases.items():
+    with server(options.binary) as empty, server(options.binary) as loaded:
+        admin(loaded, "POST", "/services/Bench/pause")
+        checked_load(loaded, "send", IN_FLIGHT, path="/restate/scope/large/send/Bench/echo", requests=options.backlog,
+                     seconds=3600, warmup=0)
+        print("\n| Large tenant held by | Waiting | p50 ms | Ratio | p99 ms | Ratio | Resident MiB | Without backlog |")
+        print("|---" * 8 + "|")
+        for name, (rule, of_service) in BACKLOG_CASES.items():
+            for node in (empty, loaded):
                 set_limits(node, "large", rule, of_service)
-                admin(node, "POST", "/services/Bench/resume")
-                result = checked_load(node, "echo", 1, path=ONE_SCOPE, seconds=options.seconds, warmup=0.2)
-                admin(node, "POST", "/services/Bench/pause")
-                base = first.setdefault(name, result)
-                figures = " | ".join(f"{result[each]:.2f} | {result[each] / base[each]:.2f}" for each in ("p50", "p99"))
-                print(f"| {name} | {waiting(node):,} | {figures} | {resident_mib(node)} |", flush=True)
+            rounds = [(small_tenant(empty, options.seconds), small_tenant(loaded, options.seconds))
+                      for _ in range(options.rounds)]
+            figures = " | ".join(f"{statistics.median(own[each] for _, own in rounds):.2f} | "
+                                 f"{statistics.median(own[each] / base[each] for base, own in rounds):.2f}"
+                                 for each in ("p50", "p99"))
+            print(f"| {name} | {waiting(loaded):,} | {figures} | {resident_mib(loaded)} | {resident_mib(empty)} |",
+                  flush=True)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench flow", description=__doc__)
     parser.add_argument("binary", help=argparse.SUPPRESS)
-    parser.add_argument("--backlog", type=int, default=1_000_000, help="the largest backlog (default: 1,000,000)")
+    parser.add_argument("--backlog", type=int, default=1_000_000, help="the large tenant's backlog (default: 1,000,000)")
     parser.add_argument("--seconds", type=float, default=2, help="length of each measurement (default: 2)")
-    parser.add_argument("--rounds", type=int, default=3, help="how often each throughput is measured (default: 3)")
+    parser.add_argument("--rounds", type=int, default=3, help="how often each figure is measured (default: 3)")
     options = parser.parse_args()
     if min(options.backlog, options.seconds, options.rounds) <= 0:
         parser.error("--backlog, --seconds and --rounds must be positive")
