@@ -23,6 +23,7 @@ CHAOS_ROUND_SECONDS = 60    # Porcupine's memory grows with the square of a hist
 CHAOS_HUNG_SECONDS = 600
 SQL_HUNG_SECONDS = 900
 SDK_HUNG_SECONDS = 1800     # includes downloading and compiling the SDK
+KAFKA_HUNG_SECONDS = 1800   # includes downloading the broker
 RESTATE_VERSION = "1.8.1"
 
 
@@ -205,6 +206,13 @@ def sql(run: Run) -> str:
     return f"{len(summaries)} rounds{''.join(summaries)}"
 
 
+def kafka(run: Run) -> str:
+    """Consume from Apache Kafka across crashes of the server and the broker, and with SCRAM over TLS, once."""
+    return run.require("kafka", sys.executable, ROOT / "tests/kafka/real_broker.py", run.build / "perdure",
+                       run.build / "tests/kafka/kafka_service", run.directory, "--seed", run.seed,
+                       limit=KAFKA_HUNG_SECONDS).splitlines()[-1]
+
+
 def package(run: Run) -> str:
     """Build the release artifacts, and try each one outside the checkout, once. It needs root."""
     run.require("package", ROOT / "dev", "package")
@@ -238,6 +246,7 @@ PARTS = [
     Part("limits", "5m", "release", ("perdure",), limits),
     Part("chaos", "30m", "release", ("perdure",), chaos, packages=("golang-go",)),
     Part("sql", "2m", "release", ("perdure",), sql, packages=("npm",)),
+    Part("kafka", "3m", "release", ("perdure", "kafka_service"), kafka, packages=("maven", "openjdk-17-jdk-headless")),
     Part("package", "10m", "release", ("perdure", "perdure-sim", "example_counter"), package,
          packages=("debootstrap", "iproute2", "skopeo", "umoci", "python3-venv", "mandoc", "zsh", "fish")),
     Part("fetch", "15m", "release", ("perdure-sim",), fetch),

@@ -1,0 +1,125 @@
+"""One Apache Kafka broker in KRaft mode, on loopback ports. Maven downloads the version in broker/pom.xml."""
+import shutil
+import socket
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+from processes import free_port
+
+USER, PASSWORD = "perdure", "correct-horse-battery"
+PARTITIONS = 8  # of each topic; the first producer creates it
+START_SECONDS_MAX = 120
+
+
+def download_jars(directory: Path) -> Path:
+    pom = Path(__file__).resolve().parent / "broker/pom.xml"
+    stamp = directory / "pom.xml"
+    if not stamp.exists() or stamp.read_bytes() != pom.read_bytes():
+        shutil.rmtree(directory, ignore_errors=True)
+        subprocess.run(["mvn", "--quiet", "--batch-mode", "--strict-checksums", "--file", pom,
+                        f"-DoutputDirectory={directory.resolve()}", "dependency:copy-dependencies"], check=True)
+        shutil.copy(pom, stamp)
+    return directory
+
+
+class Broker:
+    """`address` is plain text. `secure_address` needs TLS and SCRAM. Use it in a `with` statement."""
+
+    def __init__(self, jars: Path, folder: Path) -> None:
+        self.folder = folder
+        self.data = folder / "data"
+        self.certificate = folder / "certificate.pem"
+        self.version = next(jars.glob("kafka-clients-*.jar")).stem.removeprefix("kafka-clients-")
+        self._port = free_port()
+        self.address = f"127.0.0.1:{self._port}"
+        self.secure_address = f"127.0.0.1:{free_port()}"
+        # Without the optimising compiler, the broker starts sooner and leaves more CPU to the server.
+        self._java = ["java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+                      "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", f"{jars}/*"]
+        self._settings = folder / "server.properties"
+        self._process: subprocess.Popen[bytes] | None = None
+
+    def __enter__(self) -> "Broker":
+        shutil.rmtree(self.folder, ignore_errors=True)
+        self.folder.mkdir(parents=True)
+        self._write_settings(self._make_key_store())
+        users = [f"--add-scram=SCRAM-SHA-{bits}=[name={USER},password={PASSWORD}]" for bits in (256, 512)]
+        subprocess.run([*self._java, "kafka.tools.StorageTool", "format", "--config", self._settings,
+                        "--cluster-id", "cGVyZHVyZS1rYWZrYS0wMQ", *users], check=True, stdout=subprocess.DEVNULL)
+        self.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.kill()
+
+    def _make_key_store(self) -> Path:
+        key, store = self.folder / "key.pem", self.folder / "store.pem"
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=broker",
+                        "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", self.certificate],
+                       check=True, capture_output=True)
+        store.write_text(key.read_text() + self.certificate.read_text())
+        return store
+
+    def _write_settings(self, key_store: Path) -> None:
+        controller = f"127.0.0.1:{free_port()}"
+        login = "org.apache.kafka.common.security.scram.ScramLoginModule required;"
+        settings = {
+            "process.roles": "broker,controller",
+            "node.id": 1,
+            "controller.quorum.voters": f"1@{controller}",
+            "controller.listener.names": "CONTROLLER",
+            "listeners": f"PLAINTEXT://{self.address},SASL_SSL://{self.secure_address},CONTROLLER://{controller}",
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT",
+            "sasl.enabled.mechanisms": "SCRAM-SHA-256,SCRAM-SHA-512",
+            "listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config": login,
+            "listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config": login,
+            "ssl.keystore.type": "PEM",
+            "ssl.keystore.location": key_store,
+            "log.dirs": self.data,
+            "log.cleaner.dedupe.buffer.size": 4 << 20,
+            "num.partitions": PARTITIONS,
+            "group.initial.rebalance.delay.ms": 0,
+            "group.min.session.timeout.ms": 1000,
+            "broker.heartbeat.interval.ms": 500,
+            "broker.session.timeout.ms": 3000,  # A killed broker can register again after this time.
+            "offsets.topic.num.partitions": 1,
+            "offsets.topic.replication.factor": 1,
+            "transaction.state.log.num.partitions": 1,
+            "transaction.state.log.replication.factor": 1,
+            "transaction.state.log.min.isr": 1,
+        }
+        self._settings.write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
+
+    def start(self) -> None:
+        """Return when the broker listens."""
+        log = self.folder / "broker.log"
+        with log.open("ab") as file:
+            self._process = subprocess.Popen([*self._java, "kafka.Kafka", self._settings], stdout=file, stderr=file)
+        deadline = time.monotonic() + START_SECONDS_MAX
+        while self._process.poll() is None and time.monotonic() < deadline:
+            with socket.socket() as probe:
+                if probe.connect_ex(("127.0.0.1", self._port)) == 0:
+                    return
+            time.sleep(0.1)
+        self.kill()
+        raise RuntimeError(f"the broker did not start:\n{log.read_text()[-3000:]}")
+
+    def stop(self) -> None:
+        if self._process is not None:
+            self._process.terminate()
+            self._process.wait()
+
+    def kill(self) -> None:
+        if self._process is not None:
+            self._process.kill()
+            self._process.wait()
+
+    def codecs(self, topic: str) -> set[str]:
+        """Return the compression of the first stored batch of each partition that has one."""
+        names = ("none", "gzip", "snappy", "lz4", "zstd")
+        attributes = 22  # the position of the low byte of a batch's attributes
+        segments = (path.read_bytes() for path in self.data.glob(f"{topic}-[0-9]*/*.log"))
+        return {names[segment[attributes] & 7] for segment in segments if segment}
