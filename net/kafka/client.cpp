@@ -6,6 +6,17 @@
 #include <tuple>
 
 namespace perdure::net::kafka {
+namespace {
+
+constexpr std::chrono::seconds repeat_interval{10};
+constexpr std::size_t recent_texts_max = 64;
+
+// The library ends the text of a failed connection with its age, which differs every time.
+std::string_view without_age(std::string_view text) {
+  return text.substr(0, text.rfind(" (after "));
+}
+
+}  // namespace
 
 Client::~Client() {
   if (handle_ == nullptr) return;
@@ -36,23 +47,46 @@ Result<void> Client::start(Configuration configuration, ClientRole role) {
 Message Client::next() { return Message(::rd_kafka_consume_queue(queue_, 0)); }
 
 void Client::report(std::string_view problem, bool fatal) {
-  channel_.report({.text = redact_(problem), .fatal = fatal});
+  problem = without_age(problem);
+  if (fatal || !is_repeated(problem)) channel_.report({.text = redact_(problem), .fatal = fatal});
+}
+
+bool Client::is_repeated(std::string_view text) {
+  const std::scoped_lock lock(mutex_);
+  const auto now = std::chrono::steady_clock::now();
+  if (now - recent_since_ >= repeat_interval) {
+    recent_.clear();
+    recent_since_ = now;
+  }
+  return recent_.size() >= recent_texts_max || !recent_.emplace(text).second;
 }
 
 void Client::on_log(const rd_kafka_t* handle, int level, const char* facility, const char* text) {
   const std::string_view kind = facility;
-  if (kind == "FAIL" && level <= LOG_ERR) return;  // on_error() receives the same text.
+  Client& client = of(::rd_kafka_opaque(handle));
+  if (kind == "FAIL" && level < LOG_DEBUG) {
+    {
+      const std::scoped_lock lock(client.mutex_);
+      client.last_failure_ = without_age(text);
+    }
+    // on_error() receives the errors among these lines too.
+    if (level <= LOG_ERR || client.is_repeated("FAIL: " + std::string(without_age(text)))) return;
+  }
   // The library writes debug lines only if the property `debug` asks for them.
   const bool is_warning = level <= LOG_WARNING && kind != "CONFWARN";
-  Client& client = of(::rd_kafka_opaque(handle));
   client.channel_.log(is_warning ? io::Level::warn : io::Level::info,
                       client.redact_(std::string(kind) + ": " + text));
 }
 
 void Client::on_error(rd_kafka_t* /*handle*/, int error, const char* text, void* opaque) {
-  // This one follows the error that names the cause, and would hide it.
-  if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) return;
-  of(opaque).report(text, error == RD_KAFKA_RESP_ERR__FATAL);
+  Client& client = of(opaque);
+  std::string problem = text;
+  // This error names no cause, and it is the only one if the brokers just close connections.
+  if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) {
+    const std::scoped_lock lock(client.mutex_);
+    if (!client.last_failure_.empty()) problem = client.last_failure_;
+  }
+  client.report(problem, error == RD_KAFKA_RESP_ERR__FATAL);
 }
 
 void Client::on_event(rd_kafka_t* /*handle*/, void* opaque) {

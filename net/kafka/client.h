@@ -3,7 +3,10 @@
 
 #include <librdkafka/rdkafka.h>
 
+#include <chrono>
 #include <memory>
+#include <mutex>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -32,6 +35,7 @@ class Client {
   // Runs the callbacks that are due, and returns the next record or consumer error, if there is
   // one. The session is woken again only after this has returned nothing.
   Message next();
+  // Drops a problem that was reported in the last few seconds.
   void report(std::string_view problem, bool fatal = false);
 
   rd_kafka_t* handle() const { return handle_; }
@@ -46,10 +50,17 @@ class Client {
   static void on_error(rd_kafka_t* handle, int error, const char* text, void* opaque);
   static void on_event(rd_kafka_t* handle, void* opaque);
 
+  bool is_repeated(std::string_view text);
+
   Channel& channel_;
   const Redactor& redact_;
   rd_kafka_t* handle_ = nullptr;
   rd_kafka_queue_t* queue_ = nullptr;
+
+  std::mutex mutex_;          // of the members below: the library logs from its own threads
+  std::string last_failure_;  // of a connection
+  std::set<std::string> recent_;
+  std::chrono::steady_clock::time_point recent_since_;
 };
 
 }  // namespace perdure::net::kafka
