@@ -18,6 +18,7 @@ consoleTest("a schedule is created, run, paused, edited and deleted", shop, asyn
   const dialog = ui.page.getByRole("dialog");
   const click = (name: string) => ui.page.getByRole("button", { name, exact: true }).last().click();
   const fill = (label: string, text: string) => dialog.getByLabel(label, { exact: true }).fill(text);
+  ui.expectFailures(400, 404); // The wrong expression, and the check that the name is free.
   await ui.open("/schedules");
   await ui.sees(ui.main, "No schedules yet");
   await click("Create a schedule");
