@@ -209,11 +209,12 @@ std::expected<void, Refused> set_share(Schema& schema, DeploymentId id, std::uin
     has_alternative = has_alternative || !others.empty();
     current.push_back(&revision);
   }
-  if (current.empty()) {
-    return refuse_split(409, "later deployments have replaced all services of " + id.text() +
+  const bool can_apply = share < whole_share ? has_alternative : !current.empty();
+  if (!can_apply && current.size() < (*deployment)->services.size()) {
+    return refuse_split(409, "later deployments have replaced " + id.text() +
                                  "; set the share of the latest one, or roll that one back");
   }
-  if (share < whole_share && !has_alternative) {
+  if (!can_apply) {
     return refuse_split(409, "cannot split the traffic of " + id.text() +
                                  ": no earlier deployment serves any of its services");
   }
