@@ -15,9 +15,9 @@ from client import Producer
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
 from processes import Node, start_all
 
-WAIT_SECONDS_MAX = 90
-# A group replaces a dead member after two seconds instead of ten.
-QUICK_GROUP = {"session.timeout.ms": "2000", "heartbeat.interval.ms": "200", "auto.offset.reset": "earliest"}
+WAIT_SECONDS_MAX = 60
+# A group replaces a dead member sooner. The mock cluster needs a timeout above the three seconds of its first join.
+QUICK_GROUP = {"session.timeout.ms": "4000", "heartbeat.interval.ms": "200", "auto.offset.reset": "earliest"}
 
 
 def request(node: Any, port: str, method: str, path: str, body: object = None) -> Any:

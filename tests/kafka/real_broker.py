@@ -104,7 +104,8 @@ def security(node, broker):
     accepted = {"scram512": login | trust | {"debug": "security,conf"},
                 "scram256": login | {"sasl.mechanism": "SCRAM-SHA-256", "ssl.ca.pem": broker.certificate.read_text()}}
     refused = {"password": (login | trust | {"sasl.password": f"not-{PASSWORD}"}, "Authentication failed"),
-               "authority": (login, "certificate verify failed")}
+               "authority": (login, "certificate verify failed"),
+               "protocol": ({"bootstrap.servers": broker.secure_address}, broker.secure_address)}
     with Producer(broker.address) as producer:
         for name, properties in accepted.items():
             sequences = Sequences(producer, name, keys=4)
