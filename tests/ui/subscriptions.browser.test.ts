@@ -21,27 +21,27 @@ after(async () => {
 consoleTest("a subscription is created, shows its blocked partition, and is deleted", shop, async (ui) => {
   const dialog = ui.page.getByRole("dialog");
   const click = (name: string) => ui.page.getByRole("button", { name, exact: true }).first().click();
-  const confirm = (name: string) => dialog.getByRole("button", { name, exact: true }).click();
   const fill = (label: string, text: string) => dialog.getByLabel(label, { exact: true }).fill(text);
   const servers = `127.0.0.1:${(broker.address() as AddressInfo).port}`;
+  ui.expectFailures(400, 404);
   await ui.open("/subscriptions");
   await click("Add a Kafka cluster");
   await fill("Name", "main");
   await fill("Properties, as JSON", JSON.stringify({ "bootstrap.servers": servers, "plugin.library.paths": "x" }));
-  await confirm("Save");
+  await ui.button("Save").click();
   await ui.sees(dialog, "is not allowed");
   await fill("Properties, as JSON", JSON.stringify({ "bootstrap.servers": servers, "sasl.password": "hunter2" }));
   await ui.audit("kafka cluster dialog");
-  await confirm("Save");
+  await ui.confirm("Save");
   await ui.sees(ui.main, "***");
   await click("Edit");
   assert.doesNotMatch(await dialog.getByLabel("Properties, as JSON").inputValue(), /hunter2/);
-  await confirm("Save");
+  await ui.confirm("Save");
 
   await click("Create a subscription");
   await fill("Topic", "orders");
   await fill("Handler", "Account/deposit");
-  await confirm("Save");
+  await ui.confirm("Save");
   await ui.sees(ui.main, "kafka://main/orders");
 
   const [{ id }] = (await shop.adminCall("GET", "/subscriptions")).body.subscriptions;
@@ -54,12 +54,11 @@ consoleTest("a subscription is created, shows its blocked partition, and is dele
   await ui.sees(ui.main, "<b>no key</b>");
   await ui.audit("subscriptions");
   await click("Skip");
-  await confirm("Skip");
-  await dialog.waitFor({ state: "hidden" });
+  await ui.confirm("Skip");
   const { skips } = (await shop.adminCall("GET", `/subscriptions/${id}/status`)).body;
   assert.deepEqual(skips, [{ partition: 2, offset: 7 }]);
 
   await click("Delete");
-  await confirm("Delete");
+  await ui.confirm("Delete");
   await ui.sees(ui.main, "No subscriptions yet");
 });
