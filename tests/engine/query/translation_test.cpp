@@ -56,6 +56,8 @@ class Translation : public testing::Test {
     return source_.questions;
   }
 
+  int partitions() { return static_cast<int>(source_.partitions()); }
+
   void put(const wire::InvocationId& id, const tables::InvocationRow& row) {
     source_.put(id, tables::live_key(id), wire::encode(row));
   }
@@ -279,7 +281,7 @@ TEST_F(Translation, StillLooksUpByKey) {
   const int unscoped = range_reads(by_key + " AND scope IS NULL");
   EXPECT_LT(unscoped, range_reads("SELECT key FROM state"));
   // Otherwise one row of each partition tells that it has no scopes.
-  EXPECT_EQ(range_reads(by_key), unscoped + static_cast<int>(source_.partitions()));
+  EXPECT_EQ(range_reads(by_key), unscoped + partitions());
 }
 
 TEST_F(Translation, ListsLocks) {
