@@ -65,14 +65,12 @@ void Client::on_log(const rd_kafka_t* handle, int level, const char* facility, c
   const std::string_view kind = facility;
   Client& client = of(::rd_kafka_opaque(handle));
   if (kind == "FAIL" && level < LOG_DEBUG) {
-    {
-      const std::scoped_lock lock(client.mutex_);
-      client.last_failure_ = without_age(text);
-    }
-    // on_error() receives the errors among these lines too.
-    if (level <= LOG_ERR || client.is_repeated("FAIL: " + std::string(without_age(text)))) return;
+    const std::scoped_lock lock(client.mutex_);
+    client.last_failure_ = without_age(text);
+    if (level <= LOG_ERR) return;  // on_error() receives the same text.
   }
-  // The library writes debug lines only if the property `debug` asks for them.
+  if (level < LOG_DEBUG && client.is_repeated(std::string(kind).append(without_age(text)))) return;
+  // Debug lines become info: the library writes them only if the property `debug` asks for them.
   const bool is_warning = level <= LOG_WARNING && kind != "CONFWARN";
   client.channel_.log(is_warning ? io::Level::warn : io::Level::info,
                       client.redact_(std::string(kind) + ": " + text));
