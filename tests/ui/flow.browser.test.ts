@@ -27,6 +27,7 @@ consoleTest("a service is limited and paused, and a rule and a queue are changed
   }
   const act = (within: typeof dialog, name: string) => click(within, name).then(() => submit(name));
 
+  ui.expectFailures(422);
   await ui.open("/flow");
   await click(limits, "Add a limit");
   await dialog.getByLabel("Service, handler or deployment").selectOption("Account");
