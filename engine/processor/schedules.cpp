@@ -177,7 +177,7 @@ std::optional<wire::AdvanceSchedule> Schedules::plan(const std::string& key, Wal
   if (!entry.timetable) {
     auto parsed = schedule::Timetable::of(row.definition.timing, row.anchor);
     if (!parsed) return hold(key, now, parsed.error().detail);
-    entry.timetable = std::make_shared<schedule::Timetable>(std::move(*parsed));
+    entry.timetable = std::move(*parsed);
   }
   const Result<schedule::Callee> callee = callee_of(row);
   if (!callee) return hold(key, now, "target: " + callee.error().detail);

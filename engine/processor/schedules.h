@@ -9,7 +9,6 @@
 #pragma once
 
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -21,11 +20,11 @@
 #include "engine/processor/changes.h"
 #include "engine/processor/needs.h"
 #include "engine/processor/proposer.h"
+#include "engine/schedule/timetable.h"
 #include "engine/tables/store.h"
 #include "engine/wire/schedule.h"
 
 namespace perdure::schedule {
-class Timetable;
 struct Callee;
 }  // namespace perdure::schedule
 
@@ -46,9 +45,9 @@ class Schedules {
  private:
   struct Entry {
     wire::ScheduleRow row;
-    std::shared_ptr<const schedule::Timetable> timetable;  // null: not parsed yet
-    std::optional<WallTime> wake_at;                       // its place in `wakes_`
-    WallTime not_before;                                   // limits the rate of catching up
+    std::optional<schedule::Timetable> timetable;  // absent: not parsed yet
+    std::optional<WallTime> wake_at;               // its place in `wakes_`
+    WallTime not_before;                           // limits the rate of catching up
   };
 
   Result<void> load();

@@ -42,7 +42,10 @@ std::string offset_name(std::chrono::minutes offset) {
 }  // namespace
 
 Zone::Zone(std::string name, const cctz::time_zone& rules)
-    : name_(std::move(name)), rules_(std::make_shared<cctz::time_zone>(rules)) {}
+    : name_(std::move(name)), rules_(std::make_unique<cctz::time_zone>(rules)) {}
+Zone::Zone(Zone&& other) noexcept = default;
+Zone& Zone::operator=(Zone&& other) noexcept = default;
+Zone::~Zone() = default;
 
 Result<Zone> Zone::named(std::string_view name) {
   const std::string wanted = lower_case(trimmed(name).substr(0, zone_name_bytes_max));

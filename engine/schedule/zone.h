@@ -19,6 +19,9 @@ class Zone {
  public:
   // Takes an IANA name in any case, "Z", or an offset such as "+05:30". Error: invalid.
   static Result<Zone> named(std::string_view name);
+  Zone(Zone&& other) noexcept;
+  Zone& operator=(Zone&& other) noexcept;
+  ~Zone();
 
   const std::string& name() const { return name_; }  // in its usual spelling
   LocalTime local(std::chrono::sys_seconds time) const;
@@ -36,7 +39,7 @@ class Zone {
   Zone(std::string name, const cctz::time_zone& rules);
 
   std::string name_;
-  std::shared_ptr<const cctz::time_zone> rules_;
+  std::unique_ptr<const cctz::time_zone> rules_;
 };
 
 }  // namespace perdure::schedule
