@@ -13,34 +13,30 @@ constexpr Duration fetch_time_max = std::chrono::seconds(8);
 
 }  // namespace
 
-struct SecretCache::Entry {
-  s3::CredentialCache::Fetch fetch;
-  std::optional<s3::CredentialCache> cache;
-  std::optional<Error> failure;  // of the last fetch
-  std::optional<s3::Credentials> rejected;
-  Instant fetched_at, used_at;
-};
-
 Result<s3::Credentials> SecretCache::get(const std::string& name,
                                          const s3::CredentialCache::Fetch& fetch,
                                          Instant deadline) {
-  auto found = entries_.find(name);
-  if (found == entries_.end()) {
-    if (entries_.size() >= entries_max) {
-      entries_.erase(std::ranges::min_element(
-          entries_, {}, [](const auto& other) { return other.second->used_at; }));
-    }
-    found = entries_.emplace(name, std::make_shared<Entry>()).first;
-    Entry* const fresh = found->second.get();
-    fresh->fetch = fetch;
-    fresh->cache.emplace(context_, [this, fresh](Instant until) { return renew(*fresh, until); });
+  if (entries_.size() >= entries_max && !entries_.contains(name)) drop_oldest();
+  Entry& entry = entries_[name];
+  if (!entry.cache) {
+    entry.fetch = fetch;
+    entry.cache.emplace(context_, [this, &entry](Instant until) { return renew(entry, until); });
   }
-  const std::shared_ptr<Entry> entry = found->second;  // It may be dropped while this fiber parks.
-  entry->used_at = context_.fibers.now();
-  if (entry->rejected && entry->used_at - entry->fetched_at >= fetch_interval_min) {
-    entry->cache->reject(*std::exchange(entry->rejected, std::nullopt));
+  entry.used_at = context_.fibers.now();
+  if (entry.rejected && entry.used_at - entry.fetched_at >= fetch_interval_min) {
+    entry.cache->reject(*std::exchange(entry.rejected, std::nullopt));
   }
-  return entry->cache->get(deadline);
+  ++entry.callers;
+  Result<s3::Credentials> secret = entry.cache->get(deadline);
+  --entry.callers;
+  return secret;
+}
+
+void SecretCache::drop_oldest() {
+  const auto oldest = std::ranges::min_element(entries_, {}, [](const auto& named) {
+    return named.second.callers > 0 ? io::never : named.second.used_at;
+  });
+  if (oldest->second.callers == 0) entries_.erase(oldest);
 }
 
 Result<s3::Lease> SecretCache::renew(Entry& entry, Instant deadline) {
@@ -63,7 +59,7 @@ Result<s3::Lease> SecretCache::renew(Entry& entry, Instant deadline) {
 void SecretCache::reject(const std::string& name, const s3::Credentials& secret) {
   context_.trace.count("serverless.credential_rejections");
   const auto found = entries_.find(name);
-  if (found != entries_.end()) found->second->rejected = secret;
+  if (found != entries_.end()) found->second.rejected = secret;
 }
 
 }  // namespace perdure::serverless

@@ -9,7 +9,7 @@
 
 #include <cstddef>
 #include <map>
-#include <memory>
+#include <optional>
 #include <string>
 
 #include "engine/s3/credentials.h"
@@ -29,12 +29,20 @@ class SecretCache {
   void reject(const std::string& name, const s3::Credentials& secret);
 
  private:
-  struct Entry;
+  struct Entry {
+    s3::CredentialCache::Fetch fetch;
+    std::optional<s3::CredentialCache> cache;
+    std::optional<Error> failure;  // of the last fetch
+    std::optional<s3::Credentials> rejected;
+    Instant fetched_at, used_at;
+    std::size_t callers = 0;  // Parked in get(). They keep the entry from being dropped.
+  };
 
+  void drop_oldest();
   Result<s3::Lease> renew(Entry& entry, Instant deadline);
 
   const s3::Context context_;
-  std::map<std::string, std::shared_ptr<Entry>> entries_;
+  std::map<std::string, Entry> entries_;
 };
 
 }  // namespace perdure::serverless
