@@ -1,6 +1,7 @@
 # The time zone database as a static library, for `USES zones`. It defines what
 # engine/schedule/zone_data.h declares, and makes cctz read this copy instead of files.
 #
+# It uses the copy of cctz inside Abseil, because Debian has a static library only of that one.
 # It is compiled apart from engine/schedule because cctz's hook is a global variable, and the
 # engine's archives hold no global state (tests/symbols.py).
 set(PERDURE_ZONEINFO /usr/share/zoneinfo CACHE PATH "The compiled time zone database to embed, with its tzdata.zi")
@@ -39,5 +40,5 @@ endfunction()
 
 embed_zones()
 add_library(zones STATIC ${CMAKE_BINARY_DIR}/zones.cpp)
-target_link_libraries(zones PUBLIC cctz)
+target_link_libraries(zones PUBLIC absl_time_zone absl_civil_time)
 set(LIB_zones zones)

@@ -19,11 +19,7 @@ class SourceLibrary:
 # net/allocator defines these forms of operator new and delete, so mimalloc's get other names.
 WITHOUT_OPERATORS = tuple(f"-D{symbol}=mi_unused{symbol}" for symbol in ("_Znwm", "_ZdlPv", "_ZdlPvm"))
 
-CCTZ_SOURCES = ("civil_time_detail", "time_zone_fixed", "time_zone_format", "time_zone_if", "time_zone_impl",
-                "time_zone_info", "time_zone_libc", "time_zone_lookup", "time_zone_posix", "zone_info_source")
-
 LIBRARIES = {
-    "cctz": SourceLibrary("libcctz-dev", ("g++", "-Iinclude"), tuple(f"src/{name}.cc" for name in CCTZ_SOURCES)),
     "fmt": SourceLibrary("libfmt-dev", ("g++",), ("src/format.cc", "src/os.cc")),
     "spdlog": SourceLibrary("libspdlog-dev", ("g++", "-DSPDLOG_COMPILED_LIB", "-DSPDLOG_FMT_EXTERNAL"),
                             ("src/spdlog.cpp", "src/async.cpp", "src/color_sinks.cpp")),

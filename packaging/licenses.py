@@ -7,8 +7,8 @@ from release import ROOT, run
 
 COMMON_LICENSES = Path("/usr/share/common-licenses")
 # Headers or data of these Debian packages are in the programs, however they are linked.
-HEADER_PACKAGES = ("libboost-dev", "libcli11-dev", "libflatbuffers-dev", "libfmt-dev", "libspdlog-dev",
-                   "libtomlplusplus-dev", "libxxhash-dev", "nlohmann-json3-dev", "tzdata")
+HEADER_PACKAGES = ("libabsl-dev", "libboost-dev", "libcli11-dev", "libflatbuffers-dev", "libfmt-dev",
+                   "libspdlog-dev", "libtomlplusplus-dev", "libxxhash-dev", "nlohmann-json3-dev", "tzdata")
 INTRODUCTION = """\
 Perdure's programs contain the third-party software below. A notice with the title NAME=VERSION is the
 copyright file of a Debian package, and `apt-get source NAME=VERSION` fetches its code.

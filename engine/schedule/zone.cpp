@@ -1,7 +1,7 @@
 #include "engine/schedule/zone.h"
 
-#include <cctz/civil_time.h>
-#include <cctz/time_zone.h>
+#include <absl/time/internal/cctz/include/cctz/civil_time.h>
+#include <absl/time/internal/cctz/include/cctz/time_zone.h>
 
 #include <optional>
 #include <utility>
@@ -13,6 +13,8 @@
 
 namespace perdure::schedule {
 namespace {
+
+namespace cctz = absl::time_internal::cctz;
 
 constexpr std::size_t zone_name_bytes_max = 64;
 
@@ -41,21 +43,24 @@ std::string offset_name(std::chrono::minutes offset) {
 
 }  // namespace
 
-Zone::Zone(std::string name, const cctz::time_zone& rules)
-    : name_(std::move(name)), rules_(std::make_unique<cctz::time_zone>(rules)) {}
+struct Zone::Rules : cctz::time_zone {};
+
+Zone::Zone(std::string name, const Rules& rules)
+    : name_(std::move(name)), rules_(std::make_unique<Rules>(rules)) {}
 Zone::Zone(Zone&& other) noexcept = default;
 Zone& Zone::operator=(Zone&& other) noexcept = default;
 Zone::~Zone() = default;
 
 Result<Zone> Zone::named(std::string_view name) {
   const std::string wanted = lower_case(trimmed(name).substr(0, zone_name_bytes_max));
-  if (wanted.empty() || wanted == "utc" || wanted == "z") return Zone("UTC", cctz::utc_time_zone());
+  if (wanted.empty() || wanted == "utc" || wanted == "z")
+    return Zone("UTC", {cctz::utc_time_zone()});
   if (const auto offset = fixed_offset(wanted)) {
-    return Zone(offset_name(*offset), cctz::fixed_time_zone(*offset));
+    return Zone(offset_name(*offset), {cctz::fixed_time_zone(*offset)});
   }
   for (const EmbeddedZone& zone : embedded_zones()) {
     if (zone.name.size() != wanted.size() || lower_case(zone.name) != wanted) continue;
-    cctz::time_zone rules;
+    Rules rules;
     if (!cctz::load_time_zone(std::string(embedded_prefix).append(zone.name), &rules)) {
       return fail(Code::invalid,
                   "cannot load the rules of the time zone " + std::string(zone.name));

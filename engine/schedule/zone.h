@@ -9,10 +9,6 @@
 #include "engine/base/result.h"
 #include "engine/schedule/cron.h"
 
-namespace cctz {
-class time_zone;
-}
-
 namespace perdure::schedule {
 
 class Zone {
@@ -36,10 +32,12 @@ class Zone {
   Occurrences occurrences(LocalTime time) const;
 
  private:
-  Zone(std::string name, const cctz::time_zone& rules);
+  struct Rules;
+
+  Zone(std::string name, const Rules& rules);
 
   std::string name_;
-  std::unique_ptr<const cctz::time_zone> rules_;
+  std::unique_ptr<const Rules> rules_;
 };
 
 }  // namespace perdure::schedule
