@@ -103,7 +103,8 @@ def single_server(binary, folder):
             fresh[f'perdure_invocations_completed_total{{{HANDLER},outcome="failure"}}'] == 0
         for path in [ROOT / "deploy/grafana/perdure.json", ROOT / "deploy/prometheus/alerts.yml",
                      *ROOT.glob("docs/user/*.md")]:
-            unknown = list(unknown_in(path, fresh))
+            # The gauges of Kafka are declared, but have series only for a subscription.
+            unknown = list(unknown_in(path, [*fresh, *(name for name in types if name.startswith("perdure_kafka_"))]))
             yield f"{path.name} names only exported metrics and labels: {unknown}", not unknown
 
         for key in range(10):

@@ -4,8 +4,10 @@
 """
 import base64
 import json
+import re
 import sys
 import time
+import urllib.request
 from pathlib import Path
 
 from client import MockCluster, Producer
@@ -82,10 +84,17 @@ def undeliverable(binary, folder):
         def blocked_offsets():
             return [each["blocked_offset"] for each in status(node, subscription)["partitions"]]
 
+        def gauges():
+            with urllib.request.urlopen(node.url("node", "/metrics"), timeout=10) as response:
+                series = rf'^perdure_kafka_(\w+){{subscription="{subscription}",partition="0"}} (\d+)$'
+                return dict(re.findall(series, response.read().decode(), re.MULTILINE))
+
         yield "a record without a key blocks its partition", eventually(lambda: blocked_offsets() == [3])
         yield "only the records before it arrive", eventually(lambda: sequences.received(node, "orders-0") == 3)
+        yield "the metrics show the block and the lag", eventually(lambda: gauges() == {"blocked": "1", "lag": "4"})
         request(node, "admin", "POST", f"/subscriptions/{subscription}/skip", {"partition": 0, "offset": 3})
         yield "the others arrive when the operator skips it", sequences.arrive(node)
+        yield "the metrics return to zero", eventually(lambda: gauges() == {"blocked": "0", "lag": "0"})
 
 
 def rebalance(binary, folder):
