@@ -9,7 +9,7 @@
 //
 // In      requests of operators, as io::Exchange
 // Out     changes of the schema; commands to partitions; SQL to engine/query
-// Not     subscriptions and rules, which get 501; the web console, which engine/console serves
+// Not     the web console, which engine/console serves
 // Read    routes.cpp is the table of contents
 #pragma once
 
@@ -75,8 +75,8 @@ class Registry {
   // See schema_edit.h. This default refuses.
   virtual OrRefused<wire::Schema> edit(std::string_view feature,
                                        const std::function<OrRefused<void>(wire::Schema&)>&) {
-    return std::unexpected(
-        Refused{.status = 501, .message = "This server does not have " + std::string(feature)});
+    return std::unexpected(Refused{
+        .status = 501, .code = "", .message = "This server does not have " + std::string(feature)});
   }
 };
 

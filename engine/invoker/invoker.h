@@ -35,8 +35,9 @@
 // by deployment, and handlers that have been silent are asked to suspend: callers must not
 // starve those they wait for.
 //
-// Not here: serverless targets, and the signing of requests (net/request_signer.h).
-// Read next: attempt.cpp, conversation.h.  Protocol: engine/wire/service_protocol.h.
+// Not here: serverless targets (engine/serverless), and the signing of requests
+// (net/request_signer.h). Read next: attempt.cpp, conversation.h.  Protocol:
+// engine/wire/service_protocol.h.
 #pragma once
 
 #include <deque>

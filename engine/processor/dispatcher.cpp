@@ -66,9 +66,8 @@ Dispatcher::Dispatcher(const Parts& parts, const tables::PartitionRow& row)
       callers_(parts.store, parts.handlers, scheduler_) {}
 
 const wire::Schema& Dispatcher::schema() const {
-  static const wire::Schema none;
   const wire::Schema* current = parts_.handlers.schema();
-  return current != nullptr ? *current : none;
+  return current != nullptr ? *current : no_schema_;
 }
 
 bool Dispatcher::may_attempt(const wire::InvocationId& id, const tables::InvocationRow& row) const {

@@ -54,6 +54,7 @@ class Dispatcher {
   Instant next_look() const;
 
   const Parts parts_;
+  const wire::Schema no_schema_;
   const bool may_have_rows_;  // from earlier leaders
   io::Event changed_;
   bool has_news_ = false;

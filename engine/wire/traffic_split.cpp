@@ -165,7 +165,8 @@ const Service* find_revision(const Schema& schema, DeploymentId id, std::string_
 }
 
 std::uint32_t highest_revision(const Schema& schema, std::string_view service) {
-  std::uint32_t highest = 0;
+  const Service* current = schema.find_service(service);
+  std::uint32_t highest = current != nullptr ? current->revision : 0;
   for (const Deployment& deployment : schema.deployments) {
     for (const Service& revision : deployment.services) {
       if (revision.name == service) highest = std::max(highest, revision.revision);

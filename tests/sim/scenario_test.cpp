@@ -67,10 +67,13 @@ TEST(Scenarios, AClockThatWasAheadShutsNobodyOut) {
   EXPECT_GT(renamed, 0U);  // or it has shown nothing
 }
 
-TEST(Servers, OfEveryKindHaveTheirShareOfAnySixtySeeds) {
+TEST(Servers, OfEveryKindHaveTheirShareOfAnyPeriodOfSeeds) {
+  std::uint64_t period = 0;
+  for (const Scenario& scenario : scenarios())
+    period += static_cast<std::uint64_t>(share_of_seeds(scenario.name));
   for (const std::uint64_t from : {1, 77'013}) {
     std::map<std::string, int> seeds;
-    for (std::uint64_t seed = from; seed < from + 60; ++seed) {
+    for (std::uint64_t seed = from; seed < from + period; ++seed) {
       ++seeds[scenario_of_seed(std::string(default_scenario()), seed)];
     }
     for (const Scenario& scenario : scenarios()) {

@@ -163,6 +163,8 @@ TEST(openapi, a_service_is_described_by_how_it_is_called) {
   expect_all_refs_resolve(document, document);
   EXPECT_EQ(operations_of(document),
             with_retrieval({"post /restate/call/M/a a", "post /restate/send/M/a aSend",
+                            "post /restate/scope/{scope}/call/M/a aScoped",
+                            "post /restate/scope/{scope}/send/M/a aSendScoped",
                             "get /restate/invocation/M/a/{idempotencyKey}/attach aAttach",
                             "get /restate/invocation/M/a/{idempotencyKey}/output aOutput"}));
   const json& called = document["paths"]["/restate/call/M/a"]["post"];
@@ -181,6 +183,8 @@ TEST(openapi, a_workflow_goes_by_its_key) {
   EXPECT_EQ(operations_of(document),
             with_retrieval({"post /restate/call/V/{key}/run run",
                             "post /restate/send/V/{key}/run runSend",
+                            "post /restate/scope/{scope}/call/V/{key}/run runScoped",
+                            "post /restate/scope/{scope}/send/V/{key}/run runSendScoped",
                             "get /restate/workflow/V/{key}/attach runAttach",
                             "get /restate/workflow/V/{key}/output runOutput"}));
   EXPECT_EQ(bench.send("GET", "/services/Nobody/openapi").reply.status, 404);

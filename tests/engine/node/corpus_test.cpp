@@ -25,6 +25,7 @@
 #include "engine/tables/history.h"
 #include "engine/tables/rows.h"
 #include "engine/tables/snapshots.h"
+#include "engine/tables/state_ttl.h"
 #include "engine/wire/command.h"
 #include "engine/wire/schema.h"
 
@@ -188,6 +189,15 @@ TEST(Corpus, WhatWasWrittenIsRead) {
   KIND(tables::PromiseRow);
   KIND(tables::OutboxRow);
   KIND(tables::SnapshotManifest);
+  KIND(tables::Lane);
+  KIND(tables::WaitingRow);
+  KIND(tables::SlotRow);
+  KIND(tables::PermitRow);
+  KIND(tables::StateTtlRow);
+  KIND(tables::IdleRow);
+  KIND(wire::ScheduleRow);
+  KIND(wire::SchedulePayload);
+  KIND(wire::TopicMark);
   KIND(log::Chain);
   KIND(log::StoreHead);
   KIND(log::Stored);
