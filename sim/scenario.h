@@ -77,7 +77,7 @@ const Scenario* find_scenario(std::string_view name);
 // that a range of seeds may be split over machines.
 inline constexpr std::string_view every_server = "servers";
 std::string scenario_of_seed(const std::string& name, std::uint64_t seed);  // others stay
-// How many of every 60 seeds of every_server run this scenario.
+// How many seeds of every_server run this scenario, in each period of the sum of all shares.
 std::uint64_t share_of_seeds(std::string_view scenario);
 // When nobody names one: the first of a program's own, else every_server.
 std::string_view default_scenario();

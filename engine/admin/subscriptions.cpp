@@ -59,7 +59,7 @@ OrRefused<io::KafkaProperties> properties_member(const nlohmann::json& body,
   if (!body[name].is_object()) return refuse(422, name + ": expected a map");
   for (const auto& [key, value] : body[name].items()) {
     if (value.is_structured() || value.is_null()) {
-      return refuse(422, name + "." + key + ": expected a string");
+      return refuse(422, std::string(name).append(".").append(key).append(": expected a string"));
     }
     properties[key] = value.is_string() ? value.get<std::string>() : value.dump();
   }

@@ -4,6 +4,7 @@
 
 #include "engine/base/growth.h"
 #include "engine/ingress/request.h"
+#include "engine/io/admission.h"
 #include "engine/io/memory.h"
 #include "engine/io/trace.h"
 

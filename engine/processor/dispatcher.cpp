@@ -224,7 +224,7 @@ Result<void> Dispatcher::watch_schema() {
 Result<void> Dispatcher::run() {
   io::Fibers& fibers = parts_.world.fibers;
   // Without the metadata store, the partition goes on with the limits that this node knows.
-  const Result<void> current = parts_.handlers.catch_up_schema(fibers.now() + schema_wait);
+  Result<void> current = parts_.handlers.catch_up_schema(fibers.now() + schema_wait);
   if (!current && current.error().code == Code::cancelled) return current;
   has_current_schema_ = true;
   TRY_VOID(load());

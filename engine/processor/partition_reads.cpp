@@ -14,7 +14,7 @@ constexpr Duration admission_pause = std::chrono::milliseconds(2);
 Result<void> Partition::confirm(Instant deadline) {
   if (!leads()) return std::unexpected(elsewhere());
   const Result<Lsn> at = append_own({}, std::nullopt);
-  const Result<void> applied = at ? wait_applied(*at, deadline) : std::unexpected(at.error());
+  Result<void> applied = at ? wait_applied(*at, deadline) : std::unexpected(at.error());
   if (!applied && applied.error().code == Code::fenced) return std::unexpected(elsewhere());
   return applied;
 }

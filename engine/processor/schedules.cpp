@@ -37,7 +37,7 @@ schedule::Limits limits_of(const wire::ScheduleRow& row) {
 
 Result<void> Schedules::run() {
   while (true) {
-    const Result<void> done = changed_while_loading_ ? load() : advance_due();
+    Result<void> done = changed_while_loading_ ? load() : advance_due();
     if (!done && done.error().code != Code::retry_later) return done;
     if (!done) {
       TRY_VOID(world_.fibers.sleep_until(world_.fibers.now() + schedules_busy_pause));

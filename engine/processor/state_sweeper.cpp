@@ -113,7 +113,7 @@ std::optional<wire::SetStateTtl> StateSweeper::first_difference() {
 }
 
 Result<void> StateSweeper::confirm_schema() {
-  const Result<void> read = handlers_.catch_up_schema(world_.fibers.now() + confirm_schema_within);
+  Result<void> read = handlers_.catch_up_schema(world_.fibers.now() + confirm_schema_within);
   if (read || read.error().code == Code::cancelled) return read;
   return fail(Code::retry_later, "cannot read the schema: " + read.error().detail);
 }

@@ -106,7 +106,8 @@ Result<std::string> compress(std::string_view bytes, std::size_t bytes_max,
   std::string compressed, piece(zstd_piece_bytes, '\0');
   while (true) {
     const bool last = bytes.size() <= compressed_between_pauses;
-    ZSTD_inBuffer in = {bytes.data(), std::min(bytes.size(), compressed_between_pauses), 0};
+    const std::string_view next = bytes.substr(0, compressed_between_pauses);
+    ZSTD_inBuffer in = {next.data(), next.size(), 0};
     ZSTD_outBuffer out = {piece.data(), piece.size(), 0};
     const std::size_t unflushed =
         ZSTD_compressStream2(context.get(), &out, &in, last ? ZSTD_e_end : ZSTD_e_continue);

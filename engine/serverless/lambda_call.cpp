@@ -115,7 +115,7 @@ class LambdaCall final : public io::HttpCall {
                                        "offers compression")));
       return {};
     }
-    const Result<void> uploaded = upload(*event, deadline);
+    Result<void> uploaded = upload(*event, deadline);
     if (uploaded || uploaded.error().code == Code::cancelled) return uploaded;
     const Error& error = uploaded.error();
     context_.trace.count("serverless.lambda_errors");

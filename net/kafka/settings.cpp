@@ -48,7 +48,7 @@ Result<void> check_allowed(const std::string& name, const std::string& value) {
 Result<std::string> sasl_mechanism(const io::KafkaProperties& properties) {
   std::string given = value_or_empty(properties, "sasl.mechanisms");
   if (given.empty()) given = value_or_empty(properties, "sasl.mechanism");
-  const std::string mechanism = in_upper_case(given);
+  std::string mechanism = in_upper_case(given);
   if (std::ranges::find(mechanisms, mechanism) != mechanisms.end()) return mechanism;
   return fail(Code::invalid, "the Kafka property 'sasl.mechanism' is " +
                                  (given.empty() ? "missing" : "'" + given + "'") +

@@ -133,7 +133,8 @@ def measure_backlog(options: argparse.Namespace) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench flow", description=__doc__)
     parser.add_argument("binary", help=argparse.SUPPRESS)
-    parser.add_argument("--backlog", type=int, default=1_000_000, help="the large tenant's backlog (default: 1,000,000)")
+    parser.add_argument("--backlog", type=int, default=1_000_000,
+                        help="the large tenant's backlog (default: 1,000,000)")
     parser.add_argument("--seconds", type=float, default=2, help="length of each measurement (default: 2)")
     parser.add_argument("--rounds", type=int, default=3, help="how often each figure is measured (default: 3)")
     options = parser.parse_args()

@@ -16,10 +16,10 @@ import sys
 import time
 
 sys.path[:0] = [str(pathlib.Path(__file__).parent / folder) for folder in ("side_by_side", "../kafka")]
-from broker import PARTITIONS, Broker, download_jars
-from client import Producer
-from machine import cpu_seconds, description, peak_mb
-from servers import DATA, SERVICE_PORT, Server, alone_on_the_machine, running, version
+from broker import PARTITIONS, Broker, download_jars  # noqa: E402
+from client import Producer  # noqa: E402
+from machine import cpu_seconds, description, peak_mb  # noqa: E402
+from servers import DATA, SERVICE_PORT, Server, alone_on_the_machine, running, version  # noqa: E402
 
 SINKS = {"echo": "Bench/echo", "add": "BenchObject/add"}
 DRAIN_SECONDS_MAX = 1800

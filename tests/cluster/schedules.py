@@ -80,7 +80,8 @@ def each_tick_once(binary, folder):
             wait_until(lambda ticks=ticks, started=started: len(ticks) >= started, 60, f"all ticks of {name} run")
             begin = int(created[name]) + 1
             with handlers.lock:
-                yield f"{name} ran at every second: {sorted(ticks)}", sorted(ticks) == list(range(begin, begin + started))
+                yield f"{name} ran at every second: {sorted(ticks)}", \
+                    sorted(ticks) == list(range(begin, begin + started))
                 yield f"no tick of {name} had two invocations", all(len(ids) == 1 for ids in ticks.values())
         print(f"{sum(map(len, handlers.ticks.values()))} ticks, {kills} kills")
     finally:

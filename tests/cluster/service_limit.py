@@ -122,7 +122,8 @@ def call_under_kills(cluster, count, told):
     finally:
         stop.set()
     wait_until(lambda: not any(caller.is_alive() for caller in callers), 60, "every call returns")
-    print(f"{kills} kills, {sum(caller.answered for caller in callers)} calls, at most {count.peak} at once", flush=True)
+    print(f"{kills} kills, {sum(caller.answered for caller in callers)} calls, at most {count.peak} at once",
+          flush=True)
     return [sentence for caller in callers for sentence in caller.wrong]
 
 

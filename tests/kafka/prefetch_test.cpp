@@ -66,6 +66,7 @@ TEST(Prefetch, StaysBoundedAndInOrderWhileOnePartitionIsPaused) {
   for (std::int32_t partition = 0; partition < partitions; ++partition) prefetch.assign(partition);
   for (std::int32_t partition = 0; partition < partitions; ++partition) prefetch.seek(partition, 0);
   prefetch.set_paused(0, true);
+  // NOLINTNEXTLINE(bugprone-random-generator-seed): the test must be repeatable
   std::minstd_rand random(1);
   std::map<std::int32_t, std::int64_t> next;
   for (int round = 0; round < 400; ++round) {

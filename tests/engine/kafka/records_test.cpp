@@ -35,7 +35,8 @@ TEST_F(KafkaRecords, TheHandlerGetsTheValueAndOnlyTheKafkaHeaders) {
       {.offset = 7, .timestamp = 99, .key = "k?>>", .value = "v", .headers = {{"own", "x"}}});
   ASSERT_TRUE(invoked);
   std::string headers;
-  for (const auto& [name, value] : invoked->headers) headers += name + "=" + value + " ";
+  for (const auto& [name, value] : invoked->headers)
+    headers.append(name).append("=").append(value).append(" ");
   EXPECT_EQ(headers,
             "kafka.offset=7 kafka.topic=t kafka.partition=3 kafka.timestamp=99 "
             "restate.subscription.id=sub_1 kafka.key=az8-Pg== ");
