@@ -20,6 +20,7 @@ constexpr const char* until_resumed = "pause";
 std::string slots_of(const std::string& counter) { return "slots:" + counter; }
 std::string rate_of(const std::string& counter) { return "rule:" + counter; }
 std::string share_of(const std::string& scope) { return "share:" + scope; }
+std::string requesting_in(const std::string& scope) { return "requesting:" + scope; }
 std::string requests_of(const wire::PermitGroup& group) {
   return "requests:" + wire::encode(group);
 }
@@ -118,7 +119,9 @@ void Scheduler::count(const tables::SlotRow& slot, bool is_taken) {
   for (const std::string& counter : counters_of(slot.scope, slot.limit_key)) {
     change(slots_of(counter));
   }
-  if (slot.requesting) change(requests_of(*slot.requesting));
+  if (!slot.requesting) return;
+  change(requests_of(*slot.requesting));
+  change(requesting_in(slot.scope));
 }
 
 std::size_t Scheduler::usage(const std::string& resource) const {
@@ -313,8 +316,8 @@ void Scheduler::take_slot(const tables::Lane& lane, const Entry& head,
                        .limit_key = lane.limit_key,
                        .requesting = std::move(requesting)};
   count(slot, true);
+  if (!slot.requesting) ++round.capacity.used;
   decided_.emplace(head.ticket, std::move(slot));
-  ++round.capacity.used;
 }
 
 // --- resources ----------------------------------------------------------------------------------
@@ -360,8 +363,9 @@ bool Scheduler::has_share(const std::string& scope, const Round& round) const {
   const Capacity& capacity = round.capacity;
   const std::size_t own = usage(share_of(scope));
   if (own < std::max<std::size_t>(capacity.limit / guaranteed_part, 1)) return true;
-  return capacity.limit - std::min(capacity.used, capacity.limit) >
-         own / slots_per_reserved_attempt + 1;
+  // The invoker does not know of its slots that still wait for a permit.
+  const std::size_t used = capacity.used + usage(requesting_in(scope));
+  return capacity.limit - std::min(used, capacity.limit) > own / slots_per_reserved_attempt + 1;
 }
 
 }  // namespace perdure::flow

@@ -20,7 +20,14 @@ void InvokerHandlers::drop_partition(PartitionId partition) {
 }
 
 processor::Handlers::Capacity InvokerHandlers::capacity() const {
-  const std::size_t limit = invoker_.attempts_max();
+  std::size_t limit = invoker_.attempts_max();
+  // The invoker keeps a reserve for other deployments (invoker/shares.h). The reserve for other
+  // scopes must come on top of it, or a scope of the same deployment could not use it.
+  const std::size_t deployments = schemas_ ? schemas_->current().deployments.size() : 0;
+  if (deployments > 1) {
+    const std::size_t reserve = std::max(limit / 9 + 1, std::min(deployments - 1, limit / 4));
+    limit -= std::min(reserve, limit - 1);
+  }
   const std::size_t used = invoker_.in_flight() + invoker_.queued();
   return {.limit = limit,
           .used = is_paused_ || invoker_.is_saturated() ? std::max(used, limit) : used,

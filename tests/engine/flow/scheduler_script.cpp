@@ -90,7 +90,7 @@ class Driver {
       refill();
       leader_->scheduler.decide(rules_.schema, rules_.now,
                                 {.limit = tests::number(c, "attempts", 1000),
-                                 .used = slots_.size() + tests::number(c, "others")},
+                                 .used = running() + tests::number(c, "others")},
                                 left, record_);
       left -= record_.size();
       leader_->rates.flush(rules_.now, record_);
@@ -98,6 +98,11 @@ class Driver {
       text += apply_record();
     } while (left > 0 && leader_->scheduler.has_work());
     return summary(text);
+  }
+
+  std::size_t running() const {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(slots_, [](const auto& slot) { return !slot.second.requesting; }));
   }
 
   std::string apply() { return summary(apply_record()); }
