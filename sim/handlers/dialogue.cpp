@@ -186,9 +186,10 @@ Result<void> Dialogue::live_step() {
         Duration(static_cast<Duration::rep>(world_.random.below("handler.slow", most)));
     if (!world_.fibers.sleep_until(world_.fibers.now() + pause)) return over("cancelled");
   }
-  // A reset can lose all that is unsent, so a long run of commands would hardly ever get through.
-  constexpr std::size_t lost_bytes_max = 1024;
-  if (chance(mischief_.vanish) && unsent_.size() < lost_bytes_max) {
+  // A reset loses what the connection has not sent yet, so a long run of commands would hardly ever
+  // get through.
+  constexpr std::uint32_t exposed_commands = 24;
+  if (chance(mischief_.vanish) && commands_ < start_.known_entries + exposed_commands) {
     if (chance(0.5)) TRY_VOID(flush());
     exchange_.reset();
     return over("vanished");
