@@ -11,6 +11,7 @@
 //   02    (was the schema: apply reads none)
 //   03    source     partition u64                               u64, the mark
 //   04    request    first attempt ms, id                        empty
+//   05    see topic_marks.h
 //   10    live       invocation id                               InvocationRow
 //   11    ended      invocation id                               EndedRow
 //   12    journal    invocation id, chunk u32 (tail: ffffffff)   frames
@@ -22,6 +23,7 @@
 //   20    outbox     seq u64                                     OutboxRow
 //   21    timer      due ms, timer kind u8, id, completion u32   empty, or PromiseTimerRow
 //   22-25 see flow.h
+//   26-27 see schedules.h
 //   30    completed  bucket u32, invocation id                   CompletedRow
 //   31    kept       bucket u32, invocation id                   frames (the tail)
 //   32    long_kept  bucket u32, invocation id                   empty
