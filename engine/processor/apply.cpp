@@ -3,7 +3,6 @@
 #include "engine/base/bytes.h"
 #include "engine/base/match.h"
 #include "engine/processor/commands.h"
-#include "engine/processor/on_schedule.h"
 #include "engine/processor/on_topic.h"
 
 namespace perdure::processor {

@@ -1,7 +1,9 @@
 // engine/processor/commands.h
 //
-// One function a command; each in its own on_*.cpp.  They are called with a record's
-// context after fencing, in the order of the record.
+// Two functions for each command of wire/command_kinds.h, side by side in the file of its feature:
+//
+//     on      applies it. It is called after fencing, in the order of the record.
+//     reads   names the rows that `on` will read, so that they are in memory by then (gather.h).
 #pragma once
 
 #include "engine/processor/context.h"
@@ -9,34 +11,10 @@
 
 namespace perdure::processor {
 
-void on(Context&, const wire::Invoke&);
-void on(Context&, const wire::Pin&);
-void on(Context&, const wire::Entry&);
-void on(Context&, const wire::CompleteRun&);
-void on(Context&, const wire::Suspend&);
-void on(Context&, const wire::End&);
-void on(Context&, const wire::Pause&);
-void on(Context&, const wire::Fail&);
-void on(Context&, const wire::Respond&);
-void on(Context&, const wire::Signal&);
-void on(Context&, const wire::Cancel&);
-void on(Context&, const wire::Kill&);
-void on(Context&, const wire::Resume&);
-void on(Context&, const wire::Attach&);
-void on(Context&, const wire::Purge&);
-void on(Context&, const wire::PatchState&);
-void on(Context&, const wire::Fire&);
-void on(Context&, const wire::TruncateOutbox&);
-void on(Context&, const wire::AnnounceLeader&);
-void on(Context&, const wire::RecordFailure&);
-void on(Context&, const wire::SealIndex&);
-void on(Context&, const wire::Enqueue&);
-void on(Context&, const wire::Dispatch&);
-void on(Context&, const wire::RequestPermit&);
-void on(Context&, const wire::GrantPermit&);
-void on(Context&, const wire::PermitGranted&);
-void on(Context&, const wire::ReleasePermit&);
-void on(Context&, const wire::MarkRate&);
-void on(Context&, const wire::CalleeQueued&);
+#define PERDURE_DECLARE(name, number, level) \
+  void on(Context&, const wire::name&);      \
+  void reads(Gather&, const wire::name&);
+PERDURE_COMMANDS(PERDURE_DECLARE)
+#undef PERDURE_DECLARE
 
 }  // namespace perdure::processor

@@ -11,7 +11,7 @@
 //     Invoke, Attach ─► Respond        Respond, Signal ─► nothing
 //
 // Cancels and kills always go through the outbox, even to this partition.  They may end an
-// invocation, which touches many rows, and reads.cpp could not have said which in advance.
+// invocation, which touches many rows, and its `reads` could not have said which in advance.
 #pragma once
 
 #include <algorithm>
@@ -38,6 +38,8 @@ struct Live {
   std::optional<std::size_t> stored;  // index in Changes::list of its Stored, once there is one
   wire::Outcome large_output = {};    // the value in `row.output_payload`, if this record stored it
 };
+
+class Gather;  // gather.h
 
 enum class Keep { as_retained, nothing };
 

@@ -29,6 +29,15 @@ void complete_awakeable(Context&, const wire::CompleteAwakeableCommand&);
 void attach(Context&, Live&, const wire::Entry&, const wire::AttachCommand&);
 void attach(Context&, Live&, wire::MessageType, const wire::AttachCommand&);
 
+// The rows that the functions above read. `target` is that of the entry's handler, and has state.
+// Other invocations of this partition are reached in the same record, so their rows count too.
+void state_entry_reads(Gather&, const wire::Entry&, const wire::Target& target);
+void promise_entry_reads(Gather&, const wire::Entry&, const wire::Target& target);
+void call_entry_reads(Gather&, const wire::Entry&);
+void send_signal_reads(Gather&, const wire::Entry&);
+void complete_awakeable_reads(Gather&, const wire::Entry&);
+void attach_entry_reads(Gather&, const wire::Entry&);
+
 // Whom an AttachInvocation or GetInvocationOutput means; nothing when it names nobody.
 std::optional<wire::InvocationId> target_of(const wire::AttachCommand&);
 // The same for an entry of the log. Earlier releases ignored the scope, so it counts only where

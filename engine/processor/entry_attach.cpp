@@ -1,8 +1,10 @@
 // AttachInvocation and GetInvocationOutput: the outcome of an invocation somebody else
 // began, by its id or by what its id is made from.
 #include "engine/base/match.h"
+#include "engine/processor/commands.h"
 #include "engine/processor/entries.h"
 #include "engine/processor/flow_rows.h"
+#include "engine/processor/gather.h"
 #include "engine/wire/scope.h"
 
 namespace perdure::processor {
@@ -26,6 +28,14 @@ std::optional<wire::InvocationId> target_of(const wire::Entry& entry,
       unscoped.target, [](std::monostate&) {}, [](std::string&) {},
       [](auto& by_name) { by_name.scope.reset(); });
   return target_of(unscoped);
+}
+
+void attach_entry_reads(Gather& gather, const wire::Entry& entry) {
+  const auto attach = wire::decode<wire::AttachCommand>(entry.payload);
+  if (!attach) return;
+  const auto id = target_of(entry, *attach);
+  if (!id || !gather.owns(*id)) return;
+  reads(gather, wire::Attach{.id = *id, .waiter = {.invocation = entry.id}});
 }
 
 void attach(Context& context, Live& live, wire::MessageType type,

@@ -2,6 +2,7 @@
 // callee is known at once, wherever it lives.
 #include "engine/processor/entries.h"
 #include "engine/processor/flow_rows.h"
+#include "engine/processor/gather.h"
 
 namespace perdure::processor {
 namespace {
@@ -28,6 +29,15 @@ wire::Invoke invoke_of(const Live& caller, const wire::Callee& callee, const std
 }
 
 }  // namespace
+
+void call_entry_reads(Gather& gather, const wire::Entry& entry) {
+  if (!entry.callee || !gather.owns(entry.callee->id)) return;
+  const std::optional<wire::Waiter> caller =
+      entry.type == wire::MessageType::call_command
+          ? std::optional(wire::Waiter{.invocation = entry.id})
+          : std::nullopt;
+  gather.begins(entry.callee->id, entry.callee->target, caller);
+}
 
 void call(Context& context, Live& live, const wire::CallCommand& call, const wire::Callee& callee) {
   tell_id(context, live, call.invocation_id_notification_idx, callee.id);

@@ -2,6 +2,7 @@
 // of them may wait for it.
 #include "engine/base/match.h"
 #include "engine/processor/entries.h"
+#include "engine/processor/gather.h"
 #include "engine/processor/promise_expiry.h"
 
 namespace perdure::processor {
@@ -30,6 +31,18 @@ wire::Failure already_completed() {
 }
 
 }  // namespace
+
+void promise_entry_reads(Gather& gather, const wire::Entry& entry, const wire::Target& target) {
+  const auto named = wire::decode<wire::PromiseCommand>(entry.payload);  // all three have it
+  if (!named) return;
+  if (target.handler_type == wire::HandlerType::shared) workflow_run(gather, entry.id, target);
+  const std::string* row =
+      gather.row(tables::promise_key(tables::object_of(entry.id, target), named->key));
+  if (entry.type != complete_promise_command) return;
+  const auto promise = decoded<tables::PromiseRow>(row);
+  if (!promise) return;
+  for (const auto& waiter : promise->waiters) gather.answered(waiter);
+}
 
 void get_promise(Context& context, Live& live, const wire::PromiseCommand& get) {
   if (!has_promises(live)) return;

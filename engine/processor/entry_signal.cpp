@@ -1,8 +1,16 @@
 // Signals and awakeables: whatever their target is doing, it is told.
 #include "engine/base/match.h"
 #include "engine/processor/entries.h"
+#include "engine/processor/gather.h"
 
 namespace perdure::processor {
+
+void send_signal_reads(Gather& gather, const wire::Entry& entry) {
+  const auto send = wire::decode<wire::SendSignalCommand>(entry.payload);
+  if (!send) return;
+  const auto id = wire::InvocationId::from_text(send->target_invocation_id);
+  if (id && gather.owns(*id)) gather.notified(*id);
+}
 
 void send_signal(Context& context, const wire::SendSignalCommand& send) {
   const auto id = wire::InvocationId::from_text(send.target_invocation_id);
@@ -13,6 +21,15 @@ void send_signal(Context& context, const wire::SendSignalCommand& send) {
     return context.send_by_outbox(*id, {.body = wire::Cancel{.id = *id}});
   }
   context.send(*id, {.body = std::move(signal)});
+}
+
+void complete_awakeable_reads(Gather& gather, const wire::Entry& entry) {
+  const auto complete = wire::decode<wire::CompleteAwakeableCommand>(entry.payload);
+  if (!complete) return;
+  const auto id = wire::AwakeableId::from_text(complete->awakeable_id);
+  if (!id) return;
+  if (id->signal == wire::cancel_signal) return gather.ends(id->invocation);
+  if (gather.owns(id->invocation)) gather.notified(id->invocation);
 }
 
 void complete_awakeable(Context& context, const wire::CompleteAwakeableCommand& complete) {

@@ -1,10 +1,19 @@
 // Reads and writes of an object's state.  Writes of a handler that may not write have no
 // effect: the leader refuses them before they get here.
 #include "engine/processor/entries.h"
+#include "engine/processor/gather.h"
 
 namespace perdure::processor {
 
 using enum wire::MessageType;
+
+void state_entry_reads(Gather& gather, const wire::Entry& entry, const wire::Target& target) {
+  const tables::ObjectName object = tables::object_of(entry.id, target);
+  if (entry.type == get_lazy_state_keys_command)
+    return gather.have_range(tables::state_range(object));
+  const auto get = wire::decode<wire::GetLazyStateCommand>(entry.payload);
+  if (get) gather.have(tables::state_key(object, get->key));
+}
 
 void get_lazy_state(Context& context, Live& live, const wire::GetLazyStateCommand& get) {
   const std::string* value = nullptr;

@@ -5,6 +5,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/processor/commands.h"
+#include "engine/processor/gather.h"
 
 namespace perdure::processor {
 namespace {
@@ -189,10 +190,16 @@ void note_attach(Context& context, Live& live) {
   context.changes.list.push_back(Called{.caller = live.id});
 }
 
+void reads(Gather& gather, const wire::CalleeQueued& queued) {
+  gather.have(tables::live_key(queued.id));
+}
+
 void on(Context& context, const wire::CalleeQueued& queued) {
   Live* live = context.live(queued.id);
   if (live != nullptr && live->row.flow) note_callee(context, *live, queued.callee);
 }
+
+void reads(Gather& gather, const wire::Enqueue& enqueue) { gather.looks_at_lock(enqueue.id); }
 
 void on(Context& context, const wire::Enqueue& enqueue) {
   Live* live = context.attempted(enqueue.id);
@@ -213,6 +220,10 @@ void on(Context& context, const wire::Enqueue& enqueue) {
   flow.stage = FlowStage::backing_off;
   flow.retry_at = *enqueue.retry_at;
   context.add_timer(retry_timer(*live, flow.retry_at));
+}
+
+void reads(Gather& gather, const wire::Dispatch& dispatch) {
+  gather.have(tables::live_key(dispatch.id));
 }
 
 void on(Context& context, const wire::Dispatch& dispatch) {
@@ -237,9 +248,15 @@ void on(Context& context, const wire::Dispatch& dispatch) {
   send_to_permit_partition(context, {.body = std::move(request)});
 }
 
+void reads(Gather&, const wire::RequestPermit&) {}
+
 void on(Context& context, const wire::RequestPermit& request) {
   put_watched(context, tables::permit_key(request.id, request.ticket),
               wire::encode(tables::PermitRow{.request = request}));
+}
+
+void reads(Gather& gather, const wire::GrantPermit& grant) {
+  gather.have(tables::permit_key(grant.id, grant.ticket));
 }
 
 void on(Context& context, const wire::GrantPermit& grant) {
@@ -254,6 +271,10 @@ void on(Context& context, const wire::GrantPermit& grant) {
                          {.body = wire::PermitGranted{.id = grant.id, .ticket = grant.ticket}});
 }
 
+void reads(Gather& gather, const wire::PermitGranted& granted) {
+  gather.have(tables::live_key(granted.id));
+}
+
 void on(Context& context, const wire::PermitGranted& granted) {
   Live* live = with_ticket(context, granted.id, granted.ticket);
   if (live == nullptr || !live->row.flow || !live->row.flow->has_permit) {
@@ -264,9 +285,13 @@ void on(Context& context, const wire::PermitGranted& granted) {
   if (live->row.flow->stage == FlowStage::requesting) run_in_slot(context, *live);
 }
 
+void reads(Gather&, const wire::ReleasePermit&) {}
+
 void on(Context& context, const wire::ReleasePermit& release) {
   erase_watched(context, tables::permit_key(release.id, release.ticket));
 }
+
+void reads(Gather&, const wire::MarkRate&) {}
 
 void on(Context& context, const wire::MarkRate& mark) {
   if (mark.full_at_us == 0) return context.store.erase(tables::rate_key(mark.counter));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/processor/commands.h"
+#include "engine/processor/gather.h"
 
 namespace perdure::processor {
 
@@ -45,6 +46,10 @@ void drop_events(Context& context, const wire::InvocationId& id, std::uint64_t e
   for (std::uint64_t number = 0; number < std::min(events, tables::events_kept); ++number) {
     context.store.erase(tables::event_key(id, number));
   }
+}
+
+void reads(Gather& gather, const wire::RecordFailure& failure) {
+  gather.have(tables::live_key(failure.id));
 }
 
 void on(Context& context, const wire::RecordFailure& failure) {

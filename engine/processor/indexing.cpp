@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <span>
 #include <vector>
 
 #include "engine/processor/commands.h"
+#include "engine/processor/gather.h"
 #include "engine/tables/index.h"
 
 namespace perdure::processor {
@@ -134,6 +136,27 @@ void drop_index_hours(Context& context, tables::Bucket through) {
   };
   if (std::erase_if(entries, is_dropped) > 0)
     put_entries(context, tables::index_tail_key(), entries);
+}
+
+void reads(Gather& gather, const wire::SealIndex& seal) {
+  const auto partition = decoded<tables::PartitionRow>(gather.row(tables::partition_row_key()));
+  if (!partition) return;
+  std::set<tables::Bucket> buckets;
+  if (const std::string* tail = gather.row(tables::index_tail_key())) {
+    for (const tables::IndexEntry& entry : tables::decode_entries(*tail)) {
+      buckets.insert(tables::bucket_of(entry.kept_until));
+    }
+  }
+  for (const wire::InvocationId& id : seal.older) {
+    const auto ended = decoded<tables::EndedRow>(gather.row(tables::ended_key(id)));
+    if (!ended || ended->index_block != 0) continue;
+    const tables::Bucket bucket = tables::bucket_of(ended->kept_until);
+    gather.have(tables::completed_key(bucket, id));
+    buckets.insert(bucket);
+  }
+  const std::uint64_t section = tables::section_of(partition->index_blocks + 1);
+  for (const tables::Bucket bucket : buckets)
+    gather.have(tables::section_summary_key(bucket, section));
 }
 
 // Another command of the record could add entries whose section was not announced.

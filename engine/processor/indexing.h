@@ -1,7 +1,7 @@
 // engine/processor/indexing.h
 //
 // How apply keeps the index of completed invocations (tables/index.h) in step with their rows.
-// reads.cpp announces the index rows that each of these functions reads.
+// Gather announces the index rows that each of these functions reads.
 #pragma once
 
 #include <cstdint>

@@ -3,8 +3,11 @@
 #include <algorithm>
 
 #include "engine/processor/commands.h"
+#include "engine/processor/gather.h"
 
 namespace perdure::processor {
+
+void reads(Gather&, const wire::AnnounceLeader&) {}
 
 void on(Context& context, const wire::AnnounceLeader& announce) {
   if (announce.epoch <= context.partition.epoch) return;

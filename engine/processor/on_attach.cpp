@@ -1,7 +1,13 @@
 // Attach: tell a waiter the outcome of an invocation, now or when there is one.
 #include "engine/processor/commands.h"
+#include "engine/processor/gather.h"
 
 namespace perdure::processor {
+
+void reads(Gather& gather, const wire::Attach& attach) {
+  gather.outcome_of(attach.id);
+  gather.answered(attach.waiter);
+}
 
 void on(Context& context, const wire::Attach& attach) {
   if (Live* live = context.live(attach.id)) {

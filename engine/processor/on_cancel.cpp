@@ -3,8 +3,11 @@
 #include "engine/base/match.h"
 #include "engine/processor/commands.h"
 #include "engine/processor/flow_rows.h"
+#include "engine/processor/gather.h"
 
 namespace perdure::processor {
+
+void reads(Gather& gather, const wire::Cancel& cancel) { gather.ends(cancel.id); }
 
 void on(Context& context, const wire::Cancel& cancel) {
   Live* live = context.live(cancel.id);

@@ -2,8 +2,11 @@
 // attempt that was given up, changes nothing.
 #include "engine/base/match.h"
 #include "engine/processor/commands.h"
+#include "engine/processor/gather.h"
 
 namespace perdure::processor {
+
+void reads(Gather& gather, const wire::CompleteRun& run) { gather.notified(run.id); }
 
 void on(Context& context, const wire::CompleteRun& run) {
   Live* live = context.attempted(run.id);

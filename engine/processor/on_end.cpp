@@ -1,8 +1,11 @@
 // End and Fail: the handler is done.
 #include "engine/processor/commands.h"
+#include "engine/processor/gather.h"
 #include "engine/processor/payloads.h"
 
 namespace perdure::processor {
+
+void reads(Gather& gather, const wire::End& end) { gather.ends(end.id); }
 
 // The leader refuses an End without an output before it proposes it.
 void on(Context& context, const wire::End& end) {
@@ -17,6 +20,8 @@ void on(Context& context, const wire::End& end) {
   }
   context.finish(*live, std::move(outcome), Keep::as_retained);
 }
+
+void reads(Gather& gather, const wire::Fail& fail) { gather.ends(fail.id); }
 
 void on(Context& context, const wire::Fail& fail) {
   Live* live = context.attempted(fail.id);

@@ -3,6 +3,7 @@
 // not decode all the same changes nothing.
 #include "engine/processor/commands.h"
 #include "engine/processor/entries.h"
+#include "engine/processor/gather.h"
 #include "engine/processor/payloads.h"
 
 namespace perdure::processor {
@@ -90,7 +91,34 @@ void dispatch(Context& context, Live& live, const wire::Entry& entry) {
   }
 }
 
+// Rows of the object that the handler runs for.
+void object_entry(Gather& gather, const wire::Entry& entry,
+                  void (*entry_reads)(Gather&, const wire::Entry&, const wire::Target&)) {
+  const auto live = gather.glance(entry.id);
+  const wire::Target* target = live ? &live->target : gather.begun(entry.id);
+  if (target && has_state(*target)) entry_reads(gather, entry, *target);
+}
+
 }  // namespace
+
+void reads(Gather& gather, const wire::Entry& entry) {
+  if (!gather.row(tables::live_key(entry.id)) && !gather.begun(entry.id)) return;
+  gather.have(tables::journal_tail_key(entry.id));
+  switch (entry.type) {
+    case get_lazy_state_command:
+    case get_lazy_state_keys_command: return object_entry(gather, entry, state_entry_reads);
+    case get_promise_command:
+    case peek_promise_command:
+    case complete_promise_command: return object_entry(gather, entry, promise_entry_reads);
+    case call_command:
+    case one_way_call_command: return call_entry_reads(gather, entry);
+    case send_signal_command: return send_signal_reads(gather, entry);
+    case complete_awakeable_command: return complete_awakeable_reads(gather, entry);
+    case attach_invocation_command:
+    case get_invocation_output_command: return attach_entry_reads(gather, entry);
+    default: return;
+  }
+}
 
 void on(Context& context, const wire::Entry& entry) {
   Live* live = context.attempted(entry.id);

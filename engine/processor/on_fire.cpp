@@ -5,6 +5,7 @@
 
 #include "engine/processor/commands.h"
 #include "engine/processor/flow_rows.h"
+#include "engine/processor/gather.h"
 #include "engine/processor/promise_expiry.h"
 
 namespace perdure::processor {
@@ -30,6 +31,14 @@ void retry(Context& context, const tables::Timer& timer) {
 }
 
 }  // namespace
+
+void reads(Gather& gather, const wire::Fire& fire) {
+  const std::string* timer = gather.row(tables::timer_key(
+      {.due = fire.due, .kind = fire.kind, .id = fire.id, .completion_id = fire.completion_id}));
+  if (fire.kind == wire::TimerKind::promise) return promise_expires(gather, fire.id, timer);
+  if (fire.kind == wire::TimerKind::sleep) return gather.notified(fire.id);
+  gather.looks_at_lock(fire.id);
+}
 
 void on(Context& context, const wire::Fire& fire) {
   const tables::Timer timer{

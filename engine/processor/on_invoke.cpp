@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "engine/processor/commands.h"
+#include "engine/processor/gather.h"
 #include "engine/processor/history.h"
 #include "engine/processor/payloads.h"
 
@@ -100,6 +101,10 @@ void begin(Context& context, const wire::Invoke& invoke) {
 }
 
 }  // namespace
+
+void reads(Gather& gather, const wire::Invoke& invoke) {
+  gather.begins(invoke.id, invoke.target, invoke.waiter);
+}
 
 void on(Context& context, const wire::Invoke& invoke) {
   if (Live* live = context.live(invoke.id)) return join(context, *live, invoke);

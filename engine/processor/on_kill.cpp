@@ -2,8 +2,11 @@
 // and still waits for.
 #include "engine/processor/commands.h"
 #include "engine/processor/flow_rows.h"
+#include "engine/processor/gather.h"
 
 namespace perdure::processor {
+
+void reads(Gather& gather, const wire::Kill& kill) { gather.ends(kill.id); }
 
 void on(Context& context, const wire::Kill& kill) {
   Live* live = context.live(kill.id);

@@ -2,6 +2,7 @@
 // paused; a queued or scheduled invocation is left alone.
 #include "engine/processor/commands.h"
 #include "engine/processor/flow_rows.h"
+#include "engine/processor/gather.h"
 #include "engine/processor/history.h"
 
 namespace perdure::processor {
@@ -14,6 +15,8 @@ bool has_begun(Context& context, const Live& live) {
 
 }  // namespace
 
+void reads(Gather& gather, const wire::Pause& pause) { gather.looks_at_lock(pause.id); }
+
 void on(Context& context, const wire::Pause& pause) {
   Live* live = context.live(pause.id);
   if (!live || !has_begun(context, *live) || context.is_outdated(*live)) return;
@@ -23,6 +26,8 @@ void on(Context& context, const wire::Pause& pause) {
   context.changes.list.push_back(Stopped{.id = pause.id});
   record_event(context, *live, tables::EventType::paused, pause.error);
 }
+
+void reads(Gather& gather, const wire::Resume& resume) { gather.looks_at_lock(resume.id); }
 
 // Also tries again at once what is running and backing off: an attempt is due either way.
 void on(Context& context, const wire::Resume& resume) {

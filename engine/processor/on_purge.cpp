@@ -7,9 +7,11 @@
 #include <utility>
 
 #include "engine/processor/commands.h"
+#include "engine/processor/gather.h"
 #include "engine/processor/history.h"
 #include "engine/processor/indexing.h"
 #include "engine/processor/payloads.h"
+#include "engine/tables/index.h"
 
 namespace perdure::processor {
 namespace {
@@ -47,6 +49,15 @@ bool is_over(const Context& context, const tables::EndedRow& ended, bool journal
 }
 
 }  // namespace
+
+void reads(Gather& gather, const wire::Purge& purge) {
+  if (purge.hours_through > 0) gather.have(tables::index_tail_key());
+  for (const auto& id : purge.ids) {
+    const std::string* row = gather.row(tables::ended_key(id));
+    if (purge.journal_only) continue;
+    if (const auto ended = decoded<tables::EndedRow>(row)) gather.leaves_index(*ended);
+  }
+}
 
 void on(Context& context, const wire::Purge& purge) {
   for (const auto& id : purge.ids) {

@@ -3,9 +3,12 @@
 #include <algorithm>
 
 #include "engine/processor/commands.h"
+#include "engine/processor/gather.h"
 #include "engine/processor/on_schedule.h"
 
 namespace perdure::processor {
+
+void reads(Gather& gather, const wire::Respond& respond) { gather.responded_to(respond.to); }
 
 void on(Context& context, const wire::Respond& respond) {
   if (wire::is_schedule(respond.to)) return end_scheduled_run(context, respond.to);

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/processor/gather.h"
 #include "engine/schedule/decision.h"
 #include "engine/tables/schedules.h"
 #include "engine/wire/features.h"
@@ -59,6 +60,10 @@ std::optional<wire::Waiter> note_run(const wire::InvocationId& id, wire::Schedul
 
 }  // namespace
 
+void reads(Gather& gather, const wire::PutSchedule& put) {
+  gather.have(tables::schedule_key(wire::schedule_id(put.definition.name)));
+}
+
 void on(Context& context, const wire::PutSchedule& put) {
   if (!context.uses(wire::release_6)) return;
   const wire::InvocationId id = wire::schedule_id(put.definition.name);
@@ -73,6 +78,10 @@ void on(Context& context, const wire::PutSchedule& put) {
   write_schedule(context, id, row);
 }
 
+void reads(Gather& gather, const wire::DeleteSchedule& remove) {
+  gather.have(tables::schedule_key(wire::schedule_id(remove.name)));
+}
+
 void on(Context& context, const wire::DeleteSchedule& remove) {
   const wire::InvocationId id = wire::schedule_id(remove.name);
   const tables::Key key = tables::schedule_key(id);
@@ -82,12 +91,20 @@ void on(Context& context, const wire::DeleteSchedule& remove) {
   context.changes.list.emplace_back(RowChanged{.key = key.str(), .value = std::nullopt});
 }
 
+void reads(Gather& gather, const wire::PauseSchedule& pause) {
+  gather.have(tables::schedule_key(wire::schedule_id(pause.name)));
+}
+
 void on(Context& context, const wire::PauseSchedule& pause) {
   const wire::InvocationId id = wire::schedule_id(pause.name);
   auto row = read_schedule(context, id);
   if (!row) return;
   schedule::set_paused(*row, pause.is_paused, context.at);
   write_schedule(context, id, *row);
+}
+
+void reads(Gather& gather, const wire::TriggerSchedule& trigger) {
+  gather.have(tables::schedule_key(wire::schedule_id(trigger.name)));
 }
 
 void on(Context& context, const wire::TriggerSchedule& trigger) {
@@ -100,6 +117,11 @@ void on(Context& context, const wire::TriggerSchedule& trigger) {
     write_schedule(context, id, *row);
   }
   context.send_by_outbox(trigger.run.id, {.body = std::move(invoke)});
+}
+
+void reads(Gather& gather, const wire::AdvanceSchedule& advance) {
+  gather.have(tables::schedule_key(wire::schedule_id(advance.name)));
+  gather.have(tables::schedule_payload_key(wire::schedule_id(advance.name)));
 }
 
 void on(Context& context, const wire::AdvanceSchedule& advance) {

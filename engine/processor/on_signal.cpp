@@ -2,6 +2,7 @@
 // handler has asked for it, so any live invocation takes it.
 #include "engine/base/match.h"
 #include "engine/processor/commands.h"
+#include "engine/processor/gather.h"
 
 namespace perdure::processor {
 namespace {
@@ -32,6 +33,10 @@ void by_name(Context& context, const wire::Signal& signal, const std::string& na
 }
 
 }  // namespace
+
+void reads(Gather& gather, const wire::Signal& signal) {
+  gather.ends(signal.id);  // number 1 may end it
+}
 
 void on(Context& context, const wire::Signal& signal) {
   match(

@@ -4,8 +4,11 @@
 #include "engine/processor/commands.h"
 #include "engine/processor/flow_rows.h"
 #include "engine/processor/future.h"
+#include "engine/processor/gather.h"
 
 namespace perdure::processor {
+
+void reads(Gather& gather, const wire::Suspend& suspend) { gather.looks_at_lock(suspend.id); }
 
 void on(Context& context, const wire::Suspend& suspend) {
   Live* live = context.attempted(suspend.id);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "engine/processor/gather.h"
 #include "engine/tables/topic_marks.h"
 
 namespace perdure::processor {
@@ -35,6 +36,11 @@ std::size_t repeated_kafka_records(const wire::Record& record, tables::Store& st
   return static_cast<std::size_t>(std::ranges::count_if(command->offsets, is_repeated));
 }
 
+void reads(Gather& gather, const wire::MarkTopic& command) {
+  gather.have(tables::subscription_tombstone_key(command.subscription));
+  gather.have(tables::topic_mark_key(command.subscription, command.partition));
+}
+
 void on(Context& context, const wire::MarkTopic& command) {
   if (is_subscription_deleted(context.store, command)) return;
   const std::optional<wire::TopicMark> stored = stored_topic_mark(context.store, command);
@@ -43,6 +49,8 @@ void on(Context& context, const wire::MarkTopic& command) {
   context.store.put(tables::topic_mark_key(command.subscription, command.partition),
                     wire::encode(command.mark));
 }
+
+void reads(Gather&, const wire::ForgetSubscription&) {}
 
 void on(Context& context, const wire::ForgetSubscription& command) {
   // Kafka numbers partitions with signed integers, so none has the last number.

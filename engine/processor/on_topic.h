@@ -3,15 +3,12 @@
 
 #include <cstddef>
 
-#include "engine/processor/context.h"
+#include "engine/processor/commands.h"
 
 namespace perdure::processor {
 
 // How many of the commands that follow a record's MarkTopic must not be applied, because their
 // Kafka records were applied before. Zero for other records. Call this before the first command.
 std::size_t repeated_kafka_records(const wire::Record& record, tables::Store& store);
-
-void on(Context& context, const wire::MarkTopic& command);
-void on(Context& context, const wire::ForgetSubscription& command);
 
 }  // namespace perdure::processor

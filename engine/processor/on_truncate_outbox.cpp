@@ -2,8 +2,11 @@
 #include <algorithm>
 
 #include "engine/processor/commands.h"
+#include "engine/processor/gather.h"
 
 namespace perdure::processor {
+
+void reads(Gather&, const wire::TruncateOutbox&) {}
 
 void on(Context& context, const wire::TruncateOutbox& truncate) {
   tables::PartitionRow& partition = context.partition;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/processor/gather.h"
 #include "engine/wire/scope.h"
 
 namespace perdure::processor {
@@ -30,6 +31,12 @@ wire::InvocationId run_of(const wire::InvocationId& handler, const wire::Target&
           .uuid = wire::workflow_id(target.service, target.key, target.scope).uuid};
 }
 
+void workflow_run(Gather& gather, const wire::InvocationId& handler, const wire::Target& target) {
+  const wire::InvocationId run = run_of(handler, target);
+  gather.have(tables::live_key(run));
+  gather.have(tables::ended_key(run));
+}
+
 void schedule_expiry(Context& context, const Live& writer, const std::string& name,
                      std::uint32_t completion_id, tables::PromiseRow& promise) {
   const wire::Target& target = writer.row.target;
@@ -39,6 +46,17 @@ void schedule_expiry(Context& context, const Live& writer, const std::string& na
   promise.expires = start_promise_timer(
       context, {.kind = wire::TimerKind::promise, .id = writer.id, .completion_id = completion_id},
       {.target = target, .name = name, .retention = *retention});
+}
+
+void promise_expires(Gather& gather, const wire::InvocationId& handler,
+                     const std::string* timer_row) {
+  const auto timer = decoded<tables::PromiseTimerRow>(timer_row);
+  if (!timer) return;
+  workflow_run(gather, handler, timer->target);
+  const auto promise = decoded<tables::PromiseRow>(
+      gather.row(tables::promise_key(tables::object_of(handler, timer->target), timer->name)));
+  if (!promise) return;
+  for (const auto& waiter : promise->waiters) gather.have(tables::live_key(waiter.invocation));
 }
 
 void expire_promise(Context& context, const tables::Timer& timer, const std::string& timer_row) {

@@ -29,4 +29,9 @@ void schedule_expiry(Context& context, const Live& writer, const std::string& na
 // `timer` has fired, and `timer_row` was its value.
 void expire_promise(Context& context, const tables::Timer& timer, const std::string& timer_row);
 
+// The rows that schedule_expiry() and expire_promise() read. `timer_row` may be null.
+void workflow_run(Gather& gather, const wire::InvocationId& handler, const wire::Target& target);
+void promise_expires(Gather& gather, const wire::InvocationId& handler,
+                     const std::string* timer_row);
+
 }  // namespace perdure::processor

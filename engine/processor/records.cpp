@@ -11,17 +11,16 @@ bool begins_work(const wire::Record& record) {
   });
 }
 
+std::uint32_t feature_level_of(const wire::Record& record) {
+  std::uint32_t level = wire::release_1;
+  for (const wire::Command& command : record.commands) {
+    level = std::max(level, wire::feature_level_of(command));
+  }
+  return level;
+}
+
 bool needs_release_6(const wire::Record& record) {
-  return std::ranges::any_of(record.commands, [](const wire::Command& command) {
-    if (const auto* invoke = std::get_if<wire::Invoke>(&command.body)) {
-      return !invoke->target.scope.empty() || invoke->trigger.has_value();
-    }
-    if (const auto* patch = std::get_if<wire::PatchState>(&command.body)) {
-      return !patch->target.scope.empty();
-    }
-    constexpr std::size_t commands_of_release_5 = 21;
-    return command.body.index() > commands_of_release_5;
-  });
+  return feature_level_of(record) >= wire::release_6;
 }
 
 Result<void> check_submitted(const wire::Record& record) {

@@ -12,8 +12,9 @@ namespace perdure::processor {
 
 // False: it only helps to finish work that has begun, and is taken even when there is little room.
 bool begins_work(const wire::Record& record);
-// Whether it has a command or a field that a partition may apply only from `release_6` on.
-bool needs_release_6(const wire::Record& record);
+// The feature level that a partition must use before it may apply all commands of the record.
+std::uint32_t feature_level_of(const wire::Record& record);
+bool needs_release_6(const wire::Record& record);  // That level is at least `release_6`.
 
 // Whether anybody but the partition's own leader may submit it.  Error: invalid.
 Result<void> check_submitted(const wire::Record& record);

@@ -18,7 +18,7 @@ constexpr std::chrono::milliseconds clock_poll{500};
 constexpr std::chrono::milliseconds held_poll{500};
 constexpr std::chrono::milliseconds catch_up_pause{100};
 constexpr Duration schedules_busy_pause = std::chrono::milliseconds(10);
-constexpr Duration schema_wait = std::chrono::milliseconds(250);
+constexpr Duration schedule_schema_wait = std::chrono::milliseconds(250);
 constexpr Duration schema_fresh_for = std::chrono::seconds(1);
 constexpr std::size_t schedules_scan_bytes = 64 << 10;
 // A record takes no more schedules once it has this many, or starts this many invocations.
@@ -137,7 +137,7 @@ void Schedules::notice_clock(WallTime now) {
 Result<void> Schedules::advance_due() {
   if (std::exchange(needs_schema_, false)) {
     // Without the metadata store, this node's schema is the best that is known.
-    const auto caught_up = handlers_.catch_up_schema(world_.fibers.now() + schema_wait);
+    const auto caught_up = handlers_.catch_up_schema(world_.fibers.now() + schedule_schema_wait);
     if (!caught_up && caught_up.error().code == Code::cancelled) return caught_up;
     schema_fresh_until_ = world_.fibers.now() + schema_fresh_for;
   }

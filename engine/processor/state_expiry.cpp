@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "engine/processor/commands.h"
+#include "engine/processor/gather.h"
 #include "engine/tables/state_ttl.h"
 
 namespace perdure::processor {
@@ -79,6 +81,10 @@ void note_object_use(Context& context, const tables::ObjectName& object) {
   context.store.put(key, wire::encode(*idle));
 }
 
+void reads(Gather& gather, const wire::SetStateTtl& command) {
+  gather.state_expiry().command(command);
+}
+
 void on(Context& context, const wire::SetStateTtl& command) {
   if (!is_from_sweeper(context)) return;
   const tables::Key key = tables::state_ttl_key(command.service);
@@ -96,6 +102,10 @@ void on(Context& context, const wire::SetStateTtl& command) {
   context.store.put(key, wire::encode(*row));
 }
 
+void reads(Gather& gather, const wire::TrackObjects& command) {
+  gather.state_expiry().command(command);
+}
+
 void on(Context& context, const wire::TrackObjects& command) {
   if (!is_from_sweeper(context)) return;
   const tables::Key key = tables::state_ttl_key(command.service);
@@ -107,6 +117,10 @@ void on(Context& context, const wire::TrackObjects& command) {
   }
   row->search_at = command.resume_at;
   context.store.put(key, wire::encode(*row));
+}
+
+void reads(Gather& gather, const wire::ExpireState& command) {
+  gather.state_expiry().command(command);
 }
 
 void on(Context& context, const wire::ExpireState& command) {

@@ -22,12 +22,6 @@
 
 namespace perdure::tables {
 
-// These are no enumerators, because programs may switch over all of Kind.
-inline constexpr Kind waiting_kind{0x22};
-inline constexpr Kind slot_kind{0x23};
-inline constexpr Kind permit_kind{0x24};
-inline constexpr Kind rate_kind{0x25};
-
 // The partition that grants the permits of all cluster limits.
 inline constexpr PartitionId permit_partition{0};
 

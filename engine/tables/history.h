@@ -26,10 +26,6 @@
 
 namespace perdure::tables {
 
-// These are no enumerators, because programs may switch over all of Kind.
-inline constexpr Kind event_kind{0x16};
-inline constexpr Kind chunk_times_kind{0x17};
-
 inline constexpr std::uint64_t first_events_kept = 4;
 inline constexpr std::uint64_t events_kept = 32;
 

@@ -34,12 +34,6 @@
 
 namespace perdure::tables {
 
-// These are no enumerators, because programs may switch over all of Kind.
-inline constexpr Kind index_tail_kind{0x33};
-inline constexpr Kind section_summary_kind{0x34};
-inline constexpr Kind block_summary_kind{0x35};
-inline constexpr Kind index_block_kind{0x36};
-
 inline constexpr std::uint64_t blocks_per_section = 32;
 constexpr std::uint64_t section_of(std::uint64_t block) { return block / blocks_per_section; }
 

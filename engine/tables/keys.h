@@ -37,7 +37,7 @@
 // much has ended.  The 30s are the bulk of what is stored, and go by time: a *bucket* is
 // an hour of expiry, and is dropped whole (docs/design/storage.md).
 //
-// A number once given to a kind is never given to another.
+// row_kinds.h declares the kinds.
 #pragma once
 
 #include <array>
@@ -50,6 +50,7 @@
 #include "engine/base/ids.h"
 #include "engine/base/time.h"
 #include "engine/tables/ranges.h"
+#include "engine/tables/row_kinds.h"
 #include "engine/wire/command.h"
 
 namespace perdure::tables {
@@ -95,23 +96,6 @@ class Key {
   std::size_t size_ = 0;
   std::array<char, room> here_;
   std::string elsewhere_;  // all of it, when it does not fit here
-};
-
-enum class Kind : std::uint8_t {
-  partition = 0x01,
-  source = 0x03,
-  request = 0x04,
-  live = 0x10,
-  ended = 0x11,
-  journal = 0x12,
-  lock = 0x13,
-  state = 0x14,
-  promise = 0x15,
-  outbox = 0x20,
-  timer = 0x21,
-  completed = 0x30,
-  kept = 0x31,
-  long_kept = 0x32,
 };
 
 // Hours since 1970 at which what a bucket holds has surely expired.

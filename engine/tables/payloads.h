@@ -33,10 +33,6 @@
 
 namespace perdure::tables {
 
-// These are no enumerators, because programs may switch over all of Kind.
-inline constexpr Kind payload_expiry_kind{0x37};
-inline constexpr Kind payload_kind{0x40};
-
 Key payload_key(std::uint64_t number);
 Key payload_expiry_key(Bucket, std::uint64_t number);
 // Of a key of either kind.

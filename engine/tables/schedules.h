@@ -11,9 +11,6 @@
 
 namespace perdure::tables {
 
-inline constexpr Kind schedule_kind{0x26};
-inline constexpr Kind schedule_payload_kind{0x27};
-
 inline Key schedule_key(const wire::InvocationId& schedule) {
   return Key().be(static_cast<std::uint8_t>(schedule_kind)).id(schedule);
 }

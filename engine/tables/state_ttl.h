@@ -24,10 +24,6 @@
 
 namespace perdure::tables {
 
-// These are no enumerators, because programs may switch over all of Kind.
-inline constexpr Kind state_ttl_kind{0x18};
-inline constexpr Kind idle_kind{0x19};
-
 struct StateTtlRow {
   wire::StateTtl ttl;
   WallTime enabled_at;        // The time of older objects runs from here.

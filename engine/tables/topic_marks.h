@@ -12,8 +12,6 @@
 
 namespace perdure::tables {
 
-inline constexpr Kind topic_mark_kind{0x05};
-
 inline Key subscription_tombstone_key(std::string_view subscription) {
   Key key;
   key.be(static_cast<std::uint8_t>(topic_mark_kind)).text(subscription);

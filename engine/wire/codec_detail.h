@@ -125,15 +125,18 @@ constexpr bool is_zero(const T& value) {
     return value.index() == 0;
   }
 }
+// Also false if the compiler cannot tell, because T has a constructor that is not inline.
+template <class T>
+concept StartsAsZero = std::bool_constant<is_zero(T{})>::value;
+
 template <class T>
 void make_zero(T& value) {
   if constexpr (Message<T>) {
-    constexpr bool is_so_already = is_zero(T{});
-    if constexpr (!is_so_already) {
+    if constexpr (!StartsAsZero<T>) {
       T::fields([&](const auto&... f) { (make_zero(value.*f.member), ...); });
     }
   } else if constexpr (!std::is_same_v<T, IntervalSet> && !RawBytes<T>) {
-    value = T();
+    if (!is_zero(value)) value = T();
   }
 }
 

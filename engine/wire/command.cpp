@@ -1,54 +1,41 @@
 #include "engine/wire/command.h"
 
-#include "engine/base/match.h"
+#include <utility>
 
 namespace perdure::wire {
 
+CommandBody::CommandBody() noexcept = default;
+CommandBody::CommandBody(std::monostate) noexcept {}
+CommandBody::CommandBody(CommandVariant other) noexcept : CommandVariant(std::move(other)) {}
+#define PERDURE_CONSTRUCTORS(name, number, level)            \
+  CommandBody::CommandBody(const name& command)              \
+      : CommandVariant(std::in_place_type<name>, command) {} \
+  CommandBody::CommandBody(name&& command) noexcept          \
+      : CommandVariant(std::in_place_type<name>, std::move(command)) {}
+PERDURE_COMMANDS(PERDURE_CONSTRUCTORS)
+#undef PERDURE_CONSTRUCTORS
+CommandBody::CommandBody(const CommandBody&) = default;
+CommandBody::CommandBody(CommandBody&&) noexcept = default;
+CommandBody& CommandBody::operator=(const CommandBody&) = default;
+CommandBody& CommandBody::operator=(CommandBody&&) noexcept = default;
+CommandBody::~CommandBody() = default;
+
 std::string_view name_of(const Command& command) {
-  using std::string_view;
-  return match(
-      command.body, [](const std::monostate&) -> string_view { return "unknown"; },
-      [](const Invoke&) -> string_view { return "Invoke"; },
-      [](const Pin&) -> string_view { return "Pin"; },
-      [](const Entry&) -> string_view { return "Entry"; },
-      [](const CompleteRun&) -> string_view { return "CompleteRun"; },
-      [](const Suspend&) -> string_view { return "Suspend"; },
-      [](const End&) -> string_view { return "End"; },
-      [](const Pause&) -> string_view { return "Pause"; },
-      [](const Fail&) -> string_view { return "Fail"; },
-      [](const Respond&) -> string_view { return "Respond"; },
-      [](const Signal&) -> string_view { return "Signal"; },
-      [](const Cancel&) -> string_view { return "Cancel"; },
-      [](const Kill&) -> string_view { return "Kill"; },
-      [](const Resume&) -> string_view { return "Resume"; },
-      [](const Attach&) -> string_view { return "Attach"; },
-      [](const Purge&) -> string_view { return "Purge"; },
-      [](const PatchState&) -> string_view { return "PatchState"; },
-      [](const Fire&) -> string_view { return "Fire"; },
-      [](const TruncateOutbox&) -> string_view { return "TruncateOutbox"; },
-      [](const AnnounceLeader&) -> string_view { return "AnnounceLeader"; },
-      [](const RecordFailure&) -> string_view { return "RecordFailure"; },
-      [](const SealIndex&) -> string_view { return "SealIndex"; },
-      [](const Enqueue&) -> string_view { return "Enqueue"; },
-      [](const Dispatch&) -> string_view { return "Dispatch"; },
-      [](const RequestPermit&) -> string_view { return "RequestPermit"; },
-      [](const GrantPermit&) -> string_view { return "GrantPermit"; },
-      [](const PermitGranted&) -> string_view { return "PermitGranted"; },
-      [](const ReleasePermit&) -> string_view { return "ReleasePermit"; },
-      [](const PutSchedule&) -> string_view { return "PutSchedule"; },
-      [](const DeleteSchedule&) -> string_view { return "DeleteSchedule"; },
-      [](const PauseSchedule&) -> string_view { return "PauseSchedule"; },
-      [](const TriggerSchedule&) -> string_view { return "TriggerSchedule"; },
-      [](const AdvanceSchedule&) -> string_view { return "AdvanceSchedule"; },
-      [](const SetStateTtl&) -> string_view { return "SetStateTtl"; },
-      [](const TrackObjects&) -> string_view { return "TrackObjects"; },
-      [](const ExpireState&) -> string_view { return "ExpireState"; },
-      [](const CalleeQueued&) -> string_view { return "CalleeQueued"; },
-      [](const MarkTopic&) -> string_view { return "MarkTopic"; },
-      [](const ForgetSubscription&) -> string_view { return "ForgetSubscription"; },
-      [](const MarkRate&) -> string_view { return "MarkRate"; });
+  const std::size_t index = command.body.index();
+  return index == 0 ? "unknown" : command_kinds[index - 1].name;
+}
+
+std::uint32_t feature_level_of(const Command& command) {
+  const std::size_t index = command.body.index();
+  if (index == 0) return features_known + 1;
+  const auto* invoke = std::get_if<Invoke>(&command.body);
+  if (invoke != nullptr && (!invoke->target.scope.empty() || invoke->trigger)) return release_6;
+  const auto* patch = std::get_if<PatchState>(&command.body);
+  if (patch != nullptr && !patch->target.scope.empty()) return release_6;
+  return command_kinds[index - 1].feature_level;
 }
 
 }  // namespace perdure::wire
 
+WIRE_CODEC_HERE(perdure::wire::Command);
 WIRE_CODEC_HERE(perdure::wire::Record);

@@ -17,7 +17,7 @@
 //                remembered for a window of record time
 //     none       what is idempotent by name: an Invoke carries its invocation's id
 //
-// A number once given to a command is never given to another.  A record with a command
+// command_kinds.h gives each command its number and feature level.  A record with a command
 // this build does not know decodes to an empty Command, and the replica stops.
 #pragma once
 
@@ -26,6 +26,7 @@
 #include <variant>
 #include <vector>
 
+#include "engine/wire/command_kinds.h"
 #include "engine/wire/flow_commands.h"
 #include "engine/wire/invocation.h"
 #include "engine/wire/kafka.h"
@@ -309,20 +310,53 @@ struct AnnounceLeader {
            field(5, "payload_bytes_min", &AnnounceLeader::payload_bytes_min));
 };
 
-struct Command {
-  std::variant<std::monostate, Invoke, Pin, Entry, CompleteRun, Suspend, End, Pause, Fail, Respond,
-               Signal, Cancel, Kill, Resume, Attach, Purge, PatchState, Fire, TruncateOutbox,
-               AnnounceLeader, RecordFailure, SealIndex, Enqueue, Dispatch, RequestPermit,
-               GrantPermit, PermitGranted, ReleasePermit, MarkRate, PutSchedule, DeleteSchedule,
-               PauseSchedule, TriggerSchedule, AdvanceSchedule, SetStateTtl, TrackObjects,
-               ExpireState, CalleeQueued, MarkTopic, ForgetSubscription>
-      body;
-  // A number once given to a command is never given to another: 20 was UpdateSchema.
-  static constexpr auto fields = list(
-      one_of("is", &Command::body, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18,
-             19, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 40, 38, 39));
+#define PERDURE_ALTERNATIVE(name, number, level) , name
+using CommandVariant = std::variant<std::monostate PERDURE_COMMANDS(PERDURE_ALTERNATIVE)>;
+#undef PERDURE_ALTERNATIVE
+
+// A CommandVariant whose constructors, assignments and destructor are compiled once. Inline, they
+// are half of all functions that the compiler instantiates for a file that handles a command.
+class CommandBody : public CommandVariant {
+ public:
+  CommandBody() noexcept;
+  CommandBody(std::monostate) noexcept;
+  CommandBody(CommandVariant other) noexcept;
+#define PERDURE_CONSTRUCTORS(name, number, level) \
+  CommandBody(const name&);                       \
+  CommandBody(name&&) noexcept;
+  PERDURE_COMMANDS(PERDURE_CONSTRUCTORS)
+#undef PERDURE_CONSTRUCTORS
+  CommandBody(const CommandBody&);
+  CommandBody(CommandBody&&) noexcept;
+  CommandBody& operator=(const CommandBody&);
+  CommandBody& operator=(CommandBody&&) noexcept;
+  ~CommandBody();
 };
+
+}  // namespace perdure::wire
+
+template <>
+struct std::variant_size<perdure::wire::CommandBody> : variant_size<perdure::wire::CommandVariant> {
+};
+template <std::size_t index>
+struct std::variant_alternative<index, perdure::wire::CommandBody>
+    : variant_alternative<index, perdure::wire::CommandVariant> {};
+
+namespace perdure::wire {
+
+struct Command {
+  CommandBody body;
+#define PERDURE_NUMBER(name, number, level) , number
+  static constexpr auto fields =
+      list(one_of("is", &Command::body PERDURE_COMMANDS(PERDURE_NUMBER)));
+#undef PERDURE_NUMBER
+};
+
 std::string_view name_of(const Command&);  // "Invoke"
+
+// The feature level that a partition must use before it may apply `command`: that of its kind, or
+// that of a field which an older release would drop although the command's effect depends on it.
+std::uint32_t feature_level_of(const Command& command);
 
 struct SelfProducer {
   Epoch epoch;
@@ -370,4 +404,5 @@ struct Stamp {
 
 }  // namespace perdure::wire
 
+WIRE_CODEC_ELSEWHERE(perdure::wire::Command);
 WIRE_CODEC_ELSEWHERE(perdure::wire::Record);

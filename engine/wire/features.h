@@ -31,6 +31,7 @@ namespace perdure::wire {
 inline constexpr std::uint32_t features_known = 6;  // by this build
 
 // Those that somebody asks for, by name.
+inline constexpr std::uint32_t release_1 = 1;
 inline constexpr std::uint32_t births = 2;
 inline constexpr std::uint32_t fresh_signals = 2;
 inline constexpr std::uint32_t kept_results = 2;

@@ -9,6 +9,7 @@
 #include "engine/io/tables.h"
 #include "engine/tables/store.h"
 #include "sim/check/durable_records.h"
+#include "sim/check/feature_level_rules.h"
 #include "sim/check/index_rules.h"
 #include "sim/check/payload_rules.h"
 #include "sim/check/row_rules.h"
@@ -101,6 +102,7 @@ struct Replicas::Shadow {
     if (broken.empty()) broken = index_rules.broken_after(record, written.keys);
     if (broken.empty()) broken = payload_rules.broken_after(written);
     if (broken.empty()) broken = expiry_rules.broken_after(record, written);
+    if (broken.empty()) broken = exceeds_feature_level(record, written.keys, rows.rows());
     if (observer && broken.empty()) {
       observer({.partition = owner.partition,
                 .lsn = Lsn(applied() + 1),

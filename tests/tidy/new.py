@@ -19,8 +19,13 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 
 COMMAND = """// {name}: describe who sends this command, what it changes, and when it has no effect.
 #include "engine/processor/commands.h"
+#include "engine/processor/gather.h"
 
 namespace perdure::processor {{
+
+void reads(Gather& gather, const wire::{name}& {snake}) {{
+  gather.have(tables::live_key({snake}.id));
+}}
 
 void on(Context& context, const wire::{name}& {snake}) {{
   Live* live = context.live({snake}.id);
@@ -34,8 +39,8 @@ COMMAND_TEST = """# State in one sentence what {name} guarantees, then list the 
 #   build/release/tests/tests_engine_processor_apply_script {path} --rewrite
 """
 COMMAND_NEXT = """Next steps:
-  engine/wire/command.h: add the struct, a number in Command that was never used, and a case in name_of.
-  engine/processor/commands.h, apply.cpp: declare the function and call it. The compiler reports where.
+  engine/wire/command.h: add the struct.
+  engine/wire/command_kinds.h: add it at the end of the list, with a new number and its feature level.
   {test}: write the fixture.
   docs/glossary.md: define the term if it is new."""
 ENDPOINT = """// {title}: describe what this endpoint reports or changes.
@@ -114,7 +119,7 @@ struct {name}Row {{
 
 // The key determines the order of the rows. The partition key, if there is one, comes first.
 inline Key {snake}_key(const wire::InvocationId& id) {{
-  return Key().be(static_cast<std::uint8_t>(Kind::{snake})).id(id);
+  return Key().be(static_cast<std::uint8_t>({snake}_kind)).id(id);
 }}
 
 }}  // namespace perdure::tables
@@ -137,7 +142,7 @@ TEST({name}, KeysSortByPartitionKeyWithinTheirKind) {{
   const std::string first = {snake}_key(id_of(1, 0xFFFF)).str();
   const std::string second = {snake}_key(id_of(2, 0)).str();
   EXPECT_LT(first, second);
-  const KeyRange all = all_of(Kind::{snake});
+  const KeyRange all = all_of({snake}_kind);
   EXPECT_LE(all.from, first);
   EXPECT_LT(second, all.to);
 }}
@@ -153,10 +158,10 @@ TEST({name}, RowSurvivesEncodingAndDecoding) {{
 }}  // namespace perdure::tables
 """
 TABLE_NEXT = """Next steps:
-  engine/tables/keys.h: add {snake} to Kind with a number that was never used, and to the table of keys.
+  engine/tables/row_kinds.h: add {snake} as a CONSTANT, with a new number and its feature level.
   tests/engine/processor/show_rows.h: print the row.
   sim/check/debt.cpp: decide whether a row that remains after a run is leaked state.
-  engine/processor/reads.cpp: declare the row for each command that reads it.
+  engine/processor: name the row in the `reads` of each command that reads it.
   docs/glossary.md: define the term if it is new."""
 SCENARIO = """# Describe the failure and why the server should survive it. Link a public report if there is one.
 description: "State in one sentence the guarantee that this scenario tests."
@@ -230,7 +235,6 @@ def files_for(kind, name):
 BY_HAND = {
     "command": """#include "engine/processor/context.h"
 namespace perdure::wire { struct PostponeIt { InvocationId id; }; }
-namespace perdure::processor { void on(Context&, const wire::PostponeIt&); }
 """,
     "endpoint": """#include "engine/admin/routes.h"
 namespace perdure::admin { MaybeReply get_late_ones(Call&); }
@@ -251,7 +255,7 @@ def try_out(kind, file, compiler, simulator):
         file.write_text(file.read_text().replace("Kind::lost_sector", "Kind::pause"))
     if kind == "table":
         header = f'#include "{file.with_name("night_lease.h")}"'
-        text = file.read_text().replace("Kind::night_lease", "Kind::lock")
+        text = file.read_text().replace("night_lease_kind", "Kind::lock")
         file.write_text(text.replace('#include "engine/tables/night_lease.h"', header))
     if file.suffix in (".cpp", ".h"):
         whole = file.with_name("whole.cpp")

@@ -1,0 +1,157 @@
+// How a Partition appends records: those that others submit, and those that its leader proposes.
+#include <algorithm>
+
+#include "engine/io/admission.h"
+#include "engine/io/clock.h"
+#include "engine/io/trace.h"
+#include "engine/processor/partition.h"
+#include "engine/processor/records.h"
+
+namespace perdure::processor {
+namespace {
+
+constexpr Duration long_after = std::chrono::seconds(1);  // what was begun may have ended by then
+
+}  // namespace
+
+Result<void> Partition::admit(const wire::Record& record, std::size_t bytes) const {
+  if (!begins_work(record)) return {};
+  // A large one would wait for ever for a moment in which nothing else is on its way.
+  const std::size_t counts_as = std::min(bytes, options_.pending_bytes_max / 2);
+  const bool too_many_bytes = pending_bytes_ + counts_as > options_.pending_bytes_max;
+  if (!admits_new_work_ || pending_.size() >= options_.pending_records_max || too_many_bytes) {
+    return fail(Code::retry_later, "the partition is busy");
+  }
+  return {};
+}
+
+Result<Submitted> Partition::submit(std::string bytes, Instant deadline,
+                                    const wire::InvocationId* unseen) {
+  if (!leads() || log_ended()) return std::unexpected(elsewhere());
+  auto decoded = wire::decode<wire::Record>(bytes);
+  if (!decoded)
+    return fail(Code::invalid, "cannot decode the submitted record: " + decoded.error().detail);
+  return submit(std::move(bytes), std::move(*decoded), deadline, unseen);
+}
+
+Result<Submitted> Partition::submit(std::string bytes, wire::Record record, Instant deadline,
+                                    const wire::InvocationId* unseen) {
+  if (!leads() || log_ended()) return std::unexpected(elsewhere());
+  TRY_VOID(check_submitted(record));
+  if (const std::uint32_t level = feature_level_of(record);
+      level > std::max(features_, wire::release_1)) {
+    return fail(Code::retry_later,
+                "the partition does not use feature level " + std::to_string(level) + " yet");
+  }
+  if (leaves_it_to_the_handler(record)) return Submitted{.lsn = applied_};
+  TRY_VOID(admit(record, bytes.size()));
+  if (unseen) {
+    store_.know_absent(tables::live_key(*unseen));
+    store_.know_absent(tables::ended_key(*unseen));
+  }
+  TRY_VOID(make_ready(record));  // here, so that the loop need not park for it
+  if (!leads() || log_ended()) return std::unexpected(elsewhere());
+  take_pauses_back(record);
+  record.at = world_.clock.wall();
+  wire::encode_to(bytes, wire::Stamp{.at = record.at});
+  const std::size_t size = bytes.size();
+  TRY(lsn, log_->append(std::move(bytes), begins_work(record) ? wal::Admission::ordinary
+                                                              : wal::Admission::finishing));
+  Ticket<Submitted> ticket(world_.fibers);
+  pending_.push_back({.lsn = lsn, .record = std::move(record), .bytes = size, .ticket = &ticket});
+  pending_bytes_ += size;
+  return wait_for(ticket, lsn, deadline);
+}
+
+// An operator's Pause must not cut a step short, which would then be done twice.  So while a
+// handler runs it is asked to suspend, and nothing is appended yet.  If this leader dies first the
+// wish is forgotten: the operator sees that the invocation still runs, and can ask again.
+bool Partition::leaves_it_to_the_handler(const wire::Record& record) {
+  if (record.commands.size() != 1) return false;
+  const auto* pause = std::get_if<wire::Pause>(&record.commands.front().body);
+  return pause && !pause->last_failure && handlers_.ask_to_pause(pause->id);
+}
+
+// A resume or a cancel is later than the pause that was asked for, and replaces it.
+void Partition::take_pauses_back(const wire::Record& record) {
+  for (const wire::Command& command : record.commands) {
+    const auto* resume = std::get_if<wire::Resume>(&command.body);
+    const auto* cancel = std::get_if<wire::Cancel>(&command.body);
+    const auto* signal = std::get_if<wire::Signal>(&command.body);
+    const auto* number = signal ? std::get_if<std::uint32_t>(&signal->signal) : nullptr;
+    if (resume) handlers_.take_pause_back(resume->id);
+    if (cancel) handlers_.take_pause_back(cancel->id);
+    if (number && *number == wire::cancel_signal) handlers_.take_pause_back(signal->id);
+  }
+}
+
+Result<Submitted> Partition::wait_for(Ticket<Submitted>& ticket, Lsn lsn, Instant deadline) {
+  ++waiting_;
+  auto submitted = ticket.wait(deadline);
+  --waiting_;
+  if (!pending_.empty() && pending_.front().lsn <= lsn && lsn <= pending_.back().lsn) {
+    pending_[lsn - pending_.front().lsn].ticket = nullptr;  // we gave up; it goes on
+  }
+  if (!submitted) return submitted;
+  const bool late = world_.trace.rarely("processor.answer_lost_late");
+  if (late) {
+    TRY_VOID(world_.fibers.sleep_until(std::min(deadline, world_.fibers.now() + long_after)));
+  }
+  if (late || world_.trace.rarely("processor.answer_lost")) {
+    return fail(Code::timed_out,
+                "the record was applied, but its response was not delivered in time");
+  }
+  return submitted;
+}
+
+Result<Lsn> Partition::append_own(std::vector<wire::Command>&& commands,
+                                  std::optional<wire::InvocationId> about) {
+  if (!leads() || log_ended())
+    return fail(Code::fenced, "this node is no longer the partition's leader");
+  if (world_.trace.rarely("processor.proposal_waits"))
+    return fail(Code::retry_later, "the proposal was delayed by a buggify point");
+  wire::Record record{
+      .at = world_.clock.wall(),
+      .producer = wire::SelfProducer{.epoch = epoch_, .seq = next_seq_, .applied = applied_},
+      .commands = std::move(commands)};
+  std::string bytes = wire::encode(record);
+  const std::size_t size = bytes.size();
+  auto lsn = log_->append(std::move(bytes), wal::Admission::finishing);
+  if (!lsn) {
+    commands = std::move(record.commands);  // not taken
+    const Code why = lsn.error().code;
+    if (why == Code::invalid) return lsn;  // too large, which ends no leadership
+    const bool busy = why == Code::retry_later || why == Code::full;
+    return fail(busy ? Code::retry_later : Code::fenced, lsn.error().detail);
+  }
+  ++next_seq_;
+  pending_.push_back({.lsn = *lsn, .record = std::move(record), .bytes = size, .about = about});
+  pending_bytes_ += size;
+  return lsn;
+}
+
+Result<Lsn> Partition::propose(const wire::InvocationId& about,
+                               std::vector<wire::Command>&& commands) {
+  return append_own(std::move(commands), about);
+}
+
+Result<Lsn> Partition::propose(std::vector<wire::Command>&& commands) {
+  return append_own(std::move(commands), std::nullopt);
+}
+
+Result<Lsn> Partition::record_failure(wire::RecordFailure failure) {
+  CHECK(features_ >= wire::release_4);
+  std::vector<wire::Command> commands;
+  commands.push_back({.body = std::move(failure)});
+  return append_own(std::move(commands), std::nullopt);
+}
+
+Result<void> Partition::wait_applied(Lsn lsn, Instant deadline) {
+  while (applied_ < lsn) {
+    if (!leads()) return fail(Code::fenced, "this node is no longer the partition's leader");
+    TRY_VOID(applied_grew_.wait(deadline));
+  }
+  return {};
+}
+
+}  // namespace perdure::processor
