@@ -1,11 +1,12 @@
+// The table of all settings, by section of the reference.
 #include "net/options.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "engine/wire/values.h"
 #include "net/config/addresses.h"
+#include "net/config/option_types.h"
 #include "net/cpus.h"
 #include "net/memory/setting.h"
 #include "net/objects/open.h"
@@ -15,132 +16,7 @@
 namespace perdure::net {
 namespace {
 
-// A field of the settings, by a function that finds it.
-template <class T>
-using Find = T& (*)(Settings&);
-
-template <class T>
-T default_of(Find<T> find) {
-  Settings defaults;
-  return find(defaults);
-}
-
-struct Words {  // what every row has
-  std::string_view name, doc;
-};
-
-Option row(const Words& words, std::string type, std::string placeholder,
-           std::string default_text) {
-  Option option;
-  option.name = words.name;
-  option.doc = words.doc;
-  option.type = std::move(type);
-  option.placeholder = std::move(placeholder);
-  option.default_text = std::move(default_text);
-  return option;
-}
-
-// A row for one field, which `parse` reads from text and `show` writes as text.
-template <class T, class Parse, class Show>
-Option field(const Words& words, std::string type, std::string placeholder, Find<T> find,
-             Parse parse, Show show) {
-  Option option = row(words, std::move(type), std::move(placeholder), show(default_of(find)));
-  option.set = [find, parse](Settings& settings, std::string_view value) -> Result<void> {
-    TRY(parsed, parse(value));
-    find(settings) = static_cast<T>(std::move(parsed));
-    return {};
-  };
-  option.get = [find, show](Settings settings) -> std::string { return show(find(settings)); };
-  return option;
-}
-
-std::unexpected<Error> wrong_value(std::string_view value, const std::string& why) {
-  return fail(Code::invalid, "'" + std::string(value) + "' " + why);
-}
-
-template <class T>
-struct Range {
-  T least, most;
-  Result<T> (*parse)(std::string_view);
-  std::string (*show)(T);
-
-  std::string text() const { return show(least) + " to " + show(most); }
-  Result<T> operator()(std::string_view value) const {
-    TRY(parsed, parse(value));
-    if (parsed < least || parsed > most) return wrong_value(value, "is not in the range " + text());
-    return parsed;
-  }
-};
-
-Option with_range(Option option, std::string range) {
-  option.range = std::move(range);
-  return option;
-}
-
-std::string as_is(const std::string& value) { return value; }
-std::string number_as_text(std::uint64_t value) { return std::to_string(value); }
-std::string truth_as_text(std::optional<bool> is) { return !is ? "" : *is ? "true" : "false"; }
-
-std::string list_as_text(const std::vector<std::string>& items) {
-  std::string joined;
-  for (const std::string& item : items) joined += (joined.empty() ? "" : ",") + item;
-  return joined;
-}
-
-// Other words for keywords, Restate's among them.
-std::string standard_keyword(std::string_view value) {
-  static const std::map<std::string, std::string> synonyms = {{"trace", "debug"},
-                                                              {"information", "info"},
-                                                              {"warning", "warn"},
-                                                              {"err", "error"},
-                                                              {"text", "pretty"},
-                                                              {"plain", "pretty"},
-                                                              {"compact", "pretty"},
-                                                              {"infinite", "unlimited"},
-                                                              {"infinity", "unlimited"},
-                                                              {"inf", "unlimited"},
-                                                              {"http-ingress", "ingress"},
-                                                              {"log-server", "log"},
-                                                              {"metadata-server", "metadata"}};
-  const std::string word = wire::keyword_of(value);
-  const auto found = synonyms.find(word);
-  return found == synonyms.end() ? word : found->second;
-}
-
-// Only a line ending is removed, because a path may contain blanks and quotes.
-Option text(Words words, std::string placeholder, Find<std::string> find) {
-  const bool is_required = !default_of(find).empty();
-  const auto parse = [is_required](std::string_view value) -> Result<std::string> {
-    if (value.empty() && is_required) return fail(Code::invalid, "the value must not be empty");
-    return std::string(is_required ? value : value.substr(0, value.find_last_not_of("\r\n") + 1));
-  };
-  return field(words, "string", std::move(placeholder), find, parse, as_is);
-}
-
-Option name(Words words, Find<std::string> find) {
-  const auto parse = [](std::string_view value) -> Result<std::string> {
-    const std::string_view bare = wire::bare_value(value);
-    const bool plain = std::ranges::all_of(bare, [](char c) {
-      return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-             c == '.' || c == '_' || c == '-';
-    });
-    if (plain && !bare.empty() && bare.size() <= 64) return std::string(bare);
-    return wrong_value(
-        value, "is not a valid name: use 1 to 64 letters, digits, dots, underscores or dashes");
-  };
-  return with_range(field(words, "name", "NAME", find, parse, as_is),
-                    "1 to 64 characters from a-z A-Z 0-9 . _ -");
-}
-
-using ParseAddress = Result<std::string> (*)(std::string_view, std::string_view);
-
-// The default supplies a missing host or port.
-Option address(Words words, Find<std::string> find, ParseAddress complete = tcp_address) {
-  const auto parse = [complete, usual = default_of(find)](std::string_view value) {
-    return complete(value, usual);
-  };
-  return field(words, "address", "HOST:PORT", find, parse, as_is);
-}
+using namespace option_types;
 
 // The setting 'node', which is applied first, supplies a missing host or port.
 Option advertised_node(Words words) {
@@ -172,101 +48,6 @@ Option advertised_ingress(Words words) {
     return {};
   };
   return option;
-}
-
-template <class Int>
-Option number(Words words, std::uint64_t least, std::uint64_t most, Find<Int> find) {
-  const Range<std::uint64_t> range{least, most, parse_number, number_as_text};
-  return with_range(field(words, "integer", "N", find, range, number_as_text), range.text());
-}
-
-Option number_or_no_end(Words words, std::uint64_t least, std::uint64_t most,
-                        Find<std::optional<std::uint64_t>> find) {
-  const Range<std::uint64_t> range{least, most, parse_number, number_as_text};
-  const auto parse = [range](std::string_view value) -> Result<std::optional<std::uint64_t>> {
-    if (standard_keyword(value) == "unlimited") return std::nullopt;
-    TRY(parsed, range(value));
-    return parsed;
-  };
-  const auto show = [](std::optional<std::uint64_t> value) {
-    return value ? std::to_string(*value) : "unlimited";
-  };
-  return with_range(field(words, "integer or unlimited", "N|unlimited", find, parse, show),
-                    range.text());
-}
-
-template <class Int>
-Option bytes(Words words, std::uint64_t least, std::uint64_t most, Find<Int> find) {
-  const Range<std::uint64_t> range{least, most, parse_bytes, bytes_as_text};
-  return with_range(field(words, "size", "SIZE", find, range, bytes_as_text), range.text());
-}
-
-// A size per second. "unlimited" stands for 0, where the range includes that.
-Option rate(Words words, std::uint64_t least, std::uint64_t most, Find<std::uint64_t> find) {
-  Option option = bytes(words, least, most, find);
-  option.set = [set = option.set, least](Settings& settings, std::string_view value) {
-    const std::string word = standard_keyword(value);
-    if (word == "unlimited" && least == 0) return set(settings, "0");
-    const bool has_suffix = word.ends_with("/s") || word.ends_with("/sec");
-    return set(settings, has_suffix
-                             ? wire::bare_value(value).substr(0, wire::bare_value(value).rfind('/'))
-                             : value);
-  };
-  return option;
-}
-
-template <class Span>
-Option duration(Words words, Duration least, Duration most, Find<Span> find) {
-  const Range<Duration> range{least, most, parse_duration, duration_as_text};
-  const auto parse = [range](std::string_view value) -> Result<Span> {
-    TRY(parsed, range(value));
-    return std::chrono::duration_cast<Span>(parsed);
-  };
-  return with_range(field(words, "duration", "DURATION", find, parse, duration_as_text),
-                    range.text());
-}
-
-Option truth(Words words, Find<bool> find) {
-  return field(words, "true or false", "true|false", find, parse_truth, truth_as_text);
-}
-
-Option truth_or_neither(Words words, Find<std::optional<bool>> find) {
-  return field(words, "true or false", "true|false", find, parse_truth, truth_as_text);
-}
-
-template <class Enum>
-Option choice(Words words, std::vector<std::pair<std::string, Enum>> values, Find<Enum> find) {
-  std::string type = "one of: ", placeholder;
-  for (const auto& [word, value] : values) {
-    type += (placeholder.empty() ? "" : ", ") + word;
-    placeholder += (placeholder.empty() ? "" : "|") + word;
-  }
-  const auto parse = [values, type](std::string_view text) -> Result<Enum> {
-    for (const auto& [word, value] : values) {
-      if (word == wire::keyword_of(text) || word == standard_keyword(text)) return value;
-    }
-    return wrong_value(text, "is not " + type);
-  };
-  const auto show = [values](Enum value) {
-    return std::ranges::find(values, value, &std::pair<std::string, Enum>::second)->first;
-  };
-  return field(words, type, placeholder, find, parse, show);
-}
-
-// `item` is the placeholder of one item.
-Option list(Words words, std::string_view items, std::string_view item,
-            Result<std::string> (*parse_item)(std::string_view),
-            Find<std::vector<std::string>> find) {
-  const auto parse = [parse_item](std::string_view value) -> Result<std::vector<std::string>> {
-    std::vector<std::string> parts = wire::list_value(value);
-    for (std::string& part : parts) {
-      TRY(parsed, parse_item(part));
-      part = parsed;
-    }
-    return parts;
-  };
-  return field(words, "comma-separated " + std::string(items), std::string(item) + ",...", find,
-               parse, list_as_text);
 }
 
 Option addresses(Words words, Find<std::vector<std::string>> find) {
@@ -744,24 +525,6 @@ Settings::Settings() {
 const std::vector<Option>& all_options() {
   static const std::vector<Option> options = make_options();
   return options;
-}
-
-std::string nearest(std::string_view word, std::span<const std::string> candidates) {
-  const auto changes = [&](std::string_view other) {  // Levenshtein's distance
-    std::vector<std::size_t> above(other.size() + 1);
-    for (std::size_t i = 0; i < above.size(); ++i) above[i] = i;
-    for (std::size_t i = 0; i < word.size(); ++i) {
-      std::vector<std::size_t> here = {i + 1};
-      for (std::size_t j = 0; j < other.size(); ++j) {
-        const std::size_t replaced = above[j] + (word[i] == other[j] ? 0 : 1);
-        here.push_back(std::min({replaced, above[j + 1] + 1, here[j] + 1}));
-      }
-      above = std::move(here);
-    }
-    return above.back();
-  };
-  const auto best = std::ranges::min_element(candidates, {}, changes);
-  return best == candidates.end() ? "" : *best;
 }
 
 }  // namespace perdure::net
