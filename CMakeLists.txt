@@ -42,6 +42,7 @@ room(engine/invoker    ON engine/base engine/io engine/wire engine/telemetry)
 room(engine/ingress    ON engine/base engine/io engine/wire engine/telemetry USES json)
 room(engine/query      ON engine/base engine/io engine/wire engine/tables engine/flow engine/schedule
                        USES json sqlite flatbuffers)
+room(compat/query      ON engine/base)  # What engine/query had in earlier releases.
 room(engine/admin      ON engine/base engine/io engine/wire engine/schedule engine/kafka USES json)
 # layer 4: the cluster; each module builds on those listed before it
 room(engine/membership ON engine/base engine/io engine/wire engine/rpc)
@@ -122,7 +123,7 @@ endif()
 include(cmake/install.cmake)
 install(TARGETS perdure RUNTIME DESTINATION bin COMPONENT server)
 if(PERDURE_SIMULATOR)
-  package(ROOMS sdk/serve sim)
+  package(ROOMS sdk/serve sim compat/query)
   include(cmake/package.cmake)
   debian_package()
 endif()

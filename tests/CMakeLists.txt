@@ -39,6 +39,7 @@ tests(tests/io               ON net sim host)
 tests(tests/net              ON net host)
 tests(tests/s3               ON net host)
 tests(tests/sdk              ON sdk host)
+tests(tests/compat/query     ON compat/query)
 tests(tests/faults           ON faults)
 tests(tests/sim              ON sim host)
 

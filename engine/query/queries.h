@@ -2,7 +2,7 @@
 //
 // SQL over all that the cluster holds, read only.
 //
-//     text ─► dialect.h ─► SQLite ─► virtual_tables.h ─► a Table ─► Source: rows of partitions
+//     text ─► translation.h ─► SQLite ─► virtual_tables.h ─► a Table ─► Source: rows of partitions
 //                             │
 //                             └──► rows ─► answer.h: JSON, or an Arrow stream
 //

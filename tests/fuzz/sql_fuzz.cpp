@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "compat/query/dialect.h"
 #include "engine/base/check.h"
-#include "engine/query/dialect.h"
 #include "engine/query/translation.h"
 
 namespace {

@@ -1,4 +1,4 @@
-#include "engine/query/dialect.h"
+#include "compat/query/dialect.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
-// engine/query/dialect.h
+// compat/query/dialect.h
 //
-// The server uses translation.h instead, because this rewriter knows no types. It remains for the
-// programs that call it.
+// The server uses engine/query/translation.h instead, because this rewriter knows no types. It
+// remains for the programs that call it.
 //
 // What tools for the reference server write, in SQLite's words.
 //
