@@ -24,6 +24,17 @@ TEST(KafkaSettings, PropertiesOverrideDefaultsButNotTheHandlingOfOffsets) {
   EXPECT_EQ(effective({{"topic.auto.offset.reset", "latest"}}, "auto.offset.reset"), "error");
 }
 
+TEST(KafkaSettings, TheLibraryMatchesItsHeaderAndCannotRunOtherCode) {
+  EXPECT_EQ(::rd_kafka_version(), RD_KAFKA_VERSION);
+  const Result<Configuration> made = configure({}, ClientRole::member, 1 << 20);
+  ASSERT_TRUE(made);
+  std::array<char, 256> value{};
+  std::size_t size = value.size();
+  ::rd_kafka_conf_get(made->get(), "builtin.features", value.data(), &size);
+  EXPECT_STREQ(value.data(),
+               "gzip,snappy,ssl,sasl,regex,lz4,sasl_plain,sasl_scram,zstd,sasl_oauthbearer");
+}
+
 TEST(KafkaSettings, ErrorsNameTheProperty) {
   for (const char* name : {"no.such.name", "fetch.min.bytes", "plugin.library.paths",
                            "sasl.kerberos.keytab", "test.mock.num.brokers"}) {
