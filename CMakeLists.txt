@@ -78,7 +78,7 @@ room(sdk               ON engine/base engine/io engine/wire USES json)
 room(net/tools         ON engine/base engine/io engine/wire engine/rpc engine/wal engine/log engine/tables engine/metadata
                           engine/membership engine/registry engine/cluster engine/replica engine/backup engine/ops USES json)
 room(net               ON build_info host net/tools engine/node engine/backup engine/console engine/query engine/http engine/rocks engine/s3 engine/wire engine/io engine/base
-                          engine/serverless engine/telemetry
+                          engine/serverless engine/telemetry engine/schedule
                        USES fmt spdlog cli11 tomlplusplus json ssl)
 room(net/allocator)
 room(net/kafka         ON net engine/io engine/base USES rdkafka)

@@ -1,9 +1,8 @@
-# The time zone database as a static library, for `USES zones`. It defines what
-# engine/schedule/zone_data.h declares, and makes cctz read this copy instead of files.
+# The time zone database as a static library, for `USES zones`. It defines what zone_data.h and
+# zone_database.h in engine/schedule declare: the embedded copy, and time_zones/database.cpp.
 #
-# It uses the copy of cctz inside Abseil, because Debian has a static library only of that one.
-# It is compiled apart from engine/schedule because cctz's hook is a global variable, and the
-# engine's archives hold no global state (tests/symbols.py).
+# It is compiled apart from engine/schedule because it reads files and keeps the loaded zones for the
+# whole process, and the engine's archives do neither (tests/symbols.py).
 set(PERDURE_ZONEINFO /usr/share/zoneinfo CACHE PATH "The compiled time zone database to embed, with its tzdata.zi")
 
 function(embed_zones)
@@ -39,6 +38,6 @@ function(embed_zones)
 endfunction()
 
 embed_zones()
-add_library(zones STATIC ${CMAKE_BINARY_DIR}/zones.cpp)
-target_link_libraries(zones PUBLIC absl_time_zone absl_civil_time)
+add_library(zones STATIC ${CMAKE_BINARY_DIR}/zones.cpp ${CMAKE_SOURCE_DIR}/time_zones/database.cpp)
+target_link_libraries(zones PUBLIC absl_time absl_time_zone absl_civil_time)
 set(LIB_zones zones)

@@ -27,6 +27,7 @@
 #include "net/config/review.h"
 #include "net/crash.h"
 #include "net/disk/private_files.h"
+#include "net/host_zones.h"
 #include "net/kafka/kafka.h"
 #include "net/memory/guard.h"
 #include "net/memory/setting.h"
@@ -255,13 +256,15 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
   (*process)->on_shard(0, [&](io::World& world) { log_warnings(world.trace, warnings); });
   (*process)->on_shard(0,
                        [&](io::World& world) { log_memory_plan(world.trace, *settings.memory); });
+  (*process)->on_shard(0, [&](io::World& world) { choose_time_zones(environment, world.trace); });
   const OtelSettings otel = otel_settings(environment, {.version = settings.node.version,
                                                         .cluster_name = settings.node.cluster_name,
                                                         .node_name = settings.node.node_name});
   (*process)->on_shard(0, [&](io::World& world) { log_warnings(world.trace, otel.warnings); });
   settings.node.tracing = otel.tracing;
-  settings.node.metrics = [&counted = **process, plan = prometheus_of_memory(*settings.memory)] {
-    return documented_prometheus(counted.metrics()) + plan + prometheus_of_process();
+  settings.node.metrics = [&counted = **process, fixed = prometheus_of_versions() +
+                                                         prometheus_of_memory(*settings.memory)] {
+    return documented_prometheus(counted.metrics()) + fixed + prometheus_of_process();
   };
   settings.node.backup.open = [&host = **process](const io::World& world, std::string_view url) {
     return open_bucket(url, host.bucket_parts(world.peers.self().shard));

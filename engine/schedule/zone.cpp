@@ -1,20 +1,15 @@
 #include "engine/schedule/zone.h"
 
-#include <absl/time/internal/cctz/include/cctz/civil_time.h>
-#include <absl/time/internal/cctz/include/cctz/time_zone.h>
-
 #include <optional>
 #include <utility>
 
 #include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/schedule/text.h"
-#include "engine/schedule/zone_data.h"
+#include "engine/schedule/zone_database.h"
 
 namespace perdure::schedule {
 namespace {
-
-namespace cctz = absl::time_internal::cctz;
 
 constexpr std::size_t zone_name_bytes_max = 64;
 
@@ -43,7 +38,7 @@ std::string offset_name(std::chrono::minutes offset) {
 
 }  // namespace
 
-struct Zone::Rules : cctz::time_zone {};
+struct Zone::Rules : absl::TimeZone {};
 
 Zone::Zone(std::string name, const Rules& rules)
     : name_(std::move(name)), rules_(std::make_unique<Rules>(rules)) {}
@@ -53,39 +48,36 @@ Zone::~Zone() = default;
 
 Result<Zone> Zone::named(std::string_view name) {
   const std::string wanted = lower_case(trimmed(name).substr(0, zone_name_bytes_max));
-  if (wanted.empty() || wanted == "utc" || wanted == "z")
-    return Zone("UTC", {cctz::utc_time_zone()});
+  if (wanted.empty() || wanted == "utc" || wanted == "z") return Zone("UTC", {absl::UTCTimeZone()});
   if (const auto offset = fixed_offset(wanted)) {
-    return Zone(offset_name(*offset), {cctz::fixed_time_zone(*offset)});
+    return Zone(offset_name(*offset),
+                {absl::FixedTimeZone(static_cast<int>(offset->count()) * 60)});
   }
-  for (const EmbeddedZone& zone : embedded_zones()) {
-    if (zone.name.size() != wanted.size() || lower_case(zone.name) != wanted) continue;
-    Rules rules;
-    if (!cctz::load_time_zone(std::string(embedded_prefix).append(zone.name), &rules)) {
-      return fail(Code::invalid,
-                  "cannot load the rules of the time zone " + std::string(zone.name));
-    }
-    return Zone(std::string(zone.name), rules);
-  }
+  const Result<LoadedZone> zone = load_zone(wanted);
+  if (zone) return Zone(zone->name, {zone->rules});
+  if (zone.error().code != Code::not_found) return fail(Code::invalid, zone.error().detail);
   return fail(Code::invalid, "'" + std::string(name.substr(0, zone_name_bytes_max)) +
-                                 "' is not in the time zone database " +
-                                 std::string(embedded_zones_version()) +
+                                 "' is not in the time zone database " + zone_source().version +
                                  "; use a name such as Europe/Berlin, or an offset such as +05:30");
 }
 
 LocalTime Zone::local(std::chrono::sys_seconds time) const {
-  return LocalTime(time.time_since_epoch() + std::chrono::seconds(rules_->lookup(time).offset));
+  const absl::Time instant = absl::FromUnixSeconds(time.time_since_epoch().count());
+  return LocalTime(std::chrono::seconds(rules_->At(instant).cs - absl::CivilSecond()));
 }
 
 Zone::Occurrences Zone::occurrences(LocalTime time) const {
-  const auto found = rules_->lookup(cctz::civil_second() + time.time_since_epoch().count());
+  const auto found = rules_->At(absl::CivilSecond() + time.time_since_epoch().count());
+  const auto at = [](absl::Time instant) {
+    return std::chrono::sys_seconds(std::chrono::seconds(absl::ToUnixSeconds(instant)));
+  };
   switch (found.kind) {
-    case cctz::time_zone::civil_lookup::UNIQUE:
-      return {Kind::unique, found.pre, found.pre, found.pre};
-    case cctz::time_zone::civil_lookup::SKIPPED:
-      return {Kind::skipped, found.trans, found.trans, found.trans};
-    case cctz::time_zone::civil_lookup::REPEATED:
-      return {Kind::repeated, found.pre, found.post, found.trans};
+    case absl::TimeZone::TimeInfo::UNIQUE:
+      return {Kind::unique, at(found.pre), at(found.pre), at(found.pre)};
+    case absl::TimeZone::TimeInfo::SKIPPED:
+      return {Kind::skipped, at(found.trans), at(found.trans), at(found.trans)};
+    case absl::TimeZone::TimeInfo::REPEATED:
+      return {Kind::repeated, at(found.pre), at(found.post), at(found.trans)};
   }
   UNREACHABLE();
 }

@@ -1,4 +1,4 @@
-// A time zone of the embedded database, or a fixed offset. No function here reads a file.
+// A time zone of the database (zone_database.h), or a fixed offset.
 #pragma once
 
 #include <chrono>

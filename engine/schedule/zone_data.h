@@ -12,10 +12,11 @@ struct EmbeddedZone {
   std::size_t offset = 0, size = 0;
 };
 
-// cctz loads a zone from the embedded copy if its name is given with this prefix.
+// No longer used. It remains for the programs that name it.
 inline constexpr std::string_view embedded_prefix = "perdure:";
 
 std::span<const EmbeddedZone> embedded_zones();
-std::string_view embedded_zones_version();  // such as "2025b"
+std::string_view embedded_zones_version();            // such as "2025b"
+std::string_view bytes_of(const EmbeddedZone& zone);  // in the TZif format
 
 }  // namespace perdure::schedule
