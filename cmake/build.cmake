@@ -15,7 +15,7 @@ add_compile_options(-Wno-restrict)  # g++ 12 sees overlaps in std::string that a
 if(NOT PROJECT_IS_TOP_LEVEL)
   add_compile_options(-Wno-error)  # The other project's compiler or flags may add warnings.
 endif()
-set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
+set(CMAKE_CXX_FLAGS_RELEASE "-O2")  # Line tables (-g1) would add a sixth to the compile time.
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 set(CMAKE_CXX_FLAGS_SANITIZE "-Og -g1")  # compiles in two thirds of the time that -O1 takes
 set(PERDURE_SANITIZE "" CACHE STRING "address,undefined or thread")
@@ -30,9 +30,8 @@ endif()
 add_link_options(-Wl,-z,now)  # lazy binding would run on fibers' small stacks
 
 find_program(CCACHE ccache)
-if(CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
-  set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE})
+if(CCACHE)  # The settings are for precompiled headers; see with_checksum.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=1 ${CCACHE})
 endif()
 find_program(MOLD mold)
 if(MOLD)
@@ -74,7 +73,7 @@ function(proto name file)
     COMMAND protobuf::protoc --cpp_out=${out} -I${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/${file}
     DEPENDS ${CMAKE_SOURCE_DIR}/${file})
   add_library(${name} STATIC ${generated})
-  target_compile_options(${name} PRIVATE -w)
+  target_compile_options(${name} PRIVATE -w ${OPTIONS_cold})
   target_include_directories(${name} SYSTEM PUBLIC ${out})
   target_link_libraries(${name} PUBLIC protobuf::libprotobuf)
   set(LIB_${name} ${name} PARENT_SCOPE)
@@ -90,34 +89,7 @@ function(texts out folder)
     DEPENDS ${files} ${CMAKE_SOURCE_DIR}/cmake/texts.cmake)
 endfunction()
 
-# Up to eight files of a folder are compiled as one: most of the time goes into headers, and rooms
-# take a third less.  So what a file keeps to itself needs a name that no other file of its
-# folder has; those named in COMPILED_ALONE (folders or files) need not care.  A debug build
-# compiles every file alone, and so finds an include that is missing.
-function(compile_together room sources)
-  if(CMAKE_BUILD_TYPE STREQUAL Debug)
-    return()
-  endif()
-  set_target_properties(${room} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
-  target_compile_options(${room} PRIVATE -Wno-subobject-linkage)  # it takes their .cpp for headers
-  set(of "")
-  foreach(source ${sources})
-    file(RELATIVE_PATH file ${CMAKE_SOURCE_DIR} ${source})
-    cmake_path(GET file PARENT_PATH folder)
-    if(file IN_LIST COMPILED_ALONE OR folder IN_LIST COMPILED_ALONE)
-      set_source_files_properties(${source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-      continue()
-    endif()
-    if(NOT folder STREQUAL of)
-      set(of ${folder})
-      set(count 0)
-    endif()
-    math(EXPR number "${count} / 8 + 1")
-    math(EXPR count "${count} + 1")
-    string(MAKE_C_IDENTIFIER "${folder}_${number}" group)
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
-  endforeach()
-endfunction()
+include(${CMAKE_CURRENT_LIST_DIR}/compile_time.cmake)
 
 # A room: its .cpp files (main.cpp is a program's) and those of its sub-folders that are
 # no rooms themselves.
@@ -132,8 +104,7 @@ function(room path)
     list(FILTER sources EXCLUDE REGEX "^${CMAKE_SOURCE_DIR}/${inner}/")
   endforeach()
   if(sources)
-    add_library(${name} STATIC ${sources})
-    compile_together(${name} "${sources}")
+    add_module_library(${name} "${sources}")
     set(scope PUBLIC)
     if(path MATCHES "^engine/")
       set_property(GLOBAL APPEND PROPERTY PERDURE_ENGINE_ARCHIVES $<TARGET_FILE:${name}>)
@@ -152,6 +123,10 @@ function(room path)
     endif()
     target_link_libraries(${name} ${scope} ${LIB_${library}})
   endforeach()
+  if(TARGET ${name}_cold)
+    get_target_property(linked ${name} LINK_LIBRARIES)
+    target_link_libraries(${name}_cold PRIVATE ${linked})
+  endif()
 endfunction()
 
 function(program name main)
@@ -160,6 +135,13 @@ function(program name main)
     return()
   endif()
   add_executable(${name} ${CMAKE_SOURCE_DIR}/${main})
+  if(main MATCHES "^(examples|tests/bench)/")  # Benchmarks call their handlers.
+    compile_as(hot ${name} json)
+  elseif(main MATCHES "^tests/")
+    compile_as(test ${name} json)
+  else()
+    compile_as(cold ${name} common)
+  endif()
   foreach(room ${PROGRAM_ON})
     string(REPLACE "/" "_" room ${room})
     target_link_libraries(${name} PRIVATE ${room})
@@ -181,29 +163,7 @@ find_package(GTest REQUIRED)
 find_package(benchmark REQUIRED)
 find_package(rapidcheck REQUIRED)
 
-# Tests take longer to compile than to run, so they are hardly optimised; the rooms that they test
-# are.  At -Og g++ 12 sees uninitialised values in <regex> that are not there.
-function(compile_quickly name)
-  target_compile_options(${name} PRIVATE "$<$<NOT:$<CONFIG:Debug>>:-Og;-Wno-maybe-uninitialized>"
-                                         $<$<CONFIG:Release>:-g0>)
-endfunction()
-
-# What nearly every test includes of others, compiled once: a third less time for the tests,
-# which are a quarter of all files.  ccache wants to be told that this is well.
-function(with_test_headers name)
-  compile_quickly(${name})
-  target_compile_options(${name} PRIVATE -fpch-preprocess)
-  target_precompile_headers(${name} ${ARGN})
-  if(CCACHE)
-    set_target_properties(${name} PROPERTIES CXX_COMPILER_LAUNCHER
-      "${CMAKE_COMMAND};-E;env;CCACHE_SLOPPINESS=pch_defines,time_macros;${CCACHE}")
-  endif()
-endfunction()
-file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/test_headers.cpp CONTENT "")
-add_library(test_headers OBJECT ${CMAKE_BINARY_DIR}/test_headers.cpp)
-target_link_libraries(test_headers PRIVATE GTest::gtest rapidcheck)
-with_test_headers(test_headers PRIVATE <gtest/gtest.h> <rapidcheck.h> <algorithm> <chrono> <deque> <expected>
-                  <functional> <map> <memory> <optional> <span> <string> <variant> <vector>)
+add_precompiled_headers(gtest GTest::gtest rapidcheck)
 
 # tests(tests/engine/log ON engine/log): the *_test.cpp files of the folder become one
 # GoogleTest program; each *_script.cpp one driver, and each .txt in the folder of the
@@ -221,7 +181,7 @@ function(tests folder)
     add_executable(${name} ${unit})
     compile_together(${name} "${unit}")
     target_link_libraries(${name} PRIVATE ${rooms} GTest::gtest_main rapidcheck Threads::Threads)
-    with_test_headers(${name} REUSE_FROM test_headers)
+    compile_as(test ${name} gtest)
     set_target_properties(${name} PROPERTIES CROSSCOMPILING_EMULATOR "nice;-n;19")  # starts its tests
     gtest_discover_tests(${name} TEST_PREFIX ${folder}/ DISCOVERY_MODE PRE_TEST NO_PRETTY_VALUES
                          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} PROPERTIES TIMEOUT 300)
@@ -231,7 +191,7 @@ function(tests folder)
     get_filename_component(stem ${driver} NAME_WE)
     string(REGEX REPLACE "_script$" "" scripts_folder ${stem})
     add_executable(${name}_${stem} ${driver})
-    compile_quickly(${name}_${stem})
+    compile_as(test ${name}_${stem})
     target_link_libraries(${name}_${stem} PRIVATE ${rooms})
     file(GLOB scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}
          ${CMAKE_SOURCE_DIR}/${folder}/${scripts_folder}/*.txt)

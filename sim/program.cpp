@@ -77,7 +77,7 @@ int program(int argc, char** argv, std::vector<Scenario> own) {
   app.require_subcommand(1);
   struct Parsed {
     CLI::App* command;
-    std::unique_ptr<Verb> verb;
+    std::unique_ptr<cli::Verb> verb;
   };
   std::vector<Parsed> parsed;
   std::vector<VerbEntry> entries = extension().verbs;

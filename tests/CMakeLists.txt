@@ -68,12 +68,11 @@ if(NOT PERDURE_SANITIZE)  # a sanitizer's own symbols are not ours
 endif()
 
 program(sdk_e2e_handlers tests/sdk/e2e/handlers.cpp ON sdk/serve)
-compile_quickly(sdk_e2e_handlers)
 
 # The S3 client against a real server.
 add_executable(s3_contract s3/contract.cpp io/objects_twins_test.cpp)
 target_link_libraries(s3_contract PRIVATE tests_support net host GTest::gtest_main rapidcheck Threads::Threads)
-with_test_headers(s3_contract REUSE_FROM test_headers)
+compile_as(test s3_contract gtest)
 add_test(NAME s3/radosgw COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/s3/contract.py $<TARGET_FILE:s3_contract>)
 set_tests_properties(s3/radosgw PROPERTIES ${real_processes} TIMEOUT 300)
 
@@ -170,7 +169,6 @@ endif()
 
 # Backup and restore, with real processes.
 program(backup_bank tests/backup/bank.cpp ON sdk/serve)
-compile_quickly(backup_bank)
 if(NOT PERDURE_SANITIZE)
   foreach(script disaster operations lost_quorum)
     add_test(NAME backup/${script}

@@ -99,15 +99,15 @@ OrRefused<void> store_cluster_limit(wire::Schema& schema, const wire::ClusterLim
 }
 
 nlohmann::ordered_json cluster_limit_json(const wire::ClusterLimit& limit) {
-  nlohmann::ordered_json json;
+  nlohmann::ordered_json body;
   const std::size_t slash = limit.subject.find('/');
-  if (slash != 0) json["service"] = limit.subject.substr(0, slash);
+  if (slash != 0) body["service"] = limit.subject.substr(0, slash);
   if (slash != std::string::npos) {
-    json[slash == 0 ? "deployment_id" : "handler"] = limit.subject.substr(slash + 1);
+    body[slash == 0 ? "deployment_id" : "handler"] = limit.subject.substr(slash + 1);
   }
-  json.update(limits_json(limit.limits));
-  json["paused"] = limit.is_paused;
-  return json;
+  body.update(limits_json(limit.limits));
+  body["paused"] = limit.is_paused;
+  return body;
 }
 
 Reply show_cluster_limit(const Call& call, const OrRefused<LimitSubject>& subject) {

@@ -26,7 +26,7 @@ Plan doable(const Plan& before, Plan next, const CaughtUp& caught_up) {
   return next;
 }
 
-std::vector<NodeId> able_to_go_on(const std::vector<Reached>& replicas, std::uint64_t lag_max) {
+std::vector<NodeId> able_to_go_on(const std::vector<Reached>& replicas, std::uint64_t lag_allowed) {
   Lsn applied, laid_down;
   for (const Reached& replica : replicas) {
     applied = std::max(applied, replica.applied);
@@ -34,7 +34,7 @@ std::vector<NodeId> able_to_go_on(const std::vector<Reached>& replicas, std::uin
   }
   std::vector<NodeId> able;
   for (const Reached& replica : replicas) {
-    const bool lags = replica.applied.raw() + lag_max < applied.raw();
+    const bool lags = replica.applied.raw() + lag_allowed < applied.raw();
     if (!lags && replica.applied >= laid_down) able.push_back(replica.node);
   }
   return able;

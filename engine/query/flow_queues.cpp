@@ -14,6 +14,7 @@
 
 namespace perdure::query {
 namespace {
+namespace queue_tables {  // Other files of the batch have columns of the same names.
 
 // A scope with more queues is read several times.
 constexpr std::size_t queues_in_memory_max = 50'000;
@@ -436,17 +437,20 @@ constexpr std::array scheduler_cells = {
             [](const S& s) { return text_or_null(s.queue->target.limit_key); }}};
 constexpr auto scheduler_columns = columns_of(scheduler_cells);
 
+}  // namespace queue_tables
 }  // namespace
 
 constexpr Table sys_vqueue_meta = {
     "sys_vqueue_meta",
     "The [virtual queues](flow_control.md#queues) that have entries or are paused. `id = …` reads "
     "only the invocations with that queue's partition key.",
-    "id", meta_columns, open_cells<QueuesAndPauses, meta_cells>};
-constexpr Table sys_scheduler = {"sys_scheduler",
-                                 "What the queues with an inbox wait for, except paused ones. It "
-                                 "reads no completed invocations.",
-                                 "id", scheduler_columns,
-                                 open_cells<WaitingQueues, scheduler_cells>};
+    "id", queue_tables::meta_columns,
+    open_cells<queue_tables::QueuesAndPauses, queue_tables::meta_cells>};
+constexpr Table sys_scheduler = {
+    "sys_scheduler",
+    "What the queues with an inbox wait for, except paused ones. It "
+    "reads no completed invocations.",
+    "id", queue_tables::scheduler_columns,
+    open_cells<queue_tables::WaitingQueues, queue_tables::scheduler_cells>};
 
 }  // namespace perdure::query

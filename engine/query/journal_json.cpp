@@ -290,7 +290,7 @@ Json without_payloads(Json command, wire::MessageType type) {
 std::string bare_name(wire::MessageType type) {
   std::string name(wire::name_of(type));
   for (const std::string_view end : {"Command", "Completion", "Notification"}) {
-    if (name.ends_with(end)) name.resize(name.size() - end.size());
+    if (name.ends_with(end)) name.erase(name.size() - end.size());
   }
   return name;
 }

@@ -7,6 +7,7 @@
 
 namespace perdure::query {
 namespace {
+namespace object_tables {  // Other files of the batch have columns of the same names.
 
 // The rows of a kind that has an object in its keys, or those of one object.
 class ObjectRows {
@@ -234,23 +235,26 @@ constexpr std::array inbox_cells = {
     query::Cell<Waits>{scope.column, [](const W& w) { return scope.of(*w.object); }}};
 constexpr auto inbox_columns = columns_of(inbox_cells);
 
+}  // namespace object_tables
 }  // namespace
 
-constexpr Table object_state = {"state",
-                                "The state of virtual objects and workflows, one row per entry.",
-                                "service_name, service_key, key, scope_or_empty", state_columns,
-                                open_cells<Of<tables::Kind::state>, state_cells>};
-constexpr Table sys_promise = {"sys_promise", "The durable promises of workflows.",
-                               "service_name, service_key, key, scope_or_empty", promise_columns,
-                               open_cells<Of<tables::Kind::promise>, promise_cells>};
+constexpr Table object_state = {
+    "state", "The state of virtual objects and workflows, one row per entry.",
+    "service_name, service_key, key, scope_or_empty", object_tables::state_columns,
+    open_cells<object_tables::Of<tables::Kind::state>, object_tables::state_cells>};
+constexpr Table sys_promise = {
+    "sys_promise", "The durable promises of workflows.",
+    "service_name, service_key, key, scope_or_empty", object_tables::promise_columns,
+    open_cells<object_tables::Of<tables::Kind::promise>, object_tables::promise_cells>};
 constexpr Table sys_keyed_service_status = {
     "sys_keyed_service_status", "The virtual objects that an invocation has locked.",
-    "invocation_id", holder_columns, open_cells<Held, holder_cells>};
+    "invocation_id", object_tables::holder_columns,
+    open_cells<object_tables::Held, object_tables::holder_cells>};
 constexpr Table sys_locks = {"sys_locks", "The locks that invocations hold on virtual objects.",
-                             "lock_name, scope_or_empty", lock_columns,
-                             open_cells<Held, lock_cells>};
-constexpr Table sys_inbox = {"sys_inbox",
-                             "The invocations that are queued for a locked virtual object.", "id",
-                             inbox_columns, open_cells<Inbox, inbox_cells>};
+                             "lock_name, scope_or_empty", object_tables::lock_columns,
+                             open_cells<object_tables::Held, object_tables::lock_cells>};
+constexpr Table sys_inbox = {
+    "sys_inbox", "The invocations that are queued for a locked virtual object.", "id",
+    object_tables::inbox_columns, open_cells<object_tables::Inbox, object_tables::inbox_cells>};
 
 }  // namespace perdure::query

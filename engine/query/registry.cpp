@@ -6,6 +6,7 @@
 
 namespace perdure::query {
 namespace {
+namespace registry_tables {  // Other files of the batch have columns of the same names.
 
 // Rows that are all in memory: `all` makes them, or says where they are.
 template <auto all>
@@ -129,20 +130,26 @@ constexpr std::array column_cells = {
 constexpr auto table_columns = columns_of(table_cells);
 constexpr auto column_columns = columns_of(column_cells);
 
+}  // namespace registry_tables
 }  // namespace
 
 constexpr Table sys_deployment = {"sys_deployment", "The registered deployments.", "id",
-                                  deployment_columns,
-                                  open_cells<Listed<deployments>, deployment_cells>};
-constexpr Table sys_service = {"sys_service", "The latest revision of each service.", "name",
-                               service_columns, open_cells<Listed<services>, service_cells>};
+                                  registry_tables::deployment_columns,
+                                  open_cells<registry_tables::Listed<registry_tables::deployments>,
+                                             registry_tables::deployment_cells>};
+constexpr Table sys_service = {
+    "sys_service", "The latest revision of each service.", "name", registry_tables::service_columns,
+    open_cells<registry_tables::Listed<registry_tables::services>, registry_tables::service_cells>};
 constexpr Table information_schema_tables = {
     "information_schema_tables",
     "The tables on this page. Also available as `information_schema.tables`.", "table_name",
-    table_columns, open_cells<Listed<all_tables>, table_cells>};
+    registry_tables::table_columns,
+    open_cells<registry_tables::Listed<registry_tables::all_tables>, registry_tables::table_cells>};
 constexpr Table information_schema_columns = {
     "information_schema_columns",
     "The columns of all tables. Also available as `information_schema.columns`.",
-    "table_name, column_name", column_columns, open_cells<Listed<all_columns>, column_cells>};
+    "table_name, column_name", registry_tables::column_columns,
+    open_cells<registry_tables::Listed<registry_tables::all_columns>,
+               registry_tables::column_cells>};
 
 }  // namespace perdure::query

@@ -7,6 +7,7 @@
 
 namespace perdure::query {
 namespace {
+namespace invocation_tables {  // Other files of the batch have columns of the same names.
 
 using Cell = query::Cell<Invocation>;
 using I = Invocation;
@@ -485,22 +486,26 @@ class Attempted : public Invocations {
   }
 };
 
+}  // namespace invocation_tables
 }  // namespace
 
 Value invocation_cell(const Table& table, std::size_t column, const Invocation& invocation) {
-  if (&table == &sys_invocation_status) return of_status[column].of(invocation);
-  return (column < of_both.size() ? of_both[column] : partition_key).of(invocation);
+  if (&table == &sys_invocation_status) return invocation_tables::of_status[column].of(invocation);
+  return (column < invocation_tables::of_both.size() ? invocation_tables::of_both[column]
+                                                     : invocation_tables::partition_key)
+      .of(invocation);
 }
 
 constexpr Table sys_invocation = {
     "sys_invocation", "All invocations, with their stored status and the state of their attempts.",
-    "id", both_columns, open_invocations<sys_invocation>};
+    "id", invocation_tables::both_columns, invocation_tables::open_invocations<sys_invocation>};
 constexpr Table sys_invocation_state = {
     "sys_invocation_state",
     "The leader's in-memory attempt state of invocations that are running or due to run.", "id",
-    state_columns, open_cells<Attempted, of_state>};
-constexpr Table sys_invocation_status = {"sys_invocation_status",
-                                         "The stored status of every invocation.", "id",
-                                         status_columns, open_invocations<sys_invocation_status>};
+    invocation_tables::state_columns,
+    open_cells<invocation_tables::Attempted, invocation_tables::of_state>};
+constexpr Table sys_invocation_status = {
+    "sys_invocation_status", "The stored status of every invocation.", "id",
+    invocation_tables::status_columns, invocation_tables::open_invocations<sys_invocation_status>};
 
 }  // namespace perdure::query

@@ -8,6 +8,7 @@
 
 namespace perdure::query {
 namespace {
+namespace journal_table {  // Other files of the batch have columns of the same names.
 
 struct Entry {
   const Invocation* invocation = nullptr;
@@ -213,9 +214,11 @@ constexpr std::array cells = {
          [](const E& e) { return time_or_null(e.appended_at); }}};
 constexpr auto columns = columns_of(cells);
 
+}  // namespace journal_table
 }  // namespace
 
 constexpr Table sys_journal = {"sys_journal", "The journal entries of invocations.",
-                               "id, \"index\"", columns, open_cells<Entries, cells>};
+                               "id, \"index\"", journal_table::columns,
+                               open_cells<journal_table::Entries, journal_table::cells>};
 
 }  // namespace perdure::query

@@ -266,13 +266,14 @@ void DiskStore::power_loss() {
 
 void DiskStore::lose_unsynced(File& file) {
   if (!file.unsynced.empty()) {
-    enum class Fate { keep, drop, tear };
-    const auto fate_of_all = static_cast<Fate>(dice_.below(3));
+    enum class SectorFate { keep, drop, tear };
+    const auto fate_of_all = static_cast<SectorFate>(dice_.below(3));
     for (const Unsynced& write : file.unsynced) {
       // Half of the time all share one fate: whole tails are kept or lost together.
-      const Fate fate = dice_.chance(0.5) ? fate_of_all : static_cast<Fate>(dice_.below(3));
-      if (fate == Fate::drop) continue;
-      if (fate == Fate::keep || !write.bytes) {
+      const SectorFate fate =
+          dice_.chance(0.5) ? fate_of_all : static_cast<SectorFate>(dice_.below(3));
+      if (fate == SectorFate::drop) continue;
+      if (fate == SectorFate::keep || !write.bytes) {
         apply(write, file.durable);
         continue;
       }

@@ -129,19 +129,26 @@ Result<void> Workshop::learn_includes() {
   std::map<std::string, std::size_t> unit_of;
   for (std::size_t i = 0; i < units_.size(); ++i) unit_of[units_[i].object] = i;
   std::istringstream lines(deps.output);
-  std::optional<std::size_t> unit;
+  std::vector<std::size_t> readers;  // of the files on the next lines
   for (std::string line; std::getline(lines, line);) {
     if (line.empty()) continue;
     if (line[0] != ' ') {
-      const auto found = unit_of.find(line.substr(0, line.find(": #deps")));
-      unit = found == unit_of.end() ? std::nullopt : std::optional(found->second);
-    } else if (unit) {
+      const std::string output = line.substr(0, line.find(": #deps"));
+      readers.clear();
+      if (const auto found = unit_of.find(output); found != unit_of.end())
+        readers.push_back(found->second);
+      // A unit's own dependencies omit the files in its precompiled header.
+      for (std::size_t i = 0; output.ends_with(".gch") && i < units_.size(); ++i) {
+        if (units_[i].command.contains(fs::path(output).replace_extension().string()))
+          readers.push_back(i);
+      }
+    } else if (!readers.empty()) {
       fs::path path = line.substr(line.find_first_not_of(' '));
       if (path.is_relative()) path = site_.build / path;
       path = path.lexically_normal();
       const fs::path inside = path.lexically_relative(site_.source);
       if (!inside.empty() && *inside.begin() != "..") {
-        included_by_[inside.string()].push_back(*unit);
+        std::ranges::copy(readers, std::back_inserter(included_by_[inside.string()]));
       }
     }
   }
@@ -218,6 +225,8 @@ Workshop::Product Workshop::compile(const Unit& unit, const fs::path& folder, bo
   for (auto word = first_option; word != words.end(); ++word) {
     if (*word == "-o" || *word == "-c" || *word == "-MF" || *word == "-MT") {
       ++word;
+    } else if (*word == "-include" && std::next(word)->ends_with("cmake_pch.hxx")) {
+      ++word;  // A precompiled header would hide our copies of the headers in it.
     } else if (*word != "-MD" && *word != "-Werror") {
       command.push_back(*word);
     }

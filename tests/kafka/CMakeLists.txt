@@ -2,9 +2,6 @@
 tests(tests/kafka ON net/kafka)
 
 program(kafka_service tests/kafka/service.cpp ON sdk/serve)
-compile_quickly(kafka_service)
-if(NOT PERDURE_SANITIZE)
-  add_test(NAME kafka/mock_cluster COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/mock_cluster.py
-                                           $<TARGET_FILE:perdure> $<TARGET_FILE:kafka_service>)
-  set_tests_properties(kafka/mock_cluster PROPERTIES ${real_processes} TIMEOUT 300)
-endif()
+add_test(NAME kafka/mock_cluster COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/mock_cluster.py
+                                         $<TARGET_FILE:perdure> $<TARGET_FILE:kafka_service>)
+set_tests_properties(kafka/mock_cluster PROPERTIES ${real_processes} TIMEOUT 300)

@@ -26,7 +26,7 @@ class LogHistoryTest : public testing::Test {
   LogHistory history{[this](Finding finding) {
                        if (!found) found = finding.check;
                      },
-                     [this](NodeId node, std::string_view) { return holders.contains(node); }};
+                     [this](NodeId id, std::string_view) { return holders.contains(id); }};
   std::set<NodeId> holders = {NodeId(1), NodeId(2)};
   std::optional<std::string> found;
 

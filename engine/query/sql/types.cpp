@@ -19,10 +19,10 @@ std::int64_t flip_negative(std::int64_t bits) { return bits < 0 ? bits ^ INT64_M
 std::int64_t ordered_bits(double real) { return flip_negative(std::bit_cast<std::int64_t>(real)); }
 
 Blob blob_of_halves(std::uint64_t high, std::uint64_t low) {
-  std::string bytes;
-  put_be(bytes, high);
-  put_be(bytes, low);
-  return Blob(std::move(bytes));
+  Blob blob("");
+  put_be(blob.bytes, high);
+  put_be(blob.bytes, low);
+  return blob;
 }
 
 Datum decode_halves(std::string_view bytes, const DataType& type) {
