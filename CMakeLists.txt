@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(perdure VERSION 0.1.0 LANGUAGES C CXX)
+project(perdure VERSION 0.2.0 LANGUAGES C CXX)
 include(cmake/options.cmake)
 include(cmake/build.cmake)  # flags, sanitizers, libraries, room(), tests()
 include(cmake/beast.cmake)
@@ -83,7 +83,7 @@ room(engine/node       ON engine/base engine/io engine/wire engine/rpc engine/wa
 generate_build_info(build_info_source)
 room(build_info        USES build_info_source)
 room(host              ON engine/base engine/io USES context)
-room(sdk               ON engine/base engine/io engine/wire USES json)
+room(sdk               ON build_info engine/base engine/io engine/wire USES json)
 room(net/tools         ON engine/base engine/io engine/wire engine/rpc engine/wal engine/log engine/tables engine/metadata
                           engine/membership engine/registry engine/cluster engine/replica engine/backup engine/ops USES json)
 room(net               ON build_info host net/tools engine/node engine/backup engine/console engine/query engine/http engine/rocks engine/s3 engine/wire engine/io engine/base

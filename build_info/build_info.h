@@ -9,10 +9,10 @@
 namespace perdure {
 
 struct BuildInfo {
-  std::string_view version;  // "0.1.0"
+  std::string_view version;  // "0.2.0"
   std::string_view commit;   // The full hash. Empty if the source came without one.
   bool modified = false;     // The source differed from `commit`. Known only in a git checkout.
-  std::string_view text;     // "0.1.0 (commit af70091c2d3e, modified)"
+  std::string_view text;     // "0.2.0 (commit af70091c2d3e, modified)"
 };
 
 const BuildInfo& build_info();

@@ -69,15 +69,18 @@ function(package)
                  ${CMAKE_BINARY_DIR}/PerdureConfig.cmake @ONLY)
   include(CMakePackageConfigHelpers)
   write_basic_package_version_file(${CMAKE_BINARY_DIR}/PerdureConfigVersion.cmake
-                                   COMPATIBILITY SameMinorVersion)
+                                   COMPATIBILITY SameMajorVersion)
   install(FILES ${CMAKE_BINARY_DIR}/PerdureConfig.cmake ${CMAKE_BINARY_DIR}/PerdureConfigVersion.cmake
           DESTINATION lib/cmake/Perdure COMPONENT development)
   generate_forwarding_headers(${CMAKE_BINARY_DIR}/forwarding extended)
-  list(JOIN extended "|" extended)
-  foreach(folder build_info engine faults host net sdk sim)
-    install(DIRECTORY ${CMAKE_SOURCE_DIR}/${folder} DESTINATION include/perdure
-            COMPONENT development FILES_MATCHING PATTERN "*.h" REGEX "/(${extended})$" EXCLUDE
-            REGEX "/net/kafka$" EXCLUDE)  # Its library is not in the package.
+  set(header_list ${CMAKE_SOURCE_DIR}/cmake/installed_headers.txt)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${header_list})
+  file(STRINGS ${header_list} headers REGEX "^[^#]")
+  list(TRANSFORM headers REPLACE " .*" "")
+  list(REMOVE_ITEM headers ${extended})
+  foreach(header IN LISTS headers)
+    cmake_path(GET header PARENT_PATH folder)
+    install(FILES ${CMAKE_SOURCE_DIR}/${header} DESTINATION include/perdure/${folder} COMPONENT development)
   endforeach()
   install(DIRECTORY ${CMAKE_BINARY_DIR}/forwarding/ ${CMAKE_SOURCE_DIR}/compat/include/
           DESTINATION include/perdure COMPONENT development)

@@ -225,6 +225,8 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
   if (!credentials) return refuse(credentials.error(), 64);
   settings.process.credentials = *std::move(credentials);
   settings.node.version = build_info().version;
+  settings.node.commit =
+      std::string(build_info().commit.substr(0, 12)) + (build_info().modified ? "-modified" : "");
   std::shared_ptr<const RequestSigner> signer;
   if (!settings.signing_key_file.empty()) {
     auto loaded = RequestSigner::load(settings.signing_key_file);

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "build_info/build_info.h"
 #include "sdk/versions.h"
 
 namespace perdure::sdk {
@@ -11,7 +12,8 @@ namespace {
 
 constexpr std::string_view manifest_type = "application/vnd.restate.endpointmanifest.v";
 constexpr std::string_view protocol_type = "application/vnd.restate.invocation.v";
-constexpr std::string_view server_name = "perdure-sdk-cpp/0.1.0";
+
+std::string server_name() { return "perdure-sdk-cpp/" + std::string(build_info().version); }
 
 // The newest manifest that both know; what is not asked for is the first.
 std::optional<int> manifest_version(const io::Headers& headers) {
@@ -66,8 +68,7 @@ void Endpoint::serve(io::Exchange& exchange) const {
   if (path.verb == "discover") return discover(exchange);
   if (path.verb == "invoke") return invoke(exchange, path.service, path.handler);
   const int status = path.verb == "health" ? 200 : 404;
-  exchange.respond({.status = status, .headers = {{"x-restate-server", std::string(server_name)}}},
-                   "");
+  exchange.respond({.status = status, .headers = {{"x-restate-server", server_name()}}}, "");
 }
 
 void Endpoint::discover(io::Exchange& exchange) const {
@@ -76,10 +77,10 @@ void Endpoint::discover(io::Exchange& exchange) const {
     return exchange.respond({.status = 415},
                             "none of the accepted manifest versions is supported by this SDK\n");
   std::string type = std::string(manifest_type) + std::to_string(*version) + "+json";
-  exchange.respond({.status = 200,
-                    .headers = {{"content-type", std::move(type)},
-                                {"x-restate-server", std::string(server_name)}}},
-                   manifest(services_, options_.mode, *version));
+  exchange.respond(
+      {.status = 200,
+       .headers = {{"content-type", std::move(type)}, {"x-restate-server", server_name()}}},
+      manifest(services_, options_.mode, *version));
 }
 
 void Endpoint::invoke(io::Exchange& exchange, std::string_view service_name,
@@ -94,7 +95,7 @@ void Endpoint::invoke(io::Exchange& exchange, std::string_view service_name,
   exchange.start(
       {.status = 200,
        .headers = {{"content-type", std::string(protocol_type) + std::to_string(*version)},
-                   {"x-restate-server", std::string(server_name)}}});
+                   {"x-restate-server", server_name()}}});
   Attempt attempt(around_, exchange, *version);
   bool over = false;
   io::Event ended(around_.fibers);

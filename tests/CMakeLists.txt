@@ -55,6 +55,7 @@ set(real_processes LABELS e2e COST 1000 RESOURCE_LOCK real_processes)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME gate/layers COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/layers.py)
 add_test(NAME gate/tidy COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/tidy/tidy.py)
+add_test(NAME gate/headers COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/install/headers.py)
 add_test(NAME gate/templates COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/tidy/new.py --self-test
          ${CMAKE_CXX_COMPILER} $<TARGET_FILE:perdure-sim>)
 add_test(NAME nightly/driver COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/nightly/nightly_test.py)

@@ -166,4 +166,17 @@ Nodes with_features_of_all(Nodes nodes) {
   return nodes;
 }
 
+std::string version_with_commit(std::string_view version, std::string_view commit) {
+  return commit.empty() ? std::string(version) : std::string(version).append("+").append(commit);
+}
+
+std::string_view version_of(const NodeEntry& node) {
+  return std::string_view(node.version).substr(0, node.version.find('+'));
+}
+
+std::string_view commit_of(const NodeEntry& node) {
+  const std::size_t plus = node.version.find('+');
+  return plus == std::string::npos ? "" : std::string_view(node.version).substr(plus + 1);
+}
+
 }  // namespace perdure::membership

@@ -53,7 +53,7 @@ struct NodeEntry {
   std::uint32_t shards = 1;
   std::uint32_t streams = 1;   // of its WAL: a partition's is its number mod these
   std::uint64_t storage = 0;   // id of its disk
-  std::string version;         // of the program
+  std::string version;         // of the program: see version_with_commit()
   std::string ingress, admin;  // addresses, for people and tools
   std::uint32_t features = 0;  // that its build knows: wire/features.h
 
@@ -86,6 +86,12 @@ struct Nodes {
   static constexpr auto fields = wire::list(wire::field(1, "nodes", &Nodes::nodes),
                                             wire::field(2, "features", &Nodes::features));
 };
+
+// "0.2.0+af70091c2d3e", or the version alone if the commit is unknown. The commit has no field of
+// its own, because a node of an older release would drop that field when it rewrites the list.
+std::string version_with_commit(std::string_view version, std::string_view commit);
+std::string_view version_of(const NodeEntry& node);
+std::string_view commit_of(const NodeEntry& node);  // empty if it is unknown
 
 inline constexpr std::string_view nodes_key = "nodes";
 

@@ -317,7 +317,7 @@ membership::NodeEntry entry_of(const Rooms& r) {
           .shards = r.world.peers.shards(),
           .streams = r.layout.streams,
           .storage = r.layout.storage_id,
-          .version = r.options.version,
+          .version = membership::version_with_commit(r.options.version, r.options.commit),
           .ingress = shown(r.options.advertised_ingress, r.options.ingress_address),
           .admin = r.options.admin_address,
           .features = r.options.features};

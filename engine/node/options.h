@@ -136,6 +136,7 @@ struct Options {
   // Called on any shard with the features that the cluster has enabled; may be empty.
   std::function<void(std::uint32_t)> on_features;
   io::Kafka* kafka = nullptr;  // outlives the node; null: the node consumes no subscriptions
+  std::string commit;          // of this build, for the node list; empty: unknown
 
   // Modules below engine/node each take only the settings that they use.
   operator cluster::JoinOptions() const;

@@ -43,7 +43,9 @@ Json node_json(const StatusSources& r, const membership::NodeEntry& node) {
           {"name", node.name},
           {"incarnation", node.life.raw()},
           {"shards", node.shards},
-          {"version", node.version},
+          {"version", membership::version_of(node)},
+          {"commit", membership::commit_of(node)},
+          {"feature_level", node.features},
           {"state", membership::name_of(node.state)},
           {"health", membership::name_of(r.detector.health(node.id))},
           {"roles", roles_text(node.roles)},
@@ -167,6 +169,7 @@ std::string cluster_text(const StatusSources& r) {
   }
   return json_line({{"cluster", r.cluster_name},
                     {"fingerprint", hexadecimal(r.layout.fingerprint)},
+                    {"feature_level", nodes.features},
                     {"nodes", std::move(listed)},
                     {"partitions", std::move(partitions)},
                     {"metadata", metadata_json(r.raft)},

@@ -3,8 +3,9 @@
 // What the nodes of a cluster say of themselves and their partitions, gathered over all their
 // shards, as JSON:
 //
-//     {"cluster": "orders", "fingerprint": "7f3a...", "nodes": [
-//        {"id": 1, "name": "n1", "incarnation": 3, "version": "0.1.0",
+//     {"cluster": "orders", "fingerprint": "7f3a...", "feature_level": 6, "nodes": [
+//        {"id": 1, "name": "n1", "incarnation": 3,
+//         "version": "0.2.0", "commit": "af70091c2d3e", "feature_level": 6,
 //         "state": "active", "health": "alive", "roles": "metadata,log,worker,ingress,admin",
 //         "zone": "", "shards": 2,
 //         "node": "10.0.0.1:5122", "ingress": "10.0.0.1:8080", "admin": "10.0.0.1:9070"}],

@@ -47,14 +47,15 @@ std::string nodes_text(const Json& status) {
     ++all;
   }
   Table table({"NODE", "NAME", "STATE", "HEALTH", "ZONE", "VERSION", "SHARDS", "LEADERS",
-               "REPLICAS", "ADDRESS", "INGRESS", "ROLES"});
+               "REPLICAS", "ADDRESS", "INGRESS", "ROLES", "COMMIT", "FEATURE-LEVEL"});
   for (const Json& node : status.at("nodes")) {
     const auto& [leads, all] = held[text_of(node, "id")];
     table.add({"N" + text_of(node, "id") + ":" + text_of(node, "incarnation"),
                text_of(node, "name"), text_of(node, "state"), text_of(node, "health"),
                text_of(node, "zone"), text_of(node, "version"), text_of(node, "shards"),
                std::to_string(leads), std::to_string(all), text_of(node, "node"),
-               text_of(node, "ingress"), text_of(node, "roles")});
+               text_of(node, "ingress"), text_of(node, "roles"), text_of(node, "commit"),
+               text_of(node, "feature_level")});
   }
   return table.text();
 }
@@ -83,8 +84,9 @@ std::string status_text(const Json& status) {
                text_of(partition, "applied"), text_of(partition, "dirty_bytes")});
   }
   return "cluster " + text_of(status, "cluster") + ", fingerprint " +
-         text_of(status, "fingerprint") + "\n" + metadata_text(status) + notices_text(status) +
-         "\n" + nodes_text(status) + "\n" + table.text();
+         text_of(status, "fingerprint") + "\n" + metadata_text(status) +
+         "feature level: " + text_of(status, "feature_level") + "\n" + notices_text(status) + "\n" +
+         nodes_text(status) + "\n" + table.text();
 }
 
 std::string plan_text(const Json& plan) {
@@ -128,7 +130,8 @@ constexpr Look nodes_look = {
     "NODE is the node's ID and incarnation, which increases at each restart. STATE is the "
     "membership state, set by drain, activate and remove. HEALTH is what the failure detector of "
     "the queried node reports. LEADERS counts the partitions that the node leads, and REPLICAS all "
-    "its replicas, leaders included."};
+    "its replicas, leaders included. FEATURE-LEVEL is the highest that the node's release "
+    "supports; the cluster uses a level once all its nodes support it."};
 constexpr Look plan_look = {
     "partitions",
     "Show the placement: each partition's leader and replicas.",

@@ -29,7 +29,8 @@ consoleTest("the cluster page shows nodes, leaders, snapshots and backups, and a
   await ui.sees(tile("Nodes alive"), "3 of 3");
   await ui.sees(tile("Partitions with a leader"), "4 of 4");
   await ui.sees(tile("Last backup"), /now|ago/);
-  await ui.sees(ui.rows("Nodes"), "Metadata leader");
+  await ui.sees(ui.rows("Nodes"), "Metadata leader", /\d+\.\d+\.\d+ [0-9a-f]{12}/);
+  await ui.sees(ui.page.getByRole("main"), /It uses feature level \d+\./);
   await ui.sees(ui.rows("Partitions"), "in step", /(now|ago)$/);
   await ui.audit("cluster of three");
 

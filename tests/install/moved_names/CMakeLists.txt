@@ -1,7 +1,7 @@
 # A program written against the module layout of release 82e8e19.
 cmake_minimum_required(VERSION 3.25)
 project(moved_names LANGUAGES CXX)
-find_package(Perdure REQUIRED)
+find_package(Perdure 0.1 REQUIRED)  # Later releases satisfy this too.
 add_executable(moved_names main.cpp)
 target_link_libraries(moved_names PRIVATE Perdure::engine_control Perdure::engine_node)
 

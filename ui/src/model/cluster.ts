@@ -6,6 +6,10 @@ export interface ClusterNode {
   name: string;
   incarnation: number;
   version: string;
+  /** Empty if the node's release does not report it. */
+  commit: string;
+  /** The highest that the node's release supports. */
+  feature_level: number;
   state: string;
   health: string;
   roles: string;
@@ -33,6 +37,7 @@ interface Backup {
 export interface Cluster {
   status: {
     cluster: string;
+    feature_level: number;
     nodes: ClusterNode[];
     /** One entry for each replica on a node that answered. */
     partitions: Replica[];

@@ -75,7 +75,9 @@ function Nodes({ cluster: { status }, partitions }: { cluster: Cluster; partitio
               <code>{node.node}</code>
             </td>
             <td>{node.zone || "–"}</td>
-            <td>{node.version}</td>
+            <td title={`Supports feature level ${node.feature_level}`}>
+              {node.version} <span className="muted">{node.commit}</span>
+            </td>
             <td className="fill-cell muted" title={node.roles}>
               {node.roles.replaceAll(",", ", ")}
             </td>
@@ -130,7 +132,8 @@ export function ClusterPage() {
       summary={
         query.data && (
           <>
-            The cluster <b>{query.data.status.cluster}</b>, as the node that serves this page sees it.
+            The cluster <b>{query.data.status.cluster}</b>, as the node that serves this page sees it. It uses feature
+            level {query.data.status.feature_level}.
           </>
         )
       }
