@@ -1,6 +1,7 @@
 # What earlier releases left behind must keep working. Each folder of releases/ holds
 #
 #     single.tar.xz, cluster.tar.xz   data directories that the release wrote
+#     backup.tar.xz                   its backup, if it had backups
 #     own_simulation/                 an unchanged copy of its examples/own_simulation
 #
 # To add a release, add such a folder (write_data.py writes the archives). Never change an old one.
@@ -21,6 +22,11 @@ foreach(folder ${releases})
                        compat/${release}/single_grows compat/${release}/cluster_grows
                        PROPERTIES ${real_processes} TIMEOUT 300
                        ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster)
+  if(EXISTS ${folder}/backup.tar.xz)
+    add_test(NAME compat/${release}/backup COMMAND ${open} ${folder}/backup.tar.xz)
+    set_tests_properties(compat/${release}/backup PROPERTIES ${real_processes} TIMEOUT 300
+                         ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster)
+  endif()
 
   add_test(NAME compat/${release}/own_simulation
            COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/build_example.py

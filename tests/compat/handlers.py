@@ -45,8 +45,9 @@ def value_in(message):
 class Context:
     """One attempt: replays the stored commands, and collects new ones in `output`."""
 
-    def __init__(self, request, era):
-        self.era = era
+    def __init__(self, request, new_era):
+        self.new_era = new_era
+        self.era = "new" if new_era.is_set() else "old"
         self.output = b""
         self.last_completion = 0
         self.stored = []
@@ -174,6 +175,12 @@ def fail_while_old(ctx):
     return [before, ctx.step()]
 
 
+def hold(ctx):
+    """Keeps its slot for as long as the old era lasts."""
+    ctx.new_era.wait()
+    return "new"
+
+
 def run_order(ctx):
     ctx.set("item", ctx.input)
     return [ctx.step(), ctx.promise("approval"), ctx.get("item"), ctx.step()]
@@ -184,6 +191,7 @@ def approve(ctx):
 
 
 PAUSES = {"retryPolicyMaxAttempts": 2, "retryPolicyInitialInterval": 10, "retryPolicyOnMaxAttempts": "PAUSE"}
+HOLDS = {"inactivityTimeout": 3_600_000}
 # service: (type, {handler: (function, its entry in the manifest)})
 SERVICES = {
     "List": ("VIRTUAL_OBJECT", {
@@ -198,6 +206,8 @@ SERVICES = {
         "call_append": (call_append, {}),
         "retry": (fail_while_old, {}),
         "pause": (fail_while_old, PAUSES),
+        "hold": (hold, HOLDS),
+        "hold_for_tenant": (hold, HOLDS),
     }),
     "Order": ("WORKFLOW", {
         "run": (run_order, {"ty": "WORKFLOW", "workflowCompletionRetention": CENTURY_MS}),
@@ -234,17 +244,20 @@ class Requests(Handler):
     def do_POST(self):
         service, handler = self.path.split("/")[-2:]
         function, _ = SERVICES[service][1][handler]
-        self.answer(200, self.headers["content-type"], attempt(function, Context(self.body(), self.server.era)))
+        self.answer(200, self.headers["content-type"], attempt(function, Context(self.body(), self.server.new_era)))
 
 
 class Endpoint(Server):
     """Serves the handlers on a thread of its own, until its `with` block ends."""
 
     request_queue_size = 128
+    daemon_threads = True  # `hold` may never return.
 
     def __init__(self, era, port=0):
         super().__init__(("127.0.0.1", port), Requests)
-        self.era = era
+        self.new_era = threading.Event()
+        if era == "new":
+            self.new_era.set()
         self.url = f"http://127.0.0.1:{self.server_port}/"
         threading.Thread(target=self.serve_forever, daemon=True).start()
 

@@ -2,6 +2,7 @@
 
     PYTHONPATH=tests/cluster python3 tests/compat/open_data.py BINARY ARCHIVE [--without-tables] [--shards N]
 
+An archive that has a bucket instead of data directories is verified, and then restored.
 --without-tables deletes the tables first, so that the servers must restore the old snapshots.
 --shards starts the servers with another number of shards than the archive was written with.
 
@@ -13,10 +14,12 @@ import contextlib
 import json
 import pathlib
 import shutil
+import subprocess
 import sys
 import tarfile
 import tempfile
 
+import level_6
 import workload
 from handlers import Endpoint
 from processes import log_says, start_all, stop_all, wait_until
@@ -50,12 +53,16 @@ def shard_checks(nodes):
         yield f"shards of the partitions of n{node.number}", placed, spread_over(node, placed)
 
 
-def checks(nodes, contents, endpoint):
+def checks(nodes, contents, endpoint, bucket):
     """Yields (what, actual, expected)."""
     client = Client(nodes)
-    configure(nodes)
+    is_first_release = "level_6" not in contents
+    if bucket.exists():
+        verified = subprocess.run([nodes[0].binary, "backup", "verify", bucket.as_uri()], check=False)
+        yield "exit code of backup verify", verified.returncode, 0
+    configure(nodes, *(["--restore-from", bucket.as_uri()] if bucket.exists() else []))
     start_all(nodes)
-    if len(nodes) == 1:
+    if len(nodes) == 1 or not is_first_release:
         yield from shard_checks(nodes)
     else:  # The nodes of a cluster keep their shards until all have been upgraded.
         yield "nodes that copied their log", [node.number for node in nodes if log_says(node, "reshard.copying")], []
@@ -64,10 +71,16 @@ def checks(nodes, contents, endpoint):
     for batch, ids in contents["batches"].items():
         for what, actual, expected in workload.finish(client, batch, ids):
             yield f"{batch}: {what}", actual, expected
+    for batch, ids in contents.get("level_6", {}).items():
+        for what, actual, expected in level_6.finish(client, batch, ids):
+            yield f"{batch}: {what}", actual, expected
     items = [*contents["batches"], "new"]
     yield "state that was checkpointed, then changed in the log", client.call("/List/shared/append", "new"), items
-    yield "unfinished invocations", set(client.statuses().values()) - {"completed"}, set()
-    yield from history_checks(client, contents)
+    if is_first_release:
+        yield "unfinished invocations", set(client.statuses().values()) - {"completed"}, set()
+        yield from history_checks(client, contents)
+    else:  # The last tick of a schedule may still be running.
+        wait_until(lambda: set(client.statuses().values()) == {"completed"}, 30, "all invocations have ended")
 
     # Old and new files together must open too.
     yield "exit codes", stop_all(nodes), [0] * len(nodes)
@@ -109,7 +122,7 @@ def main():
             for node in nodes:
                 shutil.rmtree(pathlib.Path(node.folder) / "tables")
         stack.enter_context(killed_afterwards(nodes))
-        for what, actual, expected in checks(nodes, contents, endpoint):
+        for what, actual, expected in checks(nodes, contents, endpoint, folder / "bucket"):
             if actual == expected:
                 passed += 1
             else:

@@ -5,6 +5,8 @@
 The servers run twice, and SIGKILL ends both runs. The first run begins a batch of work, and goes
 on until the batch is checkpointed and trimmed from the log, so that only tables and snapshots
 have it. The second run begins another batch and takes no checkpoint, so that only the log has it.
+
+backup.tar.xz has only the bucket of such a server: the first batch in snapshots, the second in the log archive.
 """
 import argparse
 import itertools
@@ -12,10 +14,12 @@ import json
 import lzma
 import pathlib
 import socket
+import subprocess
 import tarfile
 import tempfile
 import time
 
+import level_6
 import workload
 from handlers import Endpoint
 from processes import Node, log_says, start_all
@@ -53,36 +57,50 @@ def checkpoint_and_trim(client: Client) -> None:
     raise RuntimeError(f"the logs were not trimmed up to {tails}")
 
 
-def run_servers(nodes: list[Node]) -> dict[str, object]:
+def run_servers(nodes: list[Node], bucket: pathlib.Path | None) -> dict[str, object]:
     """Returns what open_data.py must know about the data."""
     endpoint_port, *node_ports = ports = unusual_ports(1 + len(nodes))
     for node, port in zip(nodes, node_ports, strict=True):
         node.ports["node"] = port
     client = Client(nodes)
     due_ms = int(time.time() + TIMERS_DUE_AFTER_S) * 1000
-    batches = {}
+    batches, level_6_batches = {}, {}
+    backups = ["--snapshot-destination", bucket.as_uri()] if bucket else []
+
+    def begin(batch: str) -> None:
+        batches[batch] = workload.begin(client, batch, int(time.time() * 1000), due_ms)
+        level_6_batches[batch] = level_6.begin(client, batch)
+
+    def back_up(*options: str) -> None:
+        if bucket:
+            subprocess.run([nodes[0].binary, "backup", "create", "--node", f"127.0.0.1:{node_ports[0]}", *options],
+                           check=True)
+
     with Endpoint("old", endpoint_port) as endpoint:
         with killed_afterwards(nodes):
-            configure(nodes, "--checkpoint-every", "1s")
+            configure(nodes, "--checkpoint-every", "1s", *backups)
             start_all(nodes)
             deployment = client.succeed("admin", "POST", "/deployments", {"uri": endpoint.url, "use_http_11": True})
-            batches["checkpointed"] = workload.begin(client, "checkpointed", int(time.time() * 1000), due_ms)
+            begin("checkpointed")
+            back_up("--snapshot")
             checkpoint_and_trim(client)
         with killed_afterwards(nodes):
-            configure(nodes, "--checkpoint-every", "1d", "--log-level", "debug")
+            configure(nodes, "--checkpoint-every", "1d", "--log-level", "debug", *backups)
             start_all(nodes)
-            batches["logged"] = workload.begin(client, "logged", int(time.time() * 1000), due_ms)
+            begin("logged")
+            back_up()
     if any(log_says(node, "node.checkpoint.started") for node in nodes):
         raise RuntimeError("the second run took a checkpoint")
     if time.time() * 1000 > due_ms - 2000:
         raise RuntimeError("the timers were due before the servers were killed; try again on a quieter machine")
-    return {"nodes": len(nodes), "ports": ports, "deployment": deployment["id"], "batches": batches}
+    return {"nodes": len(nodes), "ports": ports, "deployment": deployment["id"], "batches": batches,
+            "level_6": level_6_batches}
 
 
 def check_anonymous(folder: pathlib.Path, binary: pathlib.Path) -> None:
     # A short host name would turn up in random bytes.
     private = [text.encode() for text in (folder.name, str(binary.parent), socket.gethostname()) if len(text) > 4]
-    for path in folder.glob("n?/**/*"):
+    for path in folder.glob("*/**/*"):
         if path.is_file() and any(text in path.read_bytes() for text in private):
             raise RuntimeError(f"{path} contains a path or the host name of this machine")
 
@@ -93,14 +111,15 @@ def without_owner(member: tarfile.TarInfo) -> tarfile.TarInfo:
     return member
 
 
-def write_archive(binary: pathlib.Path, node_count: int, archive: pathlib.Path) -> None:
+def write_archive(binary: pathlib.Path, node_count: int, archive: pathlib.Path, is_backup: bool) -> None:
     with tempfile.TemporaryDirectory(prefix="perdure-compat-") as name:
         folder = pathlib.Path(name)
         nodes = nodes_in(folder, binary, node_count)
-        (folder / "contents.json").write_text(json.dumps(run_servers(nodes), indent=1))
+        contents = run_servers(nodes, folder / "bucket" if is_backup else None)
+        (folder / "contents.json").write_text(json.dumps(contents, indent=1))
         check_anonymous(folder, binary)
         with lzma.open(archive, "wb", preset=9) as out, tarfile.open(fileobj=out, mode="w") as tar:
-            for member in ["contents.json", *(f"n{node.number}" for node in nodes)]:
+            for member in ["contents.json", *(["bucket"] if is_backup else (f"n{node.number}" for node in nodes))]:
                 tar.add(folder / member, member, filter=without_owner)
     print(f"{archive}: {archive.stat().st_size} bytes")
 
@@ -108,11 +127,11 @@ def write_archive(binary: pathlib.Path, node_count: int, archive: pathlib.Path) 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("binary", type=pathlib.Path, help="the perdure binary of the release")
-    parser.add_argument("folder", type=pathlib.Path, help="where to write single.tar.xz and cluster.tar.xz")
+    parser.add_argument("folder", type=pathlib.Path, help="where to write the three archives")
     arguments = parser.parse_args()
     arguments.folder.mkdir(parents=True, exist_ok=True)
-    for name, node_count in (("single", 1), ("cluster", 3)):
-        write_archive(arguments.binary.resolve(), node_count, arguments.folder / f"{name}.tar.xz")
+    for name, node_count in (("single", 1), ("cluster", 3), ("backup", 1)):
+        write_archive(arguments.binary.resolve(), node_count, arguments.folder / f"{name}.tar.xz", name == "backup")
 
 
 if __name__ == "__main__":

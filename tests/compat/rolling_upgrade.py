@@ -1,0 +1,116 @@
+"""Upgrades three nodes one at a time under load, rolls one back on the way, and finishes the old release's work.
+
+    PYTHONPATH=tests/cluster python3 tests/compat/rolling_upgrade.py OLD_BINARY NEW_BINARY [--seed N]
+"""
+import argparse
+import http.client
+import pathlib
+import random
+import re
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+
+import level_6
+import workload
+from handlers import Endpoint
+from processes import start_all, wait_until
+from servers import Client, configure, killed_afterwards, nodes_in
+
+WRITES_PER_STEP = 20
+
+
+class Writer(threading.Thread):
+    """Appends 1, 2, 3... to an object, and repeats each request with its idempotency key until it succeeds."""
+
+    def __init__(self, nodes, path):
+        super().__init__(daemon=True)
+        self.client, self.path = Client(nodes), path
+        self.acknowledged = 0
+        self.stopping = threading.Event()
+
+    def run(self):
+        while not self.stopping.wait(0.05):
+            number = self.acknowledged + 1
+            while not self.append(number):
+                time.sleep(0.05)
+            self.acknowledged = number
+
+    def append(self, number):
+        try:
+            return self.client.request("ingress", "POST", f"{self.path}/append", number,
+                                       {"idempotency-key": str(number)})[0] == 200
+        except (OSError, http.client.HTTPException):
+            return False  # The node is restarting.
+
+
+def build_of(binary):
+    """The version and the commit that the program prints."""
+    printed = subprocess.run([binary, "--version"], capture_output=True, text=True, check=True).stdout
+    version, commit, modified = re.search(r"(\d+\.\d+\.\d+) \(commit (\w+)(, modified)?", printed).groups()
+    return version, commit + ("-modified" if modified else "")
+
+
+def checks(nodes, old, new, chance, endpoint):
+    """Yields (what, actual, expected)."""
+    client = Client(nodes)
+    configure(nodes)
+    start_all(nodes)
+    client.succeed("admin", "POST", "/deployments", {"uri": endpoint.url, "use_http_11": True})
+    writers = [Writer(nodes, f"/List/load-{number}") for number in range(4)]
+    writers.append(Writer(nodes, "/restate/scope/load/call/List/load"))
+    ids = level_6.begin(client, "old")
+    now_ms = int(time.time() * 1000)
+    older_ids = workload.begin(client, "old", now_ms, now_ms + 30_000)
+    for writer in writers:
+        writer.start()
+
+    first, second, third = chance.sample(nodes, 3)
+    for node, binary in ((first, new), (second, new), (second, old), (third, new), (second, new)):
+        if chance.random() < 0.5:
+            node.kill()
+        else:
+            yield f"exit code of n{node.number}", node.stop(), 0
+        endpoint.new_era.set()
+        node.binary = binary
+        node.start()
+        goals = {writer: writer.acknowledged + WRITES_PER_STEP for writer in writers}
+        wait_until(lambda goals=goals: all(writer.acknowledged >= goal for writer, goal in goals.items()), 60,
+                   "every writer makes progress")
+        status = Client([first]).succeed("node", "GET", "/cluster/status")
+        # Release 0.1.0 does not report its commit.
+        yield "versions and commits", {each["name"]: (each["version"], each["commit"]) for each in status["nodes"]}, \
+            {f"n{each.number}": build_of(new) if each.binary == new else (build_of(old)[0], "") for each in nodes}
+    wait_until(lambda: (status := client.succeed("node", "GET", "/cluster/status"))["feature_level"]
+               == status["nodes"][0]["feature_level"], 30, "the cluster uses the new release's feature level")
+
+    for writer in writers:
+        writer.stopping.set()
+        writer.join(60)
+        yield f"each write to {writer.path} once", client.call(f"{writer.path}/read", "items"), \
+            list(range(1, writer.acknowledged + 1))
+    yield from workload.finish(client, "old", older_ids)
+    yield from level_6.finish(client, "old", ids)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("old")
+    parser.add_argument("new")
+    parser.add_argument("--seed", type=int, default=1)
+    arguments = parser.parse_args()
+    with tempfile.TemporaryDirectory(prefix="perdure-upgrade-") as folder, Endpoint("old") as endpoint:
+        nodes = nodes_in(pathlib.Path(folder), arguments.old, 3)
+        with killed_afterwards(nodes):
+            results = list(checks(nodes, arguments.old, arguments.new, random.Random(arguments.seed), endpoint))
+    failures = [(what, actual, expected) for what, actual, expected in results if actual != expected]
+    for what, actual, expected in failures:
+        print(f"FAILED {what}: got {actual!r}, expected {expected!r}")
+    print(f"{len(results) - len(failures)} passed, {len(failures)} failed")
+    return 1 if failures else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
