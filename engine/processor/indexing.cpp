@@ -148,9 +148,9 @@ void reads(Gather& gather, const wire::SealIndex& seal) {
     }
   }
   for (const wire::InvocationId& id : seal.older) {
-    const auto ended = decoded<tables::EndedRow>(gather.row(tables::ended_key(id)));
-    if (!ended || ended->index_block != 0) continue;
-    const tables::Bucket bucket = tables::bucket_of(ended->kept_until);
+    const auto older = decoded<tables::EndedRow>(gather.row(tables::ended_key(id)));
+    if (!older || older->index_block != 0) continue;
+    const tables::Bucket bucket = tables::bucket_of(older->kept_until);
     gather.have(tables::completed_key(bucket, id));
     buckets.insert(bucket);
   }
