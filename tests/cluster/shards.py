@@ -62,7 +62,7 @@ def single_server(binary, folder):
         ids = workload.begin(client, "first", now_ms, now_ms + 8000)
         node.kill()
         shutil.copy(pathlib.Path(node.folder, "storage-marker"), folder)
-        endpoint.era = "new"
+        endpoint.new_era.set()
         items = ["first"]
         for shards in (3, 2):
             restart(node, shards)
