@@ -4,11 +4,16 @@
 # The other project builds only what it links, and installs nothing of Perdure.
 set_property(DIRECTORY PROPERTY EXCLUDE_FROM_ALL TRUE)
 
+# Headers that have moved keep their old paths here too.
+include(${CMAKE_CURRENT_LIST_DIR}/forwarding.cmake)
+generate_forwarding_headers(${PROJECT_BINARY_DIR}/forwarding extended)
+target_link_libraries(engine_query INTERFACE compat_query)
+
 function(export_module name module)
   add_library(perdure_${name} INTERFACE)
   add_library(Perdure::${name} ALIAS perdure_${name})
   target_link_libraries(perdure_${name} INTERFACE ${module} Threads::Threads)
-  target_include_directories(perdure_${name} SYSTEM INTERFACE ${PROJECT_SOURCE_DIR})
+  target_include_directories(perdure_${name} SYSTEM INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/forwarding)
   target_compile_features(perdure_${name} INTERFACE cxx_std_23)
   target_link_options(perdure_${name} INTERFACE -Wl,-z,now -Wl,--as-needed)  # as in the installed package
 endfunction()

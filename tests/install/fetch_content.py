@@ -16,12 +16,14 @@ with tempfile.TemporaryDirectory() as folder:
     project, build = Path(folder, "project"), Path(folder, "build")
     shutil.copytree(ROOT / "tests/install/fetched", project)
     shutil.copytree(ROOT / "examples/own_simulation", project / "bank")
+    shutil.copy(ROOT / "tests/install/moved_names/dialect.cpp", project)
     commit = run("git", "-C", ROOT, "rev-parse", "HEAD").strip()
     run("cmake", "-S", project, "-B", build, "-G", "Ninja", f"-DPERDURE_URL={ROOT.as_uri()}",
         f"-DPERDURE_COMMIT={commit}", "-DEXAMPLE=bank", "-DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON", *sys.argv[1:])
     run("cmake", "--build", build, "-j", len(os.sched_getaffinity(0)))
     assert not list(build.glob("_deps/perdure-build/perdure*")), "Perdure's own programs were built"
     assert f"(commit {commit[:12]})" in run(build / "example/bank_simulation", "--version")
+    run(build / "dialect")
     the_simulation_runs(build / "example")
     the_handlers_are_served(build / "example")
 print("1 passed, 0 failed")

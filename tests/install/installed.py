@@ -44,6 +44,7 @@ def moved_names_still_work(cmake, source, prefix, build, launcher):
         f"-DCMAKE_PREFIX_PATH={prefix}", f"-DMOVED_HEADERS={source}/compat/moved_headers.txt",
         *[f"-DCMAKE_CXX_COMPILER_LAUNCHER={word}" for word in launcher])
     run(cmake, "--build", build, "-j", 2)
+    run(build / "dialect")
     printed = json.loads(run(build / "moved_names"))
     assert printed == {"worker": True, "epoch": "epoch/7", "family": "partition-7", "uri": "http://host:80/", "mark": True,
                        "chain": {"id": 7, "version": 0, "trim_point": 0, "sealed_tail": 0, "loglets": []}}, printed

@@ -4,6 +4,8 @@ project(moved_names LANGUAGES CXX)
 find_package(Perdure 0.1 REQUIRED)  # Later releases satisfy this too.
 add_executable(moved_names main.cpp)
 target_link_libraries(moved_names PRIVATE Perdure::engine_control Perdure::engine_node)
+add_executable(dialect dialect.cpp)
+target_link_libraries(dialect PRIVATE Perdure::engine_query)
 
 # Every forwarding header, so that each alias in it is compiled.
 file(STRINGS ${MOVED_HEADERS} headers REGEX "^[a-z]")
