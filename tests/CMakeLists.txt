@@ -42,6 +42,9 @@ tests(tests/sdk              ON sdk host)
 tests(tests/compat/query     ON compat/query)
 tests(tests/faults           ON faults)
 tests(tests/sim              ON sim host)
+if(NOT PERDURE_SANITIZE)  # A sanitizer has its own allocator.
+  tests(tests/net/allocator ON net/allocator mimalloc)
+endif()
 
 add_subdirectory(bench)
 add_subdirectory(fuzz)
@@ -64,8 +67,10 @@ add_test(NAME exam/small_tree
          COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/plants/small_tree.py $<TARGET_FILE:perdure-sim>)
 set_tests_properties(exam/small_tree PROPERTIES LABELS slow TIMEOUT 300)
 get_property(engine_archives GLOBAL PROPERTY PERDURE_ENGINE_ARCHIVES)
-if(NOT PERDURE_SANITIZE)  # a sanitizer's own symbols are not ours
+if(NOT PERDURE_SANITIZE)  # A sanitizer build has symbols of its own, and fewer tests.
   add_test(NAME gate/symbols COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/symbols.py ${engine_archives})
+  add_test(NAME gate/registered COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/tidy/registered.py
+           ${CMAKE_CTEST_COMMAND} ${CMAKE_BINARY_DIR})
 endif()
 
 program(sdk_e2e_handlers tests/sdk/e2e/handlers.cpp ON sdk/serve)
@@ -135,8 +140,9 @@ if(TARGET perdure AND NOT PERDURE_SANITIZE)
                                               $<TARGET_FILE:perdure> ${language})
     set_tests_properties(e2e/sdk_${language} PROPERTIES ${real_processes} COST 900 TIMEOUT 900)
   endforeach()
-  foreach(suite features crash follower_reads https management query refusals secured signed snapshots traces upgrade
-                connections history proxy registration jobs limits schedules serverless failing_deployments)
+  file(GLOB suites CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/e2e e2e/*.test.ts)
+  list(TRANSFORM suites REPLACE "\\.test\\.ts$" "")
+  foreach(suite ${suites})
     add_test(NAME e2e/${suite}
              COMMAND ${CMAKE_SOURCE_DIR}/tests/e2e/run $<TARGET_FILE:perdure> ${suite}.test.ts)
     # The last of them: their packages may still be on the way.
@@ -149,24 +155,26 @@ endif()
 
 # Real processes under kill -9, SIGSTOP and a network that lies.
 add_test(NAME cluster/judge COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/cluster/judge_test.py)
-if(TARGET perdure AND NOT PERDURE_SANITIZE)
-  set(arguments_of_separate_nodes --seconds 9 --seed 1)
-  set(arguments_of_cluster --seconds 22 --seed 1)
-  set(arguments_of_service_limit --seed 1)
-  set(arguments_of_log_servers --seconds 10 --seed 1)
-  foreach(script separate_nodes cluster cluster_verbs moved_server one_list operator_verbs log_verbs log_servers tls
-                 access host_limits monitoring schedules scrub leaving service_limit shards overload)
-    add_test(NAME cluster/${script}
-             COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/cluster/${script}.py
-                     $<TARGET_FILE:perdure> ${arguments_of_${script}})
-    set_tests_properties(cluster/${script} PROPERTIES ${real_processes} TIMEOUT 300)
-  endforeach()
-  set_tests_properties(cluster/shards PROPERTIES ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/compat)
-  add_test(NAME cluster/cluster_of_five
-           COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/cluster/cluster.py
-                   $<TARGET_FILE:perdure> --nodes 5 --seconds 15 --seed 2)
-  set_tests_properties(cluster/cluster_of_five PROPERTIES ${real_processes} TIMEOUT 300)
+set(arguments_of_separate_nodes --seconds 9 --seed 1)
+set(arguments_of_cluster --seconds 22 --seed 1)
+set(arguments_of_service_limit --seed 1)
+set(arguments_of_log_servers --seconds 10 --seed 1)
+set(cluster_scripts separate_nodes cluster cluster_verbs moved_server one_list operator_verbs log_verbs log_servers tls
+                    access monitoring schedules scrub leaving service_limit shards)
+if(NOT PERDURE_SANITIZE)  # These measure or limit the server's memory, which a sanitizer multiplies.
+  list(APPEND cluster_scripts host_limits overload)
 endif()
+foreach(script ${cluster_scripts})
+  add_test(NAME cluster/${script}
+           COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/cluster/${script}.py
+                   $<TARGET_FILE:perdure> ${arguments_of_${script}})
+  set_tests_properties(cluster/${script} PROPERTIES ${real_processes} TIMEOUT 300)
+endforeach()
+set_tests_properties(cluster/shards PROPERTIES ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/compat)
+add_test(NAME cluster/cluster_of_five
+         COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/cluster/cluster.py
+                 $<TARGET_FILE:perdure> --nodes 5 --seconds 15 --seed 2)
+set_tests_properties(cluster/cluster_of_five PROPERTIES ${real_processes} TIMEOUT 300)
 
 # Backup and restore, with real processes.
 program(backup_bank tests/backup/bank.cpp ON sdk/serve)
