@@ -20,15 +20,14 @@ import tarball
 from support import ROOT, Place, artifact, run
 
 CHECKS = {check.__name__: check for module in (tarball, packages, containers) for check in module.CHECKS}
-FIRST_RELEASE = "82e8e19b7d186a2b12cac20e659d7ea6e8a12f4e"
+FIRST_RELEASE = ROOT / "build/nightly/releases/82e8e19"
 TOOLS = ("actionlint", "docker-compose", "seaweedfs=4.18")
 
 
 def build_first_release(package):
-    with tempfile.TemporaryDirectory() as folder:
-        run("git", "archive", "-o", f"{folder}/source.tar", FIRST_RELEASE, cwd=ROOT)
-        run("tar", "-xf", "source.tar", cwd=folder)
-        shutil.copy(run("./dev", "package", cwd=folder).splitlines()[-1], package)
+    if not FIRST_RELEASE.exists():
+        sys.exit(f"{FIRST_RELEASE} does not exist; ./dev nightly package checks the release out there")
+    shutil.copy(run("./dev", "package", cwd=FIRST_RELEASE).splitlines()[-1], package)
 
 
 def bootstrap_debian_12(root):

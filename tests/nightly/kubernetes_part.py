@@ -1,12 +1,12 @@
-"""The nightly part for the Helm chart. Its tools and the old server stay in its directory between runs."""
+"""The nightly part for the Helm chart. Its tools stay in its directory between runs."""
 import os
 import shutil
 import sys
 from pathlib import Path
 
+from releases import FIRST_RELEASE, server_of
 from run import ROOT, Failure, Run
 
-FIRST_RELEASE = "82e8e19b7d186a2b12cac20e659d7ea6e8a12f4e"
 TOOLS = ("kubernetes-helm=4.2", "kubernetes-server=1.34", "etcd")
 PACKAGES = ("bubblewrap", "dnsmasq-base", "iproute2", "nftables", "radosgw", "util-linux")
 HUNG_SECONDS = 3600
@@ -22,18 +22,6 @@ def install_tools(run: Run) -> Path:
     return folder
 
 
-def build_first_release(run: Run) -> Path:
-    binary, source = run.directory / "perdure-82e8e19", run.directory / "source-82e8e19"
-    if not binary.exists():
-        source.mkdir(exist_ok=True)
-        run.require("archive", "git", "archive", "--output", source / "source.tar", FIRST_RELEASE)
-        run.require("unpack", "tar", "-xf", "source.tar", cwd=source)
-        run.require("build-82e8e19", "env", "PRESET=release", "./dev", "build", "perdure", cwd=source)
-        (source / "build/release/perdure").rename(binary)
-        shutil.rmtree(source)
-    return binary
-
-
 def kubernetes(run: Run) -> str:
     """Validate the Helm chart, then scale, upgrade and damage its pods under load, once. Needs root."""
     if os.geteuid() != 0:
@@ -43,6 +31,6 @@ def kubernetes(run: Run) -> str:
     pods = run.directory / "pods"
     shutil.rmtree(pods, ignore_errors=True)
     steps = run.require("namespaces", *python, ROOT / "tests/kube/namespaces.py", run.build / "perdure",
-                        build_first_release(run), pods, "--seed", run.seed, limit=HUNG_SECONDS)
+                        server_of(run, FIRST_RELEASE), pods, "--seed", run.seed, limit=HUNG_SECONDS)
     shutil.rmtree(pods)  # The logs and volumes of a failed run stay.
     return f"{validated.splitlines()[-1]}\n{steps.rstrip()}"

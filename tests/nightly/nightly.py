@@ -1,5 +1,6 @@
 """Run the test suites that are too slow for every commit."""
 import argparse
+import json
 import os
 import random
 import re
@@ -21,6 +22,13 @@ def parse_duration(text: str) -> int:
     if not match:
         raise argparse.ArgumentTypeError(f"'{text}' is not a duration such as 90s, 10m or 2h")
     return int(match[1]) * UNIT_SECONDS[match[2]]
+
+
+def parse_seed(text: str) -> int:
+    if text != "commit":
+        return int(text)
+    commit = subprocess.run(["git", "rev-parse", "HEAD"], cwd=ROOT, capture_output=True, text=True, check=True).stdout
+    return int(commit[:7], 16) + 1
 
 
 def prepare(part: Part, root: Path) -> None:
@@ -54,9 +62,14 @@ def main(argv: Sequence[str], parts: Sequence[Part] = PARTS, root: Path = ROOT) 
     parser.add_argument("parts", nargs="*", metavar="PART", help="the parts to run (default: all)")
     parser.add_argument("--budget", type=parse_duration, metavar="DURATION",
                         help="the time for each part, not counting its build: 90s, 10m, 2h")
-    parser.add_argument("--seed", type=int, default=random.randrange(1, 2**31),
-                        help="repeat the random choices of an earlier run (default: a new seed)")
+    parser.add_argument("--seed", type=parse_seed, default=random.randrange(1, 2**31), metavar="N|commit",
+                        help="repeat the random choices of an earlier run, or derive them from the commit "
+                             "(default: a new seed)")
+    parser.add_argument("--list", action="store_true", help="only print the names of the parts, as a JSON array")
     arguments = parser.parse_args(argv)
+    if arguments.list:
+        print(json.dumps([part.name for part in parts]))
+        return 0
     by_name = {part.name: part for part in parts}
     for name in arguments.parts:
         if name not in by_name:

@@ -2,6 +2,7 @@
 import contextlib
 import io
 import json
+import subprocess
 import tempfile
 import time
 import unittest
@@ -55,6 +56,20 @@ class NightlyTest(unittest.TestCase):
         self.assertIn("why\n", output)
         self.assertIn("./dev build broken failed", output)
         self.assertTrue(output.endswith("1 passed, 2 failed\n"), output)
+
+    def test_the_workflow_gets_the_parts_and_one_seed_per_commit(self):
+        table = [Part(name, "1s", "release", (), lambda run: f"seed {run.seed}") for name in ("one", "two")]
+        self.assertEqual(self.main(["--list"], table), (0, '["one", "two"]\n'))
+        commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=ROOT, text=True)
+        self.assertIn(f"one passed: seed {int(commit[:7], 16) + 1}\n", self.main(["one", "--seed", "commit"], table)[1])
+
+    def test_a_race_is_reported_although_its_test_passed(self):
+        (self.root / "CTestTestfile.cmake").write_text("add_test(cluster/racy ./racy)\nadd_test(tests/net/calm true)\n")
+        self.script("racy", "true")
+        self.assertIn("1 tests with real servers", parts.tsan(self.run_for(0)))
+        self.script("racy", 'path=${TSAN_OPTIONS#log_path=}; echo data race > "${path%%:*}.1"')
+        with self.assertRaisesRegex(Failure, "data race"):
+            parts.tsan(self.run_for(0))
 
     def test_bad_arguments_are_refused(self):
         for argv, message in [(["typo"], "unknown part 'typo'"), (["--budget", "10"], "'10' is not a duration"),

@@ -12,6 +12,7 @@ import shutil
 import sys
 
 import kubernetes_part
+from releases import FIRST_RELEASE, PREVIOUS_RELEASE, checkout_of, server_of
 from replay_tokens import tokens
 from run import ROOT, Failure, Part, Run
 from telemetry import metrics, traces
@@ -24,19 +25,24 @@ CHAOS_HUNG_SECONDS = 600
 SQL_HUNG_SECONDS = 900
 SDK_HUNG_SECONDS = 1800     # includes downloading and compiling the SDK
 KAFKA_HUNG_SECONDS = 1800   # includes downloading the broker
+TSAN_HUNG_SECONDS = 3600
+UPGRADE_HUNG_SECONDS = 900
+TSAN_UNIT_TESTS = "^tests/(host|net|kafka)/"
+# Restate's server would otherwise try to reach its makers.
+WITHOUT_NETWORK = ("unshare", "--map-root-user", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
 RESTATE_VERSION = "1.8.1"
 
 
-def run_ctest(run: Run, seconds: float, *arguments: str) -> int:
+def run_ctest(run: Run, seconds: float, *arguments: str, environment: str = "", must_finish: bool = False) -> int:
     """Run tests in random order for at most `seconds`, and return how many passed."""
-    outcome = run.execute("ctest", "ctest", "--test-dir", run.build, "-j", run.jobs, "--schedule-random",
-                          "--output-on-failure", "--no-tests=error", *arguments, limit=seconds)
+    outcome = run.execute("ctest", "env", *filter(None, [environment]), "ctest", "--test-dir", run.build, "-j", run.jobs,
+                          "--schedule-random", "--output-on-failure", "--no-tests=error", *arguments, limit=seconds)
     output = outcome.output()
     # A ctest that was stopped has no exit status, but has already printed its failures.
     failed = re.findall(r"^.*Test +#\d+: .*\*\*\*.*$", output, re.MULTILINE)
     if failed:
         raise Failure("\n".join([*failed, f"command: {outcome.command}", f"full output: {outcome.log}"]))
-    if outcome.status not in (0, None):
+    if outcome.status != 0 and (must_finish or outcome.status is not None):
         raise outcome.failure()
     return len(re.findall(r"Test +#\d+: .* Passed ", output))
 
@@ -73,11 +79,25 @@ def asan(run: Run) -> str:
 
 
 def tsan(run: Run) -> str:
-    """Repeat the tests of multithreaded code under TSan."""
-    passed = 0
-    while run.seconds_left() > 0:
-        passed += run_ctest(run, run.seconds_left(), "-R", "^tests/(host|net)/")
-    return require_progress(passed, "test runs")
+    """Run the tests of real clusters and of Kafka once under TSan, then repeat the unit tests of threads."""
+    reports = run.directory / "reports"
+    shutil.rmtree(reports, ignore_errors=True)
+    reports.mkdir()
+    # The tests kill and restart servers, so an exit status would not show a race.
+    options = f"TSAN_OPTIONS=log_path={reports}/report:exitcode=0:suppressions={ROOT}/tests/nightly/tsan.supp"
+
+    def require_no_race() -> None:
+        for report in sorted(reports.iterdir()):
+            raise Failure(f"{report.read_text(errors='replace')[:8000]}\nTSan's reports are in {reports}")
+
+    try:
+        servers = run_ctest(run, TSAN_HUNG_SECONDS, "-R", "^(cluster|kafka)/", environment=options, must_finish=True)
+        units = run_ctest(run, TSAN_HUNG_SECONDS, "-R", TSAN_UNIT_TESTS, environment=options, must_finish=True)
+        while run.seconds_left() > 0:
+            units += run_ctest(run, run.seconds_left(), "-R", TSAN_UNIT_TESTS, environment=options)
+    finally:
+        require_no_race()
+    return f"{servers} tests with real servers, {units} runs of unit tests"
 
 
 def fuzz(run: Run) -> str:
@@ -128,7 +148,8 @@ def console(run: Run) -> str:
     """Drive every page and action of the web console in Chromium, once."""
     screenshots = run.directory / "screenshots"
     shutil.rmtree(screenshots, ignore_errors=True)
-    output = run.require("browser", "env", f"SCREENSHOTS={screenshots}", ROOT / "tests/ui/run", run.build / "perdure")
+    output = run.require("browser", "env", f"SCREENSHOTS={screenshots}", ROOT / "tests/ui/run", run.build / "perdure",
+                         *sorted(ROOT.glob("tests/ui/*.browser.test.ts")))
     passed = re.findall(r"^ℹ pass (\d+)", output, re.MULTILINE)
     return f"{require_progress(int(passed[-1]) if passed else 0, 'tests')}; screenshots are in {screenshots}"
 
@@ -196,9 +217,10 @@ def sql(run: Run) -> str:
     if not binary.exists():
         run.require("npm", "npm", "install", "--no-save", "--ignore-scripts", "--prefix", restate,
                     f"@restatedev/restate-server@{RESTATE_VERSION}")
+    run.require("sdk", ROOT / "tests/e2e/install")
     summaries = []
     for seed in itertools.count(run.seed):
-        output = run.require("differential", sys.executable, ROOT / "tests/sql/differential.py",
+        output = run.require("differential", *WITHOUT_NETWORK, sys.executable, ROOT / "tests/sql/differential.py",
                              run.build / "perdure", binary, "--seed", seed, limit=SQL_HUNG_SECONDS)
         summaries.append(f"\n  seed {seed}: {output.splitlines()[-1]}")
         if run.seconds_left() == 0:
@@ -213,9 +235,23 @@ def kafka(run: Run) -> str:
                        limit=KAFKA_HUNG_SECONDS).splitlines()[-1]
 
 
+def upgrade(run: Run) -> str:
+    """Upgrade three nodes under load from the previous release's binary, one at a time, with a rollback."""
+    old = server_of(run, PREVIOUS_RELEASE)
+    summaries = []
+    for seed in itertools.count(run.seed):
+        summaries.append(run.require(
+            "upgrade", "env", f"PYTHONPATH={ROOT}/tests/cluster", sys.executable, ROOT / "tests/compat/rolling_upgrade.py",
+            old, run.build / "perdure", "--seed", seed, limit=UPGRADE_HUNG_SECONDS).splitlines()[-1])
+        if run.seconds_left() == 0:
+            break
+    return f"{len(summaries)} upgrades from {PREVIOUS_RELEASE[:7]}, each with {summaries[-1]}"
+
+
 def package(run: Run) -> str:
     """Build the release artifacts, and try each one outside the checkout, once. It needs root."""
     run.require("package", ROOT / "dev", "package")
+    checkout_of(run, FIRST_RELEASE)
     return run.require("artifacts", sys.executable, ROOT / "tests/artifacts/check.py", run.directory).splitlines()[-1]
 
 
@@ -235,7 +271,7 @@ def services(run: Run) -> str:
 
 PARTS = [
     Part("asan", "1h", "asan", ("all",), asan),
-    Part("tsan", "10m", "tsan", ("tests_host", "tests_net"), tsan),
+    Part("tsan", "10m", "tsan", ("tests_host", "tests_net", "tests_kafka", "perdure", "kafka_service"), tsan),
     Part("fuzz", "30m", "fuzz", ("fuzzers",), fuzz, packages=("clang-19", "libclang-rt-19-dev", "llvm-19")),
     Part("cli", "1m", "release", ("perdure",), cli),
     Part("traces", "1m", "release", ("perdure",), traces, packages=("golang-go", "npm")),
@@ -245,8 +281,9 @@ PARTS = [
     Part("mutants", "2h", "release", ("perdure-sim",), mutants),
     Part("limits", "5m", "release", ("perdure",), limits),
     Part("chaos", "30m", "release", ("perdure",), chaos, packages=("golang-go",)),
-    Part("sql", "2m", "release", ("perdure",), sql, packages=("npm",)),
+    Part("sql", "2m", "release", ("perdure",), sql, packages=("npm", "iproute2")),
     Part("kafka", "3m", "release", ("perdure", "kafka_service"), kafka, packages=("maven", "openjdk-17-jdk-headless")),
+    Part("upgrade", "5m", "release", ("perdure",), upgrade),
     Part("package", "10m", "release", ("perdure", "perdure-sim", "example_counter"), package,
          packages=("debootstrap", "iproute2", "skopeo", "umoci", "python3-venv", "mandoc", "zsh", "fish")),
     Part("fetch", "15m", "release", ("perdure-sim",), fetch),

@@ -1,0 +1,64 @@
+# Runs each part of ./dev nightly in a job of its own. The seeds follow from the commit.
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  list:
+    runs-on: ubuntu-24.04
+    outputs:
+      parts: ${{ steps.list.outputs.parts }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: list
+        run: echo "parts=$(INSTALL=no ./dev nightly --list)" >> "$GITHUB_OUTPUT"
+
+  part:
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.list.outputs.parts) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    container:
+      image: debian:12
+      options: --init --privileged  # Several parts create namespaces.
+    env:
+      CCACHE_DIR: /var/cache/ccache
+      PART: ${{ matrix.part }}
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates curl git zstd
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0  # Some parts build earlier releases.
+          persist-credentials: false
+      - run: git config --global --add safe.directory '*'
+      - uses: actions/cache/restore@v4  # CI saves it.
+        with:
+          path: ${{ env.CCACHE_DIR }}
+          key: ccache-${{ github.sha }}
+          restore-keys: ccache-
+      - if: matrix.part == 'package' || matrix.part == 'kube'
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: ./dev nightly "$PART" --seed commit
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: nightly-${{ matrix.part }}
+          path: |
+            build/nightly/${{ matrix.part }}/*.log
+            build/nightly/${{ matrix.part }}/*.txtpb
+            build/nightly/${{ matrix.part }}/*crash-*
+            build/nightly/${{ matrix.part }}/*report*
+            build/nightly/${{ matrix.part }}/screenshots
