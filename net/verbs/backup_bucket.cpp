@@ -192,8 +192,8 @@ void add_bucket_commands(CLI::App& backup, const Chosen& chosen) {
                      "The cluster's --snapshot-destination. Default: PERDURE_SNAPSHOT_DESTINATION.")
         ->type_name("URL");
     command->add_flag("--json", arguments->json, "Print JSON instead of text.");
-    command->callback(
-        [=] { chosen([=] { return run_on_bucket(*arguments, command == verify); }); });
+    const bool verifies = command == verify;
+    command->callback([=] { chosen([=] { return run_on_bucket(*arguments, verifies); }); });
   }
 }
 

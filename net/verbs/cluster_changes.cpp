@@ -185,7 +185,10 @@ void add_reconfigure(CLI::App* cluster, const ToldHere& told, const Chosen& chos
   made->add_flag("--unfreeze", told->unfreeze, "Let the controller change the partition again.")
       ->needs(partition)
       ->excludes(freeze);
-  made->callback([=] { chosen([=] { return reconfigure(*told, partition->count() > 0); }); });
+  made->callback([=] {
+    const bool has_partition = partition->count() > 0;
+    chosen([=] { return reconfigure(*told, has_partition); });
+  });
 }
 
 }  // namespace

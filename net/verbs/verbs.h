@@ -10,7 +10,8 @@
 //       verb->callback([chosen, told] { chosen([told] { return show(*told); }); });
 //     }
 //
-// and is one more line in verbs.cpp.
+// and is one more line in verbs.cpp.  What is chosen runs after the parser has been destroyed, so
+// it must not use a CLI::App or a CLI::Option.
 //
 // Exit codes of verbs: 0 done; 1 the server refused; 64 the command line is wrong; 65 a data
 // directory cannot be used; 69 the server could not be reached; 74 a file could not be read
