@@ -22,8 +22,8 @@ null values, and writes infinity and NaN as `null`.
 
 ## Dialect
 
-The dialect is that of DataFusion, Restate's query engine. A query returns the rows that it returns
-in Restate, or an error that names the cause. [Differences](differences.md#sql) lists what is refused.
+The dialect is that of DataFusion, Restate's query engine. [Differences](differences.md#sql) lists
+what is refused, with an error that names the cause, and the cases in which the rows differ from Restate's.
 
     SELECT target, completed_at - created_at AS took FROM sys_invocation
     WHERE created_at > now() - INTERVAL '1 hour' AND created_at < '2031-01-05 10:00:00+02:00'

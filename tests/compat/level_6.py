@@ -56,7 +56,8 @@ def begin(client, batch):
                and [used for used, _ in usage(client, "sys_cluster_limits", "true")] == [1], 20, "the limits are used")
 
     client.succeed("admin", "PUT", f"/schedules/{batch}-ticking", {
-        "target": f"List/{batch}-ticks/append", "every": "1s", "input": "tick", "overlap": "skip", "catch_up": "latest"})
+        "target": f"List/{batch}-ticks/append", "every": "1s", "input": "tick",
+        "overlap": "skip", "catch_up": "latest"})
     client.succeed("admin", "PUT", f"/schedules/{batch}-paused", {
         "target": "Task/stamp", "input": large_text(f"{batch}-schedule"), "paused": True, **TIMING})
     wait_until(lambda: ticks(client, batch) > 0, 20, "the schedule ticks")
@@ -67,7 +68,8 @@ def finish(client, batch, ids):
     """Yields (what, actual, expected). Large texts are compared here, to keep a failure's message short."""
     yield "large result", client.attach(ids["large_result"]) == [large_text(batch), "old"], True
     client.call(f"/Order/{batch}-large/approve", "late")
-    yield "large input and state", client.attach(ids["large_input"]) == ["old", "late", large_text(f"{batch}-order"), "new"], True
+    result = client.attach(ids["large_input"])
+    yield "large input and state", result == ["old", "late", large_text(f"{batch}-order"), "new"], True
 
     scoped = f"/restate/scope/{batch}/call/List/scoped"
     yield "the object without a scope is another one", client.call("/List/scoped/read", "items"), None

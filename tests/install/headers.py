@@ -17,7 +17,7 @@ def problems(listed, includes):
     for header, reason in listed.items():
         for included in includes[header]:
             if included not in listed:
-                yield f"{header} is installed and includes {included}, which is not: add it, or include it in a .cpp file"
+                yield f"{header} is installed and includes {included}, which is not: add it, or move the include"
         includer = reason.removeprefix("included by ")
         if reason not in ("", "supported API") and header not in includes.get(includer, ()):
             yield f"{header}: '{reason}' does not hold; write 'supported API' or 'included by' an installed header"

@@ -35,8 +35,9 @@ RESTATE_VERSION = "1.8.1"
 
 def run_ctest(run: Run, seconds: float, *arguments: str, environment: str = "", must_finish: bool = False) -> int:
     """Run tests in random order for at most `seconds`, and return how many passed."""
-    outcome = run.execute("ctest", "env", *filter(None, [environment]), "ctest", "--test-dir", run.build, "-j", run.jobs,
-                          "--schedule-random", "--output-on-failure", "--no-tests=error", *arguments, limit=seconds)
+    outcome = run.execute("ctest", "env", *filter(None, [environment]), "ctest", "--test-dir", run.build,
+                          "-j", run.jobs, "--schedule-random", "--output-on-failure", "--no-tests=error", *arguments,
+                          limit=seconds)
     output = outcome.output()
     # A ctest that was stopped has no exit status, but has already printed its failures.
     failed = re.findall(r"^.*Test +#\d+: .*\*\*\*.*$", output, re.MULTILINE)
@@ -240,9 +241,10 @@ def upgrade(run: Run) -> str:
     old = server_of(run, PREVIOUS_RELEASE)
     summaries = []
     for seed in itertools.count(run.seed):
-        summaries.append(run.require(
-            "upgrade", "env", f"PYTHONPATH={ROOT}/tests/cluster", sys.executable, ROOT / "tests/compat/rolling_upgrade.py",
-            old, run.build / "perdure", "--seed", seed, limit=UPGRADE_HUNG_SECONDS).splitlines()[-1])
+        output = run.require("upgrade", "env", f"PYTHONPATH={ROOT}/tests/cluster", sys.executable,
+                             ROOT / "tests/compat/rolling_upgrade.py", old, run.build / "perdure", "--seed", seed,
+                             limit=UPGRADE_HUNG_SECONDS)
+        summaries.append(output.splitlines()[-1])
         if run.seconds_left() == 0:
             break
     return f"{len(summaries)} upgrades from {PREVIOUS_RELEASE[:7]}, each with {summaries[-1]}"

@@ -82,7 +82,8 @@ def compiled_files(build):
     files = set()
     for entry in json.loads((build / "compile_commands.json").read_text()):
         source = pathlib.Path(entry["file"])
-        files.update(re.findall(r'#include "(.+)"', source.read_text()) if source.parent.name == "Unity" else [str(source)])
+        is_batch = source.parent.name == "Unity"
+        files.update(re.findall(r'#include "(.+)"', source.read_text()) if is_batch else [str(source)])
     return files
 
 
@@ -100,7 +101,7 @@ def check_tree(ctest, build):
         is_built_elsewhere = any(fnmatch.fnmatch(name, pattern) for pattern in OWN_BUILDS)
         if name.endswith(".cpp") and str(ROOT / name) not in compiled and not is_built_elsewhere:
             yield f"{name}: no target compiles it; add its folder to tests/CMakeLists.txt"
-        if name.endswith(".txt") and name not in arguments and re.search(r"^----", (ROOT / name).read_text(), re.MULTILINE):
+        if name.endswith(".txt") and name not in arguments and "\n----" in (ROOT / name).read_text():
             yield f"{name}: no test runs this fixture; put it in the folder of a NAME_script.cpp"
     texts = {name: (ROOT / name).read_text(errors="replace") for name in names}
     scripts = {name: text for name, text in texts.items() if is_script(name, text)}

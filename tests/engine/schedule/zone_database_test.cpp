@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "engine/base/check.h"
 #include "engine/schedule/zone.h"
 #include "engine/schedule/zone_data.h"
 
