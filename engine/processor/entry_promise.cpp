@@ -36,10 +36,9 @@ void promise_entry_reads(Gather& gather, const wire::Entry& entry, const wire::T
   const auto named = wire::decode<wire::PromiseCommand>(entry.payload);  // all three have it
   if (!named) return;
   if (target.handler_type == wire::HandlerType::shared) workflow_run(gather, entry.id, target);
-  const std::string* row =
-      gather.row(tables::promise_key(tables::object_of(entry.id, target), named->key));
-  if (entry.type != complete_promise_command) return;
-  const auto promise = decoded<tables::PromiseRow>(row);
+  const tables::Key key = tables::promise_key(tables::object_of(entry.id, target), named->key);
+  if (entry.type != complete_promise_command) return void(gather.have(key));
+  const auto promise = decoded<tables::PromiseRow>(gather.row(key));
   if (!promise) return;
   for (const auto& waiter : promise->waiters) gather.answered(waiter);
 }

@@ -57,6 +57,10 @@ class Gather {
   }
   // The same. Returns null if the row is absent or not in memory yet.
   const std::string* row(std::string_view key) { return have(key) ? store_.get(key) : nullptr; }
+  // For a row that is named already.
+  const std::string* row_in_memory(std::string_view key) {
+    return store_.ready(key) ? store_.get(key) : nullptr;
+  }
   void have_range(const tables::KeyRange& range);
   std::optional<Glance> glance(const Id& id);
   StateExpiryReads state_expiry() { return {store_, missing_}; }

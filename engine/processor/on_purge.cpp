@@ -51,11 +51,12 @@ bool is_over(const Context& context, const tables::EndedRow& ended, bool journal
 }  // namespace
 
 void reads(Gather& gather, const wire::Purge& purge) {
+  for (const auto& id : purge.ids) gather.have(tables::ended_key(id));
   if (purge.hours_through > 0) gather.have(tables::index_tail_key());
+  if (purge.journal_only) return;
   for (const auto& id : purge.ids) {
-    const std::string* row = gather.row(tables::ended_key(id));
-    if (purge.journal_only) continue;
-    if (const auto ended = decoded<tables::EndedRow>(row)) gather.leaves_index(*ended);
+    const auto ended = decoded<tables::EndedRow>(gather.row_in_memory(tables::ended_key(id)));
+    if (ended) gather.leaves_index(*ended);
   }
 }
 
