@@ -57,7 +57,7 @@ enum class Kind : std::uint8_t { PERDURE_ROW_KINDS(PERDURE_ENUMERATOR, PERDURE_N
 PERDURE_ROW_KINDS(PERDURE_NOTHING, PERDURE_CONSTANT)
 
 using RowKind = StoredKind<Kind>;
-inline constexpr std::array row_kinds = {PERDURE_ROW_KINDS(PERDURE_KIND, PERDURE_KIND)};
+inline constexpr auto row_kinds = std::to_array({PERDURE_ROW_KINDS(PERDURE_KIND, PERDURE_KIND)});
 
 #undef PERDURE_ENUMERATOR
 #undef PERDURE_CONSTANT

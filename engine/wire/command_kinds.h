@@ -59,7 +59,7 @@ using CommandKind = StoredKind<std::uint32_t>;
 
 // In the order of the alternatives of `Command::body`, without its first, empty one.
 #define PERDURE_KIND(name, number, level) CommandKind{number, #name, level},
-inline constexpr std::array command_kinds = {PERDURE_COMMANDS(PERDURE_KIND)};
+inline constexpr auto command_kinds = std::to_array({PERDURE_COMMANDS(PERDURE_KIND)});
 #undef PERDURE_KIND
 
 // Old logs may still contain these, so they are never used again: 20 was UpdateSchema.
