@@ -65,8 +65,7 @@ class Gather {
   std::optional<Glance> glance(const Id& id);
   StateExpiryReads state_expiry() { return {store_, missing_}; }
 
-  // --- an invocation, from its start to its end
-  // ---------------------------------------------------
+  // --- an invocation, from its start to its end --------------------------------------------------
   void begins(const Id& id, const wire::Target& target, const std::optional<wire::Waiter>& waiter);
   // Of a handler that another command of the record may have begun; null: none does.
   const wire::Target* begun(const Id& id) const;
@@ -79,8 +78,7 @@ class Gather {
   // The entries of an hour that is over go with their hour.
   void leaves_index(const tables::EndedRow& ended);
 
-  // --- to other invocations
-  // -----------------------------------------------------------------------
+  // --- to other invocations ----------------------------------------------------------------------
   void answered(const wire::Waiter& waiter);      // in any partition
   void responded_to(const wire::Waiter& waiter);  // in this partition
 

@@ -11,7 +11,7 @@ TIMING = {"cron": "0 9 29 2 *", "timezone": "America/Vancouver"}
 
 
 def large_text(name):
-    """About 20 kB that do not compress, which is well above the size of a payload row."""
+    """20 kB of hexadecimal digits, which is large enough to get a payload row."""
     return hashlib.shake_128(name.encode()).hexdigest(10_000)
 
 

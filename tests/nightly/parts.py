@@ -28,7 +28,7 @@ KAFKA_HUNG_SECONDS = 1800   # includes downloading the broker
 TSAN_HUNG_SECONDS = 3600
 UPGRADE_HUNG_SECONDS = 900
 TSAN_UNIT_TESTS = "^tests/(host|net|kafka)/"
-# Restate's server would otherwise try to reach its makers.
+# A network namespace with only loopback, because Restate's server makes requests to the internet.
 WITHOUT_NETWORK = ("unshare", "--map-root-user", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
 RESTATE_VERSION = "1.8.1"
 
