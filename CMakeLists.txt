@@ -111,6 +111,7 @@ endif()
 
 program(perdure     net/main.cpp ON net net/kafka)
 allocator(perdure)
+link_first(perdure engine/processor engine/tables engine/wire engine/invoker engine/ingress engine/http engine/log)
 include(cmake/console.cmake)
 target_link_libraries(perdure PRIVATE console_assets)
 if(PERDURE_SIMULATOR)

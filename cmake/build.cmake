@@ -28,6 +28,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
   include(${CMAKE_CURRENT_LIST_DIR}/clang.cmake)
 endif()
 add_link_options(-Wl,-z,now)  # lazy binding would run on fibers' small stacks
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  # g++ would clear and copy a row with a `rep` instruction, which starts more slowly than memset ends.
+  add_compile_options(-mstringop-strategy=libcall -fno-plt)
+endif()
 
 find_program(CCACHE ccache)
 if(CCACHE)  # The settings are for precompiled headers; see with_checksum.

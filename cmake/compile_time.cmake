@@ -4,7 +4,7 @@
 # A debug build uses neither batches nor precompiled headers, and so finds a missing include.
 
 # The optimisation of each class of code in a release build. Sanitizer builds have -Og throughout.
-# The linker keeps any one copy of an inline function, also for hot callers, so cold code is not
+# The linker keeps one copy of an inline function, also for hot callers, so cold code is not
 # compiled below -O1. Below -O2, g++ 12 reports uninitialised values and overruns in the standard
 # library's std::optional, std::string and <regex> that are not there.
 set(OPTIONS_hot "")
@@ -139,4 +139,13 @@ function(add_module_library name sources)
     compile_as(cold ${name}_cold)
     target_sources(${name} PRIVATE $<TARGET_OBJECTS:${name}_cold>)
   endif()
+endfunction()
+
+# Of the copies of an inline function, the linker keeps the first. With the objects of these modules
+# in front of all libraries, the functions that they call are optimised as they are.
+function(link_first program)
+  foreach(module ${ARGN})
+    string(REPLACE "/" "_" module ${module})
+    target_sources(${program} PRIVATE $<TARGET_OBJECTS:${module}>)
+  endforeach()
 endfunction()

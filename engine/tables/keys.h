@@ -70,7 +70,8 @@ class Key {
   }
   std::string str() const { return std::string(std::string_view(*this)); }
 
-  Key& append(std::string_view bytes) {
+  // Inline, the copy of an integer is one store. g++ stops inlining it in a large batch of files.
+  [[gnu::always_inline]] Key& append(std::string_view bytes) {
     if (size_ + bytes.size() > room) return append_elsewhere(bytes);
     if (!bytes.empty()) std::memcpy(here_.data() + size_, bytes.data(), bytes.size());
     size_ += bytes.size();
