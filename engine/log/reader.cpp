@@ -108,7 +108,9 @@ void Reader::take_chain(VersionedChain chain) {
 // there is more.
 void Reader::watch_tail() {
   bool own_copy = true;  // asked first, while there are news
+  bool is_idle = true;
   while (true) {
+    if (is_idle && !ask_writer_without_copy()) return;
     const Loglet* const open = open_loglet();
     if (open == nullptr) {
       if (const auto woken = changed_.wait(); !woken) return;
@@ -137,9 +139,31 @@ void Reader::watch_tail() {
       break;
     }
     own_copy = told_more || (written_here && !own_copy);
+    is_idle = !told_more;
     // Who is sealed, or whose disk failed, answers at once, each time.
     if (!told_more && !parts_.fibers.sleep_until(parts_.fibers.now() + pause)) return;
   }
+}
+
+// The writer sends each commit point once. A copy misses it if the frame is lost, and forgets it
+// when it restarts, so on an idle log the writer may be the only node that knows it. The long polls
+// stay with the copies, because a writer without one does not see a seal. Error: cancelled.
+Result<void> Reader::ask_writer_without_copy() {
+  const Loglet* const open = open_loglet();
+  if (open == nullptr || std::ranges::count(open->nodeset, open->sequencer, &Member::node) > 0) {
+    return {};
+  }
+  const LogletId asked = open->id;
+  const auto tail = reach().tail(open->sequencer, {.loglet = asked, .beyond = committed_},
+                                 parts_.fibers.now() + one_read);
+  if (!tail && tail.error().code == Code::cancelled) return std::unexpected(tail.error());
+  if (tail && asked == committed_of_ && tail->committed > committed_) {
+    parts_.trace.event(io::Level::debug, "log.reader.asked_writer",
+                       {{"loglet", asked.raw()}, {"committed", tail->committed.raw()}});
+    committed_ = tail->committed;
+    changed_.notify_all();
+  }
+  return {};
 }
 
 // A copy that has no news is asked again when nobody else can be.

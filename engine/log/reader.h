@@ -15,8 +15,9 @@
 // How far one may read in the open loglet is what its writer says.  It says so with whatever it
 // stores, so a copy of this node is asked first, which costs no message; when that has heard
 // nothing for a moment (nothing is written, or the writer does not reach us) the writer's node
-// is, and the others when it does not answer.  In every other loglet it is what the chain says,
-// and nothing else: copies may hold more (find_tail.h).
+// is, and the others when it does not answer.  A writer that has no copy is asked between those
+// polls, without waiting.  In every other loglet it is what the chain says, and nothing else:
+// copies may hold more (find_tail.h).
 //
 // When the open loglet is sealed and nobody extends the chain, a reader would wait for ever
 // at its border (restate #5033).  After `seal_patience` it ends the loglet itself, and says
@@ -84,6 +85,7 @@ class Reader {
   void pump();
   void watch_chain();
   void watch_tail();
+  Result<void> ask_writer_without_copy();
   std::vector<Member> whom_to_ask(const Loglet& open, bool own_copy) const;
   Result<void> pump_once();
   bool gone_by_now();

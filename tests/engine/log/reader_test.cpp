@@ -33,6 +33,26 @@ TEST(Reader, AReaderEndsALogletThatNobodyExtends) {
   }));
 }
 
+TEST(Reader, OnlyAWriterWithoutACopyKnowsWhatIsCommitted) {
+  LogNodes nodes(4);
+  nodes.members.erase(nodes.members.begin());  // Node 1 has no log role.
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& log = *nodes.must_open(1);
+    const auto early = nodes.reader(2);
+    ASSERT_TRUE(nodes.commits(log, "a"));
+    EXPECT_EQ(nodes.read_up_to(*early, Lsn(1)), "a ");
+
+    ASSERT_TRUE(nodes.commits(log, "b"));
+    nodes.drop = [](NodeId, NodeId, std::string_view) { return true; };  // the new commit point
+    const auto late = nodes.reader(3);
+    EXPECT_EQ(nodes.read_up_to(*late, Lsn(2)), "a b ");
+    EXPECT_EQ(nodes.read_up_to(*early, Lsn(2)), "b ");
+    early->stop(), late->stop();
+    log.stop();
+  }));
+}
+
 // A reader hears that a loglet is sealed and, in the same turn, of the one that follows it.
 TEST(Reader, AReaderEndsNoLogletThatFollowsASealedOne) {
   struct SealedWriter final : Servers {
