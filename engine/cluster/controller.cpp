@@ -146,16 +146,29 @@ bool Controller::may_let_go(const PlanLine& before, const PlanLine& after,
   CHECK(after.leader);
   const std::optional<ReplicaProgress> leader = progress_of(after.partition, *after.leader);
   if (!leader) return false;
-  std::vector<std::optional<ReplicaProgress>> staying;
+  Reports staying, leaving;
   for (const NodeId node : after.replicas) staying.push_back(progress_of(after.partition, node));
-  return may_remove_replicas(*leader, staying);
+  for (const NodeId node : before.replicas) {
+    if (std::ranges::count(after.replicas, node) > 0) continue;
+    leaving.push_back(progress_of(after.partition, node));
+  }
+  if (may_remove_replicas(*leader, staying, leaving)) return true;
+  // Otherwise the move would wait for the next periodic checkpoints.
+  const Lsn needed = checkpoint_needed(*leader, staying, leaving);
+  for (std::size_t i = 0; i < staying.size(); ++i) {
+    if (staying[i] && staying[i]->laid_down < needed) {
+      progress_of(after.partition, after.replicas[i], needed);
+    }
+  }
+  return false;
 }
 
-std::optional<ReplicaProgress> Controller::progress_of(PartitionId partition, NodeId node) {
+std::optional<ReplicaProgress> Controller::progress_of(PartitionId partition, NodeId node,
+                                                       Lsn checkpoint_wanted) {
   const auto to = state_.shard_of(node, partition);
   if (!to || rpc_.is_silent(node)) return std::nullopt;
-  const Result<ReplicaProgress> progress =
-      ask_progress(rpc_, *to, partition, world_.clock.steady() + report_patience);
+  const Result<ReplicaProgress> progress = ask_progress(
+      rpc_, *to, partition, world_.clock.steady() + report_patience, checkpoint_wanted);
   if (!progress) return std::nullopt;
   return *progress;
 }

@@ -48,7 +48,7 @@ class Controller {
   Heirs heirs_in(const Plan&, const std::vector<PlacedNode>&);
   bool may_let_go(const PlanLine& before, const PlanLine& after, const membership::Nodes&);
   bool has_caught_up(PartitionId, NodeId candidate, NodeId leader);
-  std::optional<ReplicaProgress> progress_of(PartitionId, NodeId);
+  std::optional<ReplicaProgress> progress_of(PartitionId, NodeId, Lsn checkpoint_wanted = {});
   std::vector<PlacedNode> placed_nodes(const membership::Nodes&) const;
 
   io::World& world_;

@@ -3,9 +3,9 @@
 namespace perdure::cluster {
 
 Result<ReplicaProgress> ask_progress(rpc::Rpc& rpc, io::ShardAddress to, PartitionId partition,
-                                     Instant deadline) {
-  TRY(bytes, rpc.ask(to, rpc::Verb::progress, wire::encode(ProgressRequest{.partition = partition}),
-                     deadline));
+                                     Instant deadline, Lsn checkpoint_wanted) {
+  const ProgressRequest request{.partition = partition, .checkpoint_wanted = checkpoint_wanted};
+  TRY(bytes, rpc.ask(to, rpc::Verb::progress, wire::encode(request), deadline));
   return wire::decode<ReplicaProgress>(bytes);
 }
 

@@ -12,8 +12,10 @@ namespace perdure::cluster {
 
 struct ProgressRequest {
   PartitionId partition;
+  Lsn checkpoint_wanted;  // A replica that has applied this LSN soon checkpoints it.
   static constexpr auto fields =
-      wire::list(wire::field(1, "partition", &ProgressRequest::partition));
+      wire::list(wire::field(1, "partition", &ProgressRequest::partition),
+                 wire::field(2, "checkpoint_wanted", &ProgressRequest::checkpoint_wanted));
 };
 
 // How far a replica is.
@@ -21,14 +23,17 @@ struct ReplicaProgress {
   Lsn applied;
   Lsn laid_down;  // durably, in its tables
   bool leads = false;
-  Lsn trimmed;  // of its log, when it leads
+  Lsn trimmed;    // of its log, when it leads
+  Lsn inherited;  // when it leads: the last LSN that earlier leaders wrote
   static constexpr auto fields =
       wire::list(wire::field(1, "applied", &ReplicaProgress::applied),
                  wire::field(2, "laid_down", &ReplicaProgress::laid_down),
                  wire::field(3, "leads", &ReplicaProgress::leads),
-                 wire::field(4, "trimmed", &ReplicaProgress::trimmed));
+                 wire::field(4, "trimmed", &ReplicaProgress::trimmed),
+                 wire::field(5, "inherited", &ReplicaProgress::inherited));
 };
 // Parks.  Errors: not_found (there is none), those of Rpc::ask.
-Result<ReplicaProgress> ask_progress(rpc::Rpc&, io::ShardAddress, PartitionId, Instant deadline);
+Result<ReplicaProgress> ask_progress(rpc::Rpc&, io::ShardAddress, PartitionId, Instant deadline,
+                                     Lsn checkpoint_wanted = {});
 
 }  // namespace perdure::cluster

@@ -23,12 +23,27 @@ bool removes_live_replica(const PlanLine& before, const PlanLine& after,
   });
 }
 
-bool may_remove_replicas(const ReplicaProgress& leader,
-                         const std::vector<std::optional<ReplicaProgress>>& staying) {
-  CHECK(!staying.empty());
+Lsn checkpoint_needed(const ReplicaProgress& leader, const Reports& staying,
+                      const Reports& leaving) {
+  // A leader does not know how far its predecessors trimmed. They trimmed only records that they
+  // had, and that a replica has checkpointed.
+  Lsn highest_checkpoint;
+  for (const Reports* const reports : {&staying, &leaving}) {
+    for (const std::optional<ReplicaProgress>& replica : *reports) {
+      highest_checkpoint =
+          std::max(highest_checkpoint, replica ? replica->laid_down : leader.inherited);
+    }
+  }
+  const Lsn by_predecessors = std::min(leader.inherited, highest_checkpoint);
   // Once the leader has a checkpoint, the others need one even if nothing is trimmed yet: a trim
   // may be under way that did not wait for empty replicas.
-  const Lsn least = std::max(leader.trimmed, std::min(leader.laid_down, Lsn(1)));
+  return std::max({leader.trimmed, by_predecessors, std::min(leader.laid_down, Lsn(1))});
+}
+
+bool may_remove_replicas(const ReplicaProgress& leader, const Reports& staying,
+                         const Reports& leaving) {
+  CHECK(!staying.empty());
+  const Lsn least = checkpoint_needed(leader, staying, leaving);
   CHECK(least >= leader.trimmed);
   const auto have_it = std::ranges::count_if(
       staying, [least](const auto& replica) { return replica && replica->laid_down >= least; });

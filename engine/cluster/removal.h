@@ -24,10 +24,15 @@ namespace perdure::cluster {
 // nodes have none, so a change that drops only those needs no further check.
 bool removes_live_replica(const PlanLine& before, const PlanLine& after, const membership::Nodes&);
 
-// `staying` has one entry for each replica that stays, the leader included; it is absent for a
-// replica that did not answer.
-bool may_remove_replicas(const ReplicaProgress& leader,
-                         const std::vector<std::optional<ReplicaProgress>>& staying);
+// One entry for each of some replicas; it is absent for a replica that did not answer.
+using Reports = std::vector<std::optional<ReplicaProgress>>;
+
+// The LSN up to which the log may have been trimmed, which the replicas that stay must therefore
+// have checkpointed. `staying` includes the leader.
+Lsn checkpoint_needed(const ReplicaProgress& leader, const Reports& staying,
+                      const Reports& leaving);
+bool may_remove_replicas(const ReplicaProgress& leader, const Reports& staying,
+                         const Reports& leaving = {});
 
 // Whether a drained node has nothing left to do: no replica, and no log is written to it.  What
 // it has of logs that are sealed, others are given copies of, if another node is left that has it.

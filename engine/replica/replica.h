@@ -80,6 +80,7 @@ class Replica {
   // What the tables here no longer need, as far as another node's do neither.  Parks.
   // Nothing happens while it does not lead.
   Result<void> trim(Lsn last);
+  void checkpoint_soon() const;
   void check_invariants() const;
 
  private:

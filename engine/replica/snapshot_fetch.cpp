@@ -150,11 +150,15 @@ void serve_replicas(rpc::Rpc& rpc, io::World& world, Replicas& replicas, std::si
     TRY(question, wire::decode<cluster::ProgressRequest>(bytes));
     TRY(replica, find(question.partition));
     const processor::Partition& partition = *replica->partition();
+    const Lsn wanted = question.checkpoint_wanted;
+    if (partition.laid_down() < wanted && wanted <= partition.applied()) replica->checkpoint_soon();
     const auto log = replica->log();
-    return wire::encode(cluster::ReplicaProgress{.applied = partition.applied(),
-                                                 .laid_down = partition.laid_down(),
-                                                 .leads = partition.leads(),
-                                                 .trimmed = log ? log->trim_point() : Lsn()});
+    return wire::encode(cluster::ReplicaProgress{
+        .applied = partition.applied(),
+        .laid_down = partition.laid_down(),
+        .leads = partition.leads(),
+        .trimmed = log ? log->trim_point() : Lsn(),
+        .inherited = log ? log->chain().loglets.back().base.prev() : Lsn()});
   });
 }
 

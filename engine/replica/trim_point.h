@@ -27,7 +27,7 @@ struct TrimFacts {
   Lsn unneeded;  // by the leader's own snapshots
   std::uint32_t copies = 1;
   bool log_is_full = false;
-  std::vector<Lsn> checkpoints;      // of the other replicas that answered
+  std::vector<Lsn> checkpoints;      // of the other replicas; 0 for one that did not answer
   std::optional<Lsn> archived = {};  // absent: the log is not kept for an archive
   Lsn in_bucket = {};                // the newest verified snapshot there
 };

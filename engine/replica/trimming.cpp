@@ -48,7 +48,14 @@ std::vector<Lsn> Replica::checkpoints_of_others() {
                                              needs_.world.clock.steady() + progress_patience);
     if (there) checkpoints.push_back(there->laid_down);
   }
+  checkpoints.resize(others.size());  // A replica that did not answer may be one that stays.
   return checkpoints;
+}
+
+void Replica::checkpoint_soon() const {
+  needs_.world.trace.event(io::Level::debug, "node.checkpoint.requested",
+                           {{"partition", id_.raw()}});
+  needs_.checkpointer.ask(id_);
 }
 
 Lsn Replica::kept_by_who_leaves() const {

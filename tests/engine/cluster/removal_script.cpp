@@ -1,7 +1,8 @@
 // Drives the decisions of removal.h from text.
 //
 //   node n=2 active|draining|gone
-//   progress n=1 [checkpoint=7] [trimmed=5]      what a replica answers; others do not answer
+//   progress n=1 [checkpoint=7] [trimmed=5] [inherited=8]
+//                                                what a replica answers; others do not answer
 //   replicas before=1,2,3 after=1,2 leader=1     whether that change of placement may be made
 //   place [replicas=1,2]                         the placement of the only partition
 //   loglet nodes=1,2 copies=2                    appends a loglet to its chain
@@ -9,6 +10,7 @@
 //   remove n=2                                   whether that node may be removed
 #include "engine/cluster/removal.h"
 
+#include <algorithm>
 #include <map>
 #include <string>
 
@@ -49,13 +51,18 @@ class Driver {
     const PlanLine before{.replicas = tests::numbers<NodeId>(c, "before")};
     const PlanLine after{.replicas = tests::numbers<NodeId>(c, "after")};
     if (!removes_live_replica(before, after, nodes_)) return "removes no data\n";
-    std::vector<std::optional<ReplicaProgress>> staying;
-    for (const NodeId node : after.replicas) {
-      const auto found = progress_.find(node);
-      staying.push_back(found == progress_.end() ? std::nullopt : std::optional(found->second));
+    Reports staying, leaving;
+    for (const NodeId node : after.replicas) staying.push_back(report_of(node));
+    for (const NodeId node : before.replicas) {
+      if (std::ranges::count(after.replicas, node) == 0) leaving.push_back(report_of(node));
     }
     return tests::yes_or_no(
-        may_remove_replicas(progress_.at(NodeId(tests::number(c, "leader"))), staying));
+        may_remove_replicas(progress_.at(NodeId(tests::number(c, "leader"))), staying, leaving));
+  }
+
+  std::optional<ReplicaProgress> report_of(NodeId node) const {
+    const auto found = progress_.find(node);
+    return found == progress_.end() ? std::nullopt : std::optional(found->second);
   }
 
   membership::Nodes nodes_;

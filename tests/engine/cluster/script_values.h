@@ -35,12 +35,13 @@ inline perdure::log::Loglet loglet_of(const Command& command) {
   return loglet;
 }
 
-// [applied=9] [checkpoint=7] [trimmed=5] [leads]
+// [applied=9] [checkpoint=7] [trimmed=5] [inherited=8] [leads]
 inline perdure::cluster::ReplicaProgress progress_of(const Command& command) {
   return {.applied = perdure::Lsn(number(command, "applied")),
           .laid_down = perdure::Lsn(number(command, "checkpoint")),
           .leads = has_word(command, "leads"),
-          .trimmed = perdure::Lsn(number(command, "trimmed"))};
+          .trimmed = perdure::Lsn(number(command, "trimmed")),
+          .inherited = perdure::Lsn(number(command, "inherited"))};
 }
 
 }  // namespace tests
