@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
+#include <map>
 #include <memory>
 #include <optional>
 
@@ -329,11 +331,27 @@ class BackupRun {
     if (!experiment_->heal(backup_heal, [this] { return flow_->finished(); })) return;
     const std::uint64_t restored =
         rooms_on(*restored_->hosts().front()).front()->layout.fingerprint;
-    const auto garbage = [&] {
-      const std::string key = bucket_.leftover(restored);
-      return key.empty() && original_survives_ ? bucket_.leftover(bucket_.original()) : key;
+    check_garbage(restored);
+  }
+
+  // A cluster that keeps writing makes new garbage between any two cleanups, so its bucket may
+  // never be clean. Each object must then go within a few cleanups.
+  void check_garbage(std::uint64_t restored) {
+    std::map<std::string, Nanos> garbage_since;
+    const auto oldest_garbage = [&] {
+      std::vector<std::string> keys = bucket_.garbage(restored);
+      if (original_survives_) {
+        std::ranges::move(bucket_.garbage(bucket_.original()), std::back_inserter(keys));
+      }
+      for (const std::string& key : keys) garbage_since.try_emplace(key, universe_.loop.now());
+      const auto since = [&](const std::string& key) { return garbage_since.at(key); };
+      return keys.empty() ? std::string() : std::ranges::min(keys, {}, since);
     };
-    if (const std::string key = remains(garbage); !key.empty()) {
+    const std::string key = remains(oldest_garbage);
+    if (key.empty()) return;
+    const Duration age_max =
+        std::min(3 * options_.backup.cleanup_every + seconds(5), backup_heal / 2);
+    if (universe_.loop.now() - garbage_since.at(key) > nanos(age_max)) {
       fail("backup-garbage", key + " is still in the bucket, although no restore point needs it");
     }
   }

@@ -157,6 +157,12 @@ void BucketChecker::damage_newest_snapshots() {
 }
 
 std::string BucketChecker::leftover(std::uint64_t cluster) const {
+  const std::vector<std::string> all = garbage(cluster);
+  return all.empty() ? std::string() : all.front();
+}
+
+std::vector<std::string> BucketChecker::garbage(std::uint64_t cluster) const {
+  std::vector<std::string> found;
   const backup::Catalog& catalog = catalogs_.at(cluster);
   const backup::Keys keys(cluster);
   const std::vector<backup::Point> points = backup::points_of(catalog);
@@ -168,7 +174,7 @@ std::string BucketChecker::leftover(std::uint64_t cluster) const {
       const bool is_needed = std::ranges::any_of(points, [&](const backup::Point& point) {
         return segment.last > point.from[p] && segment.first <= point.cut[p];
       });
-      if (!is_needed) return key;
+      if (!is_needed) found.push_back(key);
     }
     std::set<std::string> needed;
     for (const backup::SnapshotRef& snapshot : catalog.snapshots[p].kept) {
@@ -178,10 +184,10 @@ std::string BucketChecker::leftover(std::uint64_t cluster) const {
     const auto newest = catalog.newest_snapshot(partition);
     for (const std::string& key : universe_.bucket().list(snapshots, without_lag)) {
       const std::uint64_t sequence = *backup::parse_sequence(key.substr(snapshots.size()));
-      if (newest && sequence <= newest->sequence && !needed.contains(key)) return key;
+      if (newest && sequence <= newest->sequence && !needed.contains(key)) found.push_back(key);
     }
   }
-  return {};
+  return found;
 }
 
 }  // namespace perdure::sim

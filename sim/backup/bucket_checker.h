@@ -30,8 +30,9 @@ class BucketChecker {
 
   // Damages the newest snapshot of each partition that the original's latest point can do without.
   void damage_newest_snapshots();
-  // An object of that cluster that should have been deleted; empty if there is none.
-  std::string leftover(std::uint64_t cluster) const;
+  // The objects of that cluster that no restore point needs.
+  std::vector<std::string> garbage(std::uint64_t cluster) const;
+  std::string leftover(std::uint64_t cluster) const;  // the first of them; empty if there is none
 
  private:
   void changed(std::string_view key, const std::string* bytes);
