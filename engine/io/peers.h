@@ -115,6 +115,9 @@ class Peers {
 
   // A hint to open the link to a shard of another node now, as the first send() would. Never parks.
   virtual void open_link(ShardAddress /*to*/) {}
+  // A hint that the node is reachable again. Its links that pause, or whose dial has not connected,
+  // dial at once and keep their waiting frames. Never parks.
+  virtual void redial(NodeId) {}
 
   static constexpr std::size_t frame_bytes_max = 64 << 20;
 };

@@ -153,7 +153,11 @@ void Rpc::set_silent(std::set<NodeId> nodes) {
   std::ranges::set_symmetric_difference(silent_, nodes, std::back_inserter(changed));
   silent_ = std::move(nodes);
   for (const NodeId node : changed) {
-    if (is_silent(node)) time_out_requests_to(node);
+    if (is_silent(node)) {
+      time_out_requests_to(node);
+    } else {
+      world_.peers.redial(node);  // A dial from during the outage would hang until its timeout.
+    }
     for (const auto& [id, watch] : silence_watches_) watch(node, is_silent(node));
   }
 }

@@ -68,6 +68,16 @@ void Links::set_address(NodeId node, std::string address) {
   }
 }
 
+void Links::redial(NodeId node) {
+  for (auto& [peer, link] : links_) {
+    const bool is_connected =
+        link.state == State::up || (link.state == State::opening && link.greeted);
+    if (peer.node != node || is_connected) continue;
+    link.failures = 0;
+    start_connecting(peer, link, State::opening);
+  }
+}
+
 void Links::open(io::ShardAddress to) {
   if (!identity_ || !addresses_.contains(to.node) || closed_) return;
   const auto [link, is_new] = links_.try_emplace(to);

@@ -66,6 +66,7 @@ class Links : public std::enable_shared_from_this<Links> {
   void set_address(NodeId node, std::string address);
   // Does nothing if the link exists, or if the node's address is unknown.
   void open(io::ShardAddress to);
+  void redial(NodeId node);
   Result<void> send(io::ShardAddress to, std::string frame);
   // Ends everything, without a word to the engine.  Never parks.
   void close();

@@ -54,6 +54,7 @@ class ShardPeers : public io::Peers {
   void identify(io::Identity identity) override;
   void set_address(NodeId node, std::string address) override;
   void open_link(io::ShardAddress to) override { links_->open(to); }
+  void redial(NodeId node) override { links_->redial(node); }
   Result<std::unique_ptr<io::HttpServer>> listen(std::string_view address, io::HttpLimits limits,
                                                  io::Http::Serve serve) override;
   Result<std::unique_ptr<io::HttpCall>> call(std::string_view address, io::Request request,

@@ -71,8 +71,6 @@ class FailoverRun {
 
   bool run_round(std::uint64_t round) {
     Dice dice = cluster_.universe().dice("failover.round", round);
-    // Attempts to connect to the previous victim, begun while it was away, must have timed out.
-    if (round > 0 && !cluster_.run_for(outage)) return false;
     if (!cluster_.wait_until("liveness.at-rest", [this] { return cluster_.is_healthy(); })) {
       return false;
     }

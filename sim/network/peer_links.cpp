@@ -102,6 +102,7 @@ Host* PeerLinks::host_of(Shard& from, NodeId node) {
 void PeerLinks::open(End& end, io::ShardAddress peer) {
   const WireId wire = next_++;
   end.state = State::opening;
+  end.connected = false;
   end.wire = wire;
   end.connection = next_++;
   Shard* const shard = alive(end.at);
@@ -128,9 +129,10 @@ void PeerLinks::open(End& end, io::ShardAddress peer) {
 }
 
 void PeerLinks::knocked(WireId wire, Place from, Host& to, host::Introduction introduction) {
-  const End* const dialer = alive(from) ? find(from, introduction.wanted) : nullptr;
+  End* const dialer = alive(from) ? find(from, introduction.wanted) : nullptr;
   const bool given_up = !dialer || dialer->state != State::opening || dialer->wire != wire;
   if (given_up || !to.powered()) return;
+  dialer->connected = true;
   if (!to.up()) return answer_no(wire, from, to, introduction.wanted, "connection refused");
   // Whatever shard it wants, that one or the first says what it thinks of it.
   const std::uint32_t shard =
@@ -273,6 +275,18 @@ void PeerLinks::try_again(Shard& at, NodeId node) {
     end.failures = 0;
     open(end, name.peer);
   }
+}
+
+void PeerLinks::redial(Shard& at, NodeId node) {
+  for (auto& [name, end] : ends_) {
+    const bool ours = name.host == at.host().number() && name.shard == at.index();
+    const bool hangs = end.state == State::opening && !end.connected;
+    if (!ours || name.peer.node != node || !hangs) continue;
+    universe().recorder.count("peers.redials", 1);
+    end.failures = 0;
+    open(end, name.peer);
+  }
+  try_again(at, node);
 }
 
 // --- up ------------------------------------------------------------------------------------

@@ -48,6 +48,7 @@ class PeerLinks {
   Result<void> send(Shard& from, io::ShardAddress to, std::string frame);
   void forget(Shard& at, NodeId node);
   void try_again(Shard& at, NodeId node);
+  void redial(Shard& at, NodeId node);
 
   // --- for the network ---
   void break_between(const Host& a, const Host& b, std::string_view why);
@@ -81,6 +82,7 @@ class PeerLinks {
     std::size_t waiting_bytes = 0;
     std::uint32_t failures = 0;  // in a row
     std::uint64_t pause = 0;     // names the pause it is in
+    bool connected = false;      // while opening: the dial has reached a machine with power
   };
   struct Wire {
     Place ends[2];  // who dialed, who accepted

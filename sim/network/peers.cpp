@@ -46,6 +46,10 @@ void SimPeers::set_address(NodeId node, std::string address) {
   shard_.universe().network().peer_links().try_again(shard_, node);
 }
 
+void SimPeers::redial(NodeId node) {
+  if (!shard_.dead()) shard_.universe().network().peer_links().redial(shard_, node);
+}
+
 const std::string* SimPeers::address_of(NodeId node) const {
   const auto found = addresses_.find(node);
   return found == addresses_.end() ? nullptr : &found->second;

@@ -305,6 +305,28 @@ TEST_P(PeersTwins, WhileNobodyIsThereSendersAreToldAtOnce) {
   });
 }
 
+TEST_P(PeersTwins, ARedialEndsThePauseAndLeavesALinkThatIsUp) {
+  run([&] {
+    one.listen_to(peers(1));
+    two.listen_to(peers(2));  // Without an identity it refuses every dial.
+    peers(1).identify(identity(1));
+    peers(1).set_address(NodeId(2), nodes_->address(2));
+    ASSERT_TRUE(eventually([&] { return !peers(1).send(node_2, "refused"); }));
+
+    peers(2).identify(identity(2));
+    peers(1).redial(NodeId(2));
+    EXPECT_TRUE(peers(1).send(node_2, "first"));
+    peers(1).redial(NodeId(2));  // The dial has not connected, and the frame waits for the next.
+    ASSERT_TRUE(eventually([&] { return two.count("frame first") == 1; }));
+
+    peers(1).redial(NodeId(2));
+    EXPECT_TRUE(peers(1).send(node_2, "second"));
+    ASSERT_TRUE(eventually([&] { return two.count("frame second") == 1; }));
+    EXPECT_EQ(one.count("up"), 1U);
+    EXPECT_EQ(one.count("down"), 0U);
+  });
+}
+
 TEST_P(PeersTwins, AQueueIsBounded) {
   run([&] {
     meet();
