@@ -1,7 +1,5 @@
 # What keeps the build short: batches of files, precompiled headers, and less optimisation for code
 # that is not hot. docs/testing/build.md has the figures.
-#
-# A debug build uses neither batches nor precompiled headers, and so finds a missing include.
 
 # The optimisation of each class of code in a release build. Sanitizer builds have -Og throughout.
 # The linker keeps one copy of an inline function, also for hot callers, so cold code is not
@@ -29,9 +27,7 @@ set(USES_PRECOMPILED_HEADERS FALSE)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   # Each garbage collection in the compiler walks the whole precompiled header. With this, a file needs about 1 GB.
   add_compile_options(--param=ggc-min-heapsize=1048576)
-  if(NOT CMAKE_BUILD_TYPE STREQUAL Debug)
-    set(USES_PRECOMPILED_HEADERS TRUE)
-  endif()
+  set(USES_PRECOMPILED_HEADERS ${PERDURE_BATCHES})
 endif()
 
 # Compiles PRECOMPILED_<set> with the definitions of these libraries, which its users must link too.
@@ -80,7 +76,7 @@ endfunction()
 # share the instances of templates. A name that is local to a file must therefore be unique in its
 # folder, unless COMPILED_ALONE lists the file or the folder.
 function(compile_together target sources)
-  if(CMAKE_BUILD_TYPE STREQUAL Debug)
+  if(NOT PERDURE_BATCHES)
     return()
   endif()
   set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)

@@ -28,9 +28,9 @@ Flags = tuple[str, ...]
 def _configure(root: Path) -> dict[Path, Flags]:
     """Return clang's flags for every source file, and generate the headers that the build generates."""
     build = root / "build/lint/cmake"
-    # A debug build compiles each file by itself, so its compilation database lists them all.
+    # Without batches, the compilation database lists every file.
     output_of(root, "cmake", "-S", root, "-B", build, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug",
-              "-DCMAKE_CXX_COMPILER=clang++-22", "-DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON",
+              "-DCMAKE_CXX_COMPILER=clang++-22", "-DPERDURE_BATCHES=OFF",
               "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON")
     outputs = output_of(root, "ninja", "-C", build, "-t", "targets", "rule", "CUSTOM_COMMAND").splitlines()
     if headers := [output for output in outputs if output.endswith(".h")]:
