@@ -1,8 +1,10 @@
+#include <fcntl.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <cstdint>
+#include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <map>
 #include <mutex>
@@ -90,20 +92,39 @@ Result<void> read_zones(std::istream& index, Database& database) {
   return {};
 }
 
-// Abseil reads zones only from files, so the bytes go into a file in memory. It also remembers the
-// result for each path for ever, so `serial` gives each load another spelling of its path.
-Result<absl::TimeZone> parse_zone(std::string_view bytes, std::uint64_t serial) {
-  const int file = ::memfd_create("time-zone", MFD_CLOEXEC);
-  if (file < 0) return fail(Code::failed, std::generic_category().message(errno));
-  std::string path = "/proc/self/fd";
-  for (; serial > 0; serial /= 2) path += serial % 2 == 1 ? "/." : "/";
-  path += "/" + std::to_string(file);
+// Writes the bytes to `file`, which `path` names, and closes it.
+std::optional<absl::TimeZone> load_through(int file, const std::string& path,
+                                           std::string_view bytes) {
+  if (file < 0) return std::nullopt;
   absl::TimeZone rules;
   const bool is_loaded = std::cmp_equal(::write(file, bytes.data(), bytes.size()), bytes.size()) &&
                          absl::LoadTimeZone(path, &rules);
   ::close(file);
-  if (!is_loaded) return fail(Code::failed, "they are damaged, or /proc is not mounted");
-  return rules;
+  return is_loaded ? std::optional(rules) : std::nullopt;
+}
+
+// Abseil reads zones only from files, so the bytes go into a file in memory, or into a temporary
+// file if /proc is not mounted. Abseil also remembers the result for each path for ever, so
+// `serial` gives each load another path.
+Result<absl::TimeZone> parse_zone(std::string_view bytes, std::uint64_t serial) {
+  std::string path = "/proc/self/fd";
+  for (std::uint64_t bits = serial; bits > 0; bits /= 2) path += bits % 2 == 1 ? "/." : "/";
+  int file = ::memfd_create("time-zone", MFD_CLOEXEC);
+  if (const auto rules = load_through(file, path + "/" + std::to_string(file), bytes))
+    return *rules;
+
+  std::error_code ignored;
+  for (const std::filesystem::path& directory :
+       {std::filesystem::temp_directory_path(ignored), std::filesystem::current_path(ignored)}) {
+    if (!directory.is_absolute()) continue;  // Abseil would look for it under TZDIR.
+    path = directory / ("perdure-zone-" + std::to_string(serial) + "-XXXXXX");
+    file = ::mkostemp(path.data(), O_CLOEXEC);
+    const auto rules = load_through(file, path, bytes);
+    if (file >= 0) ::unlink(path.c_str());
+    if (rules) return *rules;
+  }
+  return fail(Code::failed,
+              "they are damaged, or /proc is not mounted and no temporary file can be written");
 }
 
 }  // namespace

@@ -1,6 +1,9 @@
 #include "engine/schedule/zone_database.h"
 
 #include <gtest/gtest.h>
+#include <sched.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <cstdlib>
 #include <filesystem>
@@ -48,6 +51,25 @@ TEST(ZoneDatabase, EveryEmbeddedZoneLoadsWithItsOwnRules) {
   }
   EXPECT_EQ(offset_in_january("asia/kathmandu"), 5h + 45min);
   EXPECT_EQ(offset_in_january("America/St_Johns"), -3h - 30min);
+}
+
+// The child process gets a root directory that has nothing in it.
+TEST(ZoneDatabase, ZonesLoadWithoutProc) {
+  const HostZones host;
+  const std::string root = host.directory + "/Europe";
+  constexpr int no_permission = 77;
+  const pid_t child = ::fork();
+  if (child == 0) {
+    if (::geteuid() != 0) ::unshare(CLONE_NEWUSER);
+    if (::chroot(root.c_str()) != 0 || ::chdir("/") != 0) ::_exit(no_permission);
+    const Result<LoadedZone> zone = load_zone("asia/tokyo");
+    ::_exit(zone && zone->rules.At(absl::UnixEpoch()).offset == 9 * 3600 ? 0 : 1);
+  }
+  int status = 0;
+  ASSERT_EQ(::waitpid(child, &status, 0), child);
+  if (WEXITSTATUS(status) == no_permission) GTEST_SKIP() << "this user cannot change the root";
+  EXPECT_EQ(status, 0);
+  EXPECT_TRUE(std::filesystem::is_empty(root));
 }
 
 // One test, because the choice holds for the whole process.
