@@ -1,10 +1,16 @@
 #include "engine/schedule/zone_database.h"
 
 #include <gtest/gtest.h>
-#include <sched.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <array>
+#include <cerrno>
+#include <cstddef>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -53,21 +59,34 @@ TEST(ZoneDatabase, EveryEmbeddedZoneLoadsWithItsOwnRules) {
   EXPECT_EQ(offset_in_january("America/St_Johns"), -3h - 30min);
 }
 
-// The child process gets a root directory that has nothing in it.
+// Leaves this process with `directory` alone. A user who may not change the root loses files in
+// memory instead, which are what the loader needs /proc for.
+void confine_to(const std::string& directory) {
+  CHECK(::chdir(directory.c_str()) == 0);
+  if (::chroot(".") == 0) return;
+  std::array<sock_filter, 4> rules{{
+      BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
+      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_memfd_create, 0, 1),
+      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS),
+      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+  }};
+  const sock_fprog filter{.len = rules.size(), .filter = rules.data()};
+  CHECK(::prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0);
+  CHECK(::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) == 0);
+  CHECK(::setenv("TMPDIR", directory.c_str(), 1) == 0);
+}
+
 TEST(ZoneDatabase, ZonesLoadWithoutProc) {
   const HostZones host;
   const std::string root = host.directory + "/Europe";
-  constexpr int no_permission = 77;
   const pid_t child = ::fork();
   if (child == 0) {
-    if (::geteuid() != 0) ::unshare(CLONE_NEWUSER);
-    if (::chroot(root.c_str()) != 0 || ::chdir("/") != 0) ::_exit(no_permission);
+    confine_to(root);
     const Result<LoadedZone> zone = load_zone("asia/tokyo");
     ::_exit(zone && zone->rules.At(absl::UnixEpoch()).offset == 9 * 3600 ? 0 : 1);
   }
   int status = 0;
   ASSERT_EQ(::waitpid(child, &status, 0), child);
-  if (WEXITSTATUS(status) == no_permission) GTEST_SKIP() << "this user cannot change the root";
   EXPECT_EQ(status, 0);
   EXPECT_TRUE(std::filesystem::is_empty(root));
 }
