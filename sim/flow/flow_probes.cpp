@@ -82,16 +82,17 @@ bool FlowProbes::fill_limit(const wire::Target& target) {
     if (!send(target, "h")) return false;
   }
   // A shard keeps some attempts for other scopes and deployments, and a connection has few streams.
-  const bool may_fill = attempts_max_ >= 2 * *limit + 4 && !universe_.http_over_streams();
-  const std::size_t expected = may_fill ? *limit : 1;
-  wait_until([&] { return gates_.held.size() >= expected; });
+  const auto expected = [&]() -> std::size_t {
+    return attempts_max_() >= 2 * *limit + 4 && !universe_.http_over_streams() ? *limit : 1;
+  };
+  wait_until([&] { return gates_.held.size() >= expected(); });
   if (!client_.sleep(std::chrono::seconds(1))) return false;
   limits_.sample();
   // A request of the operator that timed out may have changed a limit since.
   if (limits_.latest().version != version) return finish();
   const std::size_t held = gates_.held.size();
   if (held == *limit) universe_.recorder.count("check.flow.limit_filled", 1);
-  if (held >= expected && held <= *limit) return finish();
+  if (held >= expected() && held <= *limit) return finish();
   return report(
       held > *limit ? "flow-limit" : "flow-unused",
       fmt::format("{} of {} invocations of {} (scope '{}', limit key '{}') run under a "
@@ -105,7 +106,8 @@ bool FlowProbes::overtake_hog() {
   const bool shares_permits = lowest_limit(open_work(""), version).has_value();
   if (shares_permits || universe_.http_over_streams()) return true;
   gates_.is_holding = true;
-  for (std::size_t sent = 0; sent < attempts_max_ + 4; ++sent) {
+  const std::size_t attempts = attempts_max_();
+  for (std::size_t sent = 0; sent < attempts + 4; ++sent) {
     if (!send(open_work("hog"), "h")) return false;
   }
   if (!client_.sleep(std::chrono::seconds(1)) || !send_as_small_tenants()) return false;
@@ -114,11 +116,11 @@ bool FlowProbes::overtake_hog() {
   limits_.sample();
   if (limits_.latest().version != version) return finish();
   if (!have_started) {
-    return report("flow-fairness",
-                  fmt::format("only {} of {} small tenants started while another had {} of a "
-                              "shard's {} attempts",
-                              small_tenants_started(), small_tenants.size(), gates_.held.size(),
-                              attempts_max_));
+    return report(
+        "flow-fairness",
+        fmt::format("only {} of {} small tenants started while another had {} of a "
+                    "shard's {} attempts",
+                    small_tenants_started(), small_tenants.size(), gates_.held.size(), attempts));
   }
   universe_.recorder.count("check.flow.hog_overtaken", 1);
   return finish();

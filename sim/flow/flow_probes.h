@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "sim/flow/flow_client.h"
@@ -19,14 +20,17 @@ namespace perdure::sim {
 // Each probe returns false if the run is over.
 class FlowProbes {
  public:
-  // `attempts_max` is the number of attempts that one shard runs at once.
+  // `attempts_max` gives the fewest attempts that any shard has run at once since the probes began.
   FlowProbes(Universe& universe, FlowClient& client, LimitHistory& limits, Gates& gates,
-             std::size_t attempts_max)
+             std::function<std::size_t()> attempts_max)
       : universe_(universe),
         client_(client),
         limits_(limits),
         gates_(gates),
-        attempts_max_(attempts_max) {}
+        attempts_max_(std::move(attempts_max)) {}
+  FlowProbes(Universe& universe, FlowClient& client, LimitHistory& limits, Gates& gates,
+             std::size_t attempts_max)
+      : FlowProbes(universe, client, limits, gates, [attempts_max] { return attempts_max; }) {}
 
   // Sends more blocking invocations than the lowest limit of the target allows.
   bool fill_limit(const wire::Target& target);
@@ -49,7 +53,7 @@ class FlowProbes {
   FlowClient& client_;
   LimitHistory& limits_;
   Gates& gates_;
-  const std::size_t attempts_max_;
+  const std::function<std::size_t()> attempts_max_;
   std::vector<GateRequest> open_;
   std::uint64_t sent_ = 0;
 };

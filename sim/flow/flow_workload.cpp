@@ -142,14 +142,17 @@ void FlowWorkload::run_with_resumes(FlowClient& client, const std::function<bool
 
 bool FlowWorkload::run_probes(FlowClient& client) {
   gates_.mischief = {};
-  std::size_t attempts_max = SIZE_MAX;  // the lowest, because a restart may change it
-  for (Host* const node : nodes_) {
-    const auto shards = rooms_on(*node);
-    const std::size_t own = shards.empty() ? 0 : shards.front()->options.concurrent_invocations_max;
-    attempts_max = std::min(attempts_max, own);
-  }
-  // Other workloads may keep attempts for longer than a probe lasts.
-  if (!is_alone_) attempts_max /= 2;
+  // A node that is down runs no attempts, but it may return during a probe with another setting.
+  std::size_t fewest = SIZE_MAX;
+  const auto attempts_max = [&] {
+    for (Host* const node : nodes_) {
+      for (const node::Shard::Rooms* const shard : rooms_on(*node)) {
+        fewest = std::min<std::size_t>(fewest, shard->options.concurrent_invocations_max);
+      }
+    }
+    // Other workloads may keep attempts for longer than a probe lasts.
+    return is_alone_ ? fewest : fewest / 2;
+  };
   FlowProbes probes(experiment_.universe(), client, limits_, gates_, attempts_max);
   for (int round = 0; round < (is_alone_ ? 4 : 2); ++round) {
     if (!probes.fill_limit(draw_target(client))) return false;

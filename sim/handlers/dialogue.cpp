@@ -186,10 +186,12 @@ Result<void> Dialogue::live_step() {
         Duration(static_cast<Duration::rep>(world_.random.below("handler.slow", most)));
     if (!world_.fibers.sleep_until(world_.fibers.now() + pause)) return over("cancelled");
   }
-  // A reset loses what the connection has not sent yet, so a long run of commands would hardly ever
-  // get through.
-  constexpr std::uint32_t exposed_commands = 24;
-  if (chance(mischief_.vanish) && commands_ < start_.known_entries + exposed_commands) {
+  // A reset loses what the connection has not sent yet. At the full rate a long run of commands
+  // would hardly ever get through, so late resets are rarer.
+  constexpr std::uint32_t early_commands = 24;
+  constexpr double share_of_late_resets = 1.0 / 8;
+  const bool is_early = commands_ < start_.known_entries + early_commands;
+  if (chance(mischief_.vanish) && (is_early || chance(share_of_late_resets))) {
     if (chance(0.5)) TRY_VOID(flush());
     exchange_.reset();
     return over("vanished");
