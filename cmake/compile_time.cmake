@@ -2,11 +2,12 @@
 # that is not hot. docs/testing/build.md has the figures.
 
 # The optimisation of each class of code in a release build. Sanitizer builds have -Og throughout.
-# The linker keeps one copy of an inline function, also for hot callers, so cold code is not
-# compiled below -O1. Below -O2, g++ 12 reports uninitialised values and overruns in the standard
+# The linker keeps one copy of an inline function, also for hot callers, so the server's cold code
+# is not compiled below -O1. Below -O2, g++ 12 reports uninitialised values and overruns in the standard
 # library's std::optional, std::string and <regex> that are not there.
 set(OPTIONS_hot "")
 set(OPTIONS_cold "$<$<CONFIG:Release>:-O1;-Wno-maybe-uninitialized;-Wno-array-bounds>")
+set(OPTIONS_cold_simulator "$<$<CONFIG:Release>:-Og>")
 set(OPTIONS_test "$<$<NOT:$<CONFIG:Debug>>:-Og;-Wno-maybe-uninitialized>")
 
 set(BATCH_FILES_MAX 20)
@@ -61,6 +62,7 @@ function(compile_as class target)
     set(headers ${ARGN})
   elseif(target MATCHES "^sim")
     set(headers sim)
+    target_compile_options(${target} PRIVATE ${OPTIONS_${class}_simulator})
   elseif(class STREQUAL cold OR target STREQUAL sdk)
     set(headers json)
   else()
