@@ -1,10 +1,15 @@
-// Adapts a file system to two weaknesses of RocksDB 7.8.
+// Adapts a file system to three weaknesses of RocksDB 7.8.
 //
 // - CreateColumnFamily opens the database's directory after it has recorded the new family. If that
 //   fails, the family exists without a handle and can be neither used nor created again. So the
 //   directory is opened once, with the database, which also saves a descriptor for each family.
 // - RocksDB copies a file that it cannot link only if the error is NotSupported, but FAT, SMB and
 //   many FUSE file systems report EPERM or ENOSYS. Those errors become NotSupported.
+// - A compaction whose output is empty aborts the process if it cannot write that file. So the
+// error
+//   of a small output is reported only when the compaction opens it, which it does to verify every
+//   output before it installs any. An empty output is deleted instead, and its error does not
+//   matter.
 #pragma once
 
 #include <memory>

@@ -141,5 +141,34 @@ TEST(RocksOnSimulatedDisk, TheHeapHasNoSayInWhatIsCached) {
   EXPECT_EQ(cost_of("short"), cost_of(std::string(1000, 'x')));
 }
 
+// An export compacts deleted ranges. If they cover every row, the compaction's output is empty.
+TEST(RocksOnSimulatedDisk, AFailedCompactionOutputNeitherAbortsNorLosesRows) {
+  for (const bool is_full : {false, true}) {
+    for (const bool keeps_a_row : {false, true}) {
+      Universe universe({.seed = 1, .rocks = true});
+      Host& host = universe.add_host({.name = "n1"});
+      std::uint32_t finished = 0;
+      host.start(on_shard_0([&](io::World& world) {
+        const auto family = world.tables.open("partition-1").value();
+        if (host.incarnation() == 1) {
+          ASSERT_TRUE(ingest(*family, {{"a", "1"}, {"b", "2"}}));
+          io::Run deletion;
+          deletion.erase_ranges.push_back({"a", keeps_a_row ? "b" : "c"});
+          ASSERT_TRUE(family->ingest(std::move(deletion)));
+          is_full ? host.disk().full_until(10 * second) : host.disk().fail_next_syncs(1);
+          EXPECT_EQ(family->export_to("export").has_value(), !keeps_a_row && !is_full);
+        }
+        EXPECT_EQ(family->get("a").value(), std::nullopt);
+        EXPECT_EQ(family->get("b").value().has_value(), keeps_a_row);
+        ++finished;
+      }));
+      EXPECT_TRUE(universe.run_until(60 * second, [&] { return finished == 1; }));
+      host.crash(Death::power_loss);
+      host.restart_after(20 * second);
+      EXPECT_TRUE(universe.run_until(120 * second, [&] { return finished == 2; }));
+    }
+  }
+}
+
 }  // namespace
 }  // namespace perdure::sim
