@@ -23,7 +23,11 @@ void Wal::want_whole_segments() const {
 }
 
 std::uint32_t Wal::next_capacity() const {
-  return wants_whole_segments() ? options_.segment_bytes : options_.first_segment_bytes;
+  if (!wants_whole_segments()) return options_.first_segment_bytes;
+  // Each segment begins with a list of all loglets, which must leave space for the largest record.
+  std::uint32_t capacity = options_.segment_bytes;
+  while (opening_bytes() > capacity / 4) capacity *= 2;
+  return capacity;
 }
 
 bool Wal::next_is_ready() const {

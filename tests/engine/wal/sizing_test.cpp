@@ -61,6 +61,20 @@ TEST_F(WalSizing, AnEmptyStreamHoldsTwoSmallSegments) {
   EXPECT_EQ(node_.disk.bytes_written(), 2 * segment_head_bytes);
 }
 
+TEST(WalSizingByLoglets, ASegmentGrowsWhenTheirListWouldFillIt) {
+  constexpr std::uint64_t loglets = 2500;
+  WalNode node(1, {.stream_id = 7, .segment_bytes = 64 << 10, .first_segment_bytes = 32 << 10});
+  node.start();
+  std::uint64_t written = 0;
+  ASSERT_TRUE(node.run([&] {
+    for (std::uint64_t tries = 0; written < loglets && tries < 2 * loglets; ++tries) {
+      if (node.write(written + 1, 1, "record")) ++written;
+      ASSERT_TRUE(node.loop->fibers.sleep_until(node.loop->in(std::chrono::milliseconds(1))));
+    }
+  }));
+  EXPECT_EQ(written, loglets);
+}
+
 TEST_F(WalSizing, ASlowStreamRecyclesSmallSegments) {
   write(500, 4000, slow_pace, 10);
   EXPECT_GT(node_.trace.events["wal.segment.retired"], 10u);
