@@ -137,6 +137,11 @@ std::optional<Reply> Request::invoke(Invocation& invocation) {
   Result<Admitted> admitted = invocation.fleeting
                                   ? submit_once(invocation.submission, std::move(invocation.record))
                                   : submit(invocation.submission, std::move(invocation.record));
+  if (admitted && admitted->refused_at) {  // The partition's clock is, or was, far ahead of ours.
+    auto record = wire::decode<wire::Record>(invocation.submission.record).value();
+    std::get<wire::Invoke>(record.commands[0].body).submitted_at = {};
+    admitted = submit_once(invocation.submission, std::move(record));
+  }
   if (!admitted && admitted.error().code == Code::cancelled) return std::nullopt;
   if (!admitted && is_overload(admitted.error())) return shed(admitted.error().detail);
   if (!admitted) return unavailable(admitted.error());
@@ -250,8 +255,9 @@ void Request::prepare_submission(Invocation& invocation, wire::Record record) co
   // Its name is enough as long as it is kept; twice, as clocks differ.
   const auto while_we_try =
       std::chrono::ceil<std::chrono::milliseconds>(2 * options_.give_up_after);
-  invocation.fleeting =
-      std::get<wire::Invoke>(record.commands[0].body).retention.completion < while_we_try;
+  wire::Invoke& invoke = std::get<wire::Invoke>(record.commands[0].body);
+  invocation.fleeting = invoke.retention.completion < while_we_try;
+  if (!invocation.fleeting) invoke.submitted_at = needs_.clock.wall();
   invocation.record = std::move(record);
 }
 

@@ -4,11 +4,10 @@
 #include "engine/base/match.h"
 #include "engine/processor/commands.h"
 #include "engine/processor/on_topic.h"
+#include "engine/processor/requests.h"
 
 namespace perdure::processor {
 namespace {
-
-constexpr std::chrono::milliseconds prune_step = std::chrono::minutes(1);
 
 // What this build cannot apply must stop the replica before anything of it is applied.
 Result<void> all_known(Lsn lsn, const wire::Record& record, std::uint32_t features) {
@@ -88,11 +87,7 @@ Verdict fence(const wire::SourceProducer& source, std::uint64_t mark, tables::St
 // of others for a while leaves it there until they have caught up.
 Verdict fence(const wire::RequestProducer& request, WallTime at, tables::PartitionRow& partition,
               tables::Store& store, Changes& changes) {
-  if (at - request_window > partition.requests_pruned + prune_step) {
-    partition.requests_pruned = at - request_window;
-    const tables::KeyRange old = tables::requests_before(partition.requests_pruned);
-    store.erase_range(old.from, old.to);
-  }
+  prune_requests(at, partition, store);
   const WallTime now = std::max(at, partition.requests_pruned + request_window);
   if (request.first_attempt < now - request_window ||
       request.first_attempt > now + request_window) {
@@ -119,7 +114,12 @@ Result<void> apply(Lsn lsn, const wire::Record& record, const Owner& owner, tabl
   TRY(partition, partition_row(owner, store));
   std::uint64_t mark = 0;  // commands of a source up to here are skipped
   changes.verdict = match(
-      record.producer, [](const std::monostate&) { return Verdict::applied; },
+      record.producer,
+      [&](const std::monostate&) {
+        if (!may_be_forgotten(record, partition)) return Verdict::applied;
+        changes.request_time = partition.requests_pruned + request_window;
+        return Verdict::refused;
+      },
       [&](const wire::SelfProducer& self) { return fence(self, partition); },
       [&](const wire::SourceProducer& source) {
         mark = source_mark(source, store);

@@ -9,6 +9,7 @@
 #include "engine/processor/history.h"
 #include "engine/processor/indexing.h"
 #include "engine/processor/payloads.h"
+#include "engine/processor/requests.h"
 #include "engine/processor/state_expiry.h"
 #include "engine/processor/state_version.h"
 #include "engine/tables/payloads.h"
@@ -365,6 +366,7 @@ void Context::finish(Live& live, wire::Outcome outcome, Keep wish) {
   } else {
     drop_journal(live.id, row.journal.chunks);
     drop_payloads(*this, row);
+    remember_request(*this, live.id, row.submitted_at, row.random_seed);
     if (is_workflow_run(row.target)) clear_state(tables::object_of(live.id, row.target));
   }
   if (kept_until <= at) drop_events(*this, live.id, row.journal.events);
@@ -384,6 +386,8 @@ void Context::finish(Live& live, wire::Outcome outcome, Keep wish) {
 void Context::keep(Live& live, wire::Outcome& outcome, WallTime kept_until) {
   tables::InvocationRow& row = live.row;
   tables::EndedRow ended{.kept_until = kept_until, .chunks = row.journal.chunks};
+  ended.submitted_at = std::exchange(row.submitted_at, {});
+  if (ended.submitted_at != WallTime()) ended.random_seed = row.random_seed;
   if (is_workflow_run(row.target)) ended.workflow = row.target;
   if (row.retention.journal.count() > 0) {
     ended.journal_until = later_by(at, row.retention.journal);
@@ -449,6 +453,7 @@ void Context::forget(const wire::InvocationId& id, const tables::EndedRow& row) 
   }
   if (row.workflow) clear_state(tables::object_of(id, *row.workflow));
   store.erase(tables::ended_key(id));
+  if (at < row.kept_until) remember_request(*this, id, row.submitted_at, row.random_seed);
 }
 
 // --- objects ----------------------------------------------------------------------------------

@@ -9,6 +9,7 @@
 #include "engine/processor/gather.h"
 #include "engine/processor/history.h"
 #include "engine/processor/payloads.h"
+#include "engine/processor/requests.h"
 
 namespace perdure::processor {
 namespace {
@@ -77,6 +78,7 @@ void begin(Context& context, const wire::Invoke& invoke) {
   row.traceparent = invoke.traceparent;
   row.trigger = invoke.trigger;
   row.slot_holders = invoke.slot_holders;
+  if (context.uses(wire::release_7)) row.submitted_at = invoke.submitted_at;
   if (context.uses(wire::births)) row.born = context.partition.applied;
   if (context.uses(wire::release_3)) {
     row.restarted_from = invoke.restarted_from;
@@ -104,9 +106,11 @@ void begin(Context& context, const wire::Invoke& invoke) {
 
 void reads(Gather& gather, const wire::Invoke& invoke) {
   gather.begins(invoke.id, invoke.target, invoke.waiter);
+  removed_request_reads(gather, invoke);
 }
 
 void on(Context& context, const wire::Invoke& invoke) {
+  if (is_removed_request(context, invoke)) return;
   if (Live* live = context.live(invoke.id)) return join(context, *live, invoke);
   if (const auto ended = context.ended(invoke.id)) {
     if (context.kept(invoke.id, *ended)) return answer(context, *ended, invoke);

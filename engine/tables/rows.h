@@ -57,6 +57,7 @@ struct PartitionRow {
   std::uint64_t waiting = 0;            // the number of its waiting rows
   bool has_scopes = false;              // It has ever stored an invocation or state in a scope.
   std::uint64_t state_ttls = 0;         // the number of its `state_ttl` rows (state_ttl.h)
+  WallTime last_removed_request = {};   // the latest `submitted_at` that has got a request row
   // 8 was the version of a schema.
   static constexpr auto fields =
       wire::list(wire::field(1, "applied", &PartitionRow::applied),
@@ -80,7 +81,8 @@ struct PartitionRow {
                  wire::field(20, "last_ticket", &PartitionRow::last_ticket),
                  wire::field(30, "has_scopes", &PartitionRow::has_scopes),
                  wire::field(21, "waiting", &PartitionRow::waiting),
-                 wire::field(25, "state_ttls", &PartitionRow::state_ttls));
+                 wire::field(25, "state_ttls", &PartitionRow::state_ttls),
+                 wire::field(31, "last_removed_request", &PartitionRow::last_removed_request));
 };
 
 struct Scheduled {
@@ -187,6 +189,7 @@ struct InvocationRow {
   std::optional<FlowState> flow = {};  // absent: it has never been in a lane
   std::optional<wire::Trigger> trigger = {};
   std::vector<wire::InvocationId> slot_holders = {};  // as in wire::Invoke
+  WallTime submitted_at = {};                         // the same; moves to the EndedRow
   static constexpr auto fields =
       wire::list(wire::one_of("status", &InvocationRow::status, 1, 2, 3, 4),
                  wire::field(5, "target", &InvocationRow::target),
@@ -212,7 +215,8 @@ struct InvocationRow {
                  wire::field(26, "output_payload", &InvocationRow::output_payload),
                  wire::field(27, "flow", &InvocationRow::flow),
                  wire::field(28, "trigger", &InvocationRow::trigger),
-                 wire::field(30, "slot_holders", &InvocationRow::slot_holders));
+                 wire::field(30, "slot_holders", &InvocationRow::slot_holders),
+                 wire::field(31, "submitted_at", &InvocationRow::submitted_at));
 };
 
 // Whether an attempt has stored anything.
@@ -234,6 +238,8 @@ struct EndedRow {
   std::uint64_t index_block = 0;          // that has its entry (index.h); 0: it has none yet
   std::string payloads = {};              // as in JournalRow; empty once the journal is gone
   std::uint64_t output_payload = 0;       // as in InvocationRow
+  WallTime submitted_at = {};             // the same
+  std::uint64_t random_seed = 0;          // the same, if `submitted_at` is set
   static constexpr auto fields = wire::list(
       wire::field(1, "kept_until", &EndedRow::kept_until),
       wire::field(2, "journal_until", &EndedRow::journal_until),
@@ -241,7 +247,9 @@ struct EndedRow {
       wire::field(5, "events", &EndedRow::events),
       wire::field(6, "index_block", &EndedRow::index_block),
       wire::field(7, "payloads", &EndedRow::payloads),
-      wire::field(8, "output_payload", &EndedRow::output_payload));
+      wire::field(8, "output_payload", &EndedRow::output_payload),
+      wire::field(9, "submitted_at", &EndedRow::submitted_at),
+      wire::field(10, "random_seed", &EndedRow::random_seed));
 };
 
 struct CompletedRow {

@@ -66,6 +66,9 @@ struct Invoke {
   std::optional<Trigger> trigger = {};
   // The nearest of those who wait for it, through calls, and had a slot of flow control then.
   std::vector<InvocationId> slot_holders = {};
+  // When the ingress first submitted it, if its record has no request id; otherwise 1970. It is
+  // ignored below `release_7` (engine/processor/requests.h).
+  WallTime submitted_at = {};
   static constexpr auto fields = list(
       field(1, "id", &Invoke::id), field(2, "target", &Invoke::target),
       field(3, "headers", &Invoke::headers), field(4, "input", &Invoke::input),
@@ -76,7 +79,8 @@ struct Invoke {
       field(11, "random_seed", &Invoke::random_seed),
       field(12, "traceparent", &Invoke::traceparent), field(13, "inherited", &Invoke::inherited),
       field(14, "restarted_from", &Invoke::restarted_from), field(15, "trigger", &Invoke::trigger),
-      field(17, "slot_holders", &Invoke::slot_holders));
+      field(17, "slot_holders", &Invoke::slot_holders),
+      field(18, "submitted_at", &Invoke::submitted_at));
 };
 
 // --- steps of a running handler, proposed by the leader's invoker --------------------

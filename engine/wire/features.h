@@ -15,6 +15,7 @@
 //     5   release_5: large payloads in rows of their own
 //     6   release_6: scopes, flow control, schedules, state expiry, traffic splits, Kafka
 //         subscriptions, and serverless deployments
+//     7   release_7: a client's request is remembered if its invocation is removed early
 //
 //     a node starts ──► its entry says what its build knows
 //     all of them know 2 ──► the nodes configuration says: 2 is in use   (membership/nodes.h)
@@ -28,7 +29,7 @@
 
 namespace perdure::wire {
 
-inline constexpr std::uint32_t features_known = 6;  // by this build
+inline constexpr std::uint32_t features_known = 7;  // by this build
 
 // Those that somebody asks for, by name.
 inline constexpr std::uint32_t release_1 = 1;
@@ -39,5 +40,6 @@ inline constexpr std::uint32_t release_3 = 3;
 inline constexpr std::uint32_t release_4 = 4;
 inline constexpr std::uint32_t release_5 = 5;
 inline constexpr std::uint32_t release_6 = 6;
+inline constexpr std::uint32_t release_7 = 7;
 
 }  // namespace perdure::wire

@@ -31,7 +31,7 @@ std::string DeliveryRules::of_verdict(const CommittedRecord& committed) {
   PartitionState& state = partitions_[committed.partition];
   const auto& producer = committed.record.producer;
   const processor::Verdict verdict = committed.changes.verdict;
-  bool counts = true;
+  bool counts = verdict != processor::Verdict::refused;  // The reference model checks refusals.
   if (const auto* leader = std::get_if<wire::SelfProducer>(&producer)) {
     counts = leader->epoch == state.epoch && leader->seq > state.leader_seq;
     if (counts) state.leader_seq = leader->seq;

@@ -79,6 +79,7 @@ class PretendPartitions : public ingress::Partitions {
     if (request && request->first_attempt < not_before) return {.refused_at = not_before};
     const auto* invoke = std::get_if<wire::Invoke>(&last.commands.at(0).body);
     if (!invoke) return {};
+    if (!request && invoke->submitted_at < not_before) return {.refused_at = not_before};
     const auto [at, is_new] = known_.try_emplace(invoke->id);
     if (is_new) at->second = {invoke->random_seed, invoke->due ? std::nullopt : run(*invoke)};
     ingress::Admitted admitted{.fresh = at->second.random_seed == invoke->random_seed};

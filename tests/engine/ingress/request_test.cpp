@@ -103,6 +103,18 @@ TEST(request, what_is_soon_forgotten_has_an_id_of_its_own) {
   EXPECT_TRUE(has_id());
 }
 
+TEST(request, a_call_from_before_the_window_is_submitted_again_with_a_request_id) {
+  Bench bench;
+  bench.post("/G/echo");
+  ASSERT_NE(last_invoke(bench).submitted_at, WallTime());
+  bench.partitions.not_before = last_invoke(bench).submitted_at + seconds(3600);
+  EXPECT_EQ(bench.post("/G/echo").reply.status, 200);
+  EXPECT_TRUE(std::holds_alternative<wire::RequestProducer>(bench.partitions.last.producer));
+  EXPECT_EQ(last_invoke(bench).submitted_at, WallTime());
+  bench.partitions.errors = {Code::failed};  // The first try may have been applied.
+  EXPECT_EQ(bench.post("/G/echo").reply.status, 503);
+}
+
 TEST(request, a_plain_call_is_named_by_a_drawn_key) {
   Bench bench;
   bench.post("/G/echo");

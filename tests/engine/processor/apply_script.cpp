@@ -217,6 +217,8 @@ wire::Invoke Script::invoke(const Command& c) {
       .id = names_.id(c.words[0], &target), .target = target, .input = field_or(c, "input", "")};
   if (has(c, "waiter")) made.waiter = waiter(c.fields.at("waiter"));
   if (has(c, "due")) made.due = time_from(c.fields.at("due"));
+  if (has(c, "submitted")) made.submitted_at = time_from(c.fields.at("submitted"));
+  if (has(c, "seed")) made.random_seed = number(c.fields.at("seed"));
   if (has(c, "inherits")) {  // "A:3": the first entries of what is kept of it
     const std::string& of = c.fields.at("inherits");
     made.inherited =
