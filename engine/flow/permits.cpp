@@ -136,4 +136,14 @@ void Permits::decide(const wire::Schema& schema, WallTime now, std::size_t comma
   }
 }
 
+void Permits::check_against(const tables::AllRows& rows) const {
+  Permits reloaded(rates_, partitions_);
+  for (const auto& [key, value] : tables::rows_of_kind(rows, tables::permit_kind)) {
+    reloaded.put(wire::decode<tables::PermitRow>(value).value());
+  }
+  CHECK(std::ranges::equal(std::views::keys(permits_), std::views::keys(reloaded.permits_)));
+  CHECK(granted_ == reloaded.granted_);
+  CHECK(waiting_ == reloaded.waiting_);
+}
+
 }  // namespace perdure::flow

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "engine/flow/rates.h"
+#include "engine/tables/all_rows.h"
 #include "engine/tables/flow.h"
 #include "engine/wire/schema.h"
 
@@ -44,6 +45,9 @@ class Permits {
   void confirm_schema(std::uint64_t received) { confirmed_ = received; }
 
   std::size_t waiting() const { return waiting_; }
+
+  // For the simulator. Precondition: every decision is applied.
+  void check_against(const tables::AllRows& rows) const;
 
  private:
   using Name = std::pair<std::uint64_t, wire::InvocationId>;  // with its ticket

@@ -368,4 +368,41 @@ bool Scheduler::has_share(const std::string& scope, const Round& round) const {
   return capacity.limit - std::min(used, capacity.limit) > own / slots_per_reserved_attempt + 1;
 }
 
+// --- invariants ---------------------------------------------------------------------------------
+
+void Scheduler::check_against(const tables::AllRows& rows, const wire::Schema& schema) const {
+  Scheduler reloaded(rates_, bounds_);
+  for (const auto& [key, value] : tables::rows_of_kind(rows, tables::slot_kind)) {
+    const wire::InvocationId id = tables::id_in_slot_or_permit(key);
+    CHECK(slots_.contains(id));
+    reloaded.put_slot(id, wire::decode<tables::SlotRow>(value).value());
+  }
+  CHECK(usage_ == reloaded.usage_);
+
+  for (const auto& [key, value] : tables::rows_of_kind(rows, tables::waiting_kind)) {
+    const auto known = lanes_.find(tables::lane_prefix_in(key));
+    CHECK(known != lanes_.end());
+    const LaneState& lane = known->second;
+    const std::uint64_t ticket = tables::ticket_in(key);
+    const bool awaits_refill = lane.has_more && ticket >= lane.next_ticket;
+    CHECK(awaits_refill || std::ranges::count(lane.entries, ticket, &Entry::ticket) == 1);
+  }
+  std::size_t entries = 0;
+  for (const auto& [name, lane] : lanes_) {
+    entries += lane.entries.size();
+    IMPLIES(!lane.entries.empty(), lane.waits_in != nullptr);
+  }
+  CHECK(entries == entries_);
+
+  // No lane stays blocked on a free slot. The next decision unblocks all if the schema is new.
+  if (schema.version != schema_version_) return;
+  for (const auto& [resource, turns] : blocked_) {
+    const std::string counter = resource.substr(resource.find(':') + 1);
+    if (resource != slots_of(counter) || is_opened_.contains(resource)) continue;
+    const wire::LimitRule* limiting = rule_for(schema.flow, counter);
+    CHECK(limiting != nullptr);
+    CHECK(usage(resource) >= limiting->limits.concurrency.value_or(UINT32_MAX));
+  }
+}
+
 }  // namespace perdure::flow

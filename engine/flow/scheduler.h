@@ -27,6 +27,7 @@
 #include "engine/flow/policy.h"
 #include "engine/flow/rates.h"
 #include "engine/flow/turns.h"
+#include "engine/tables/all_rows.h"
 #include "engine/tables/flow.h"
 #include "engine/wire/schema.h"
 
@@ -91,6 +92,9 @@ class Scheduler {
   std::size_t lanes() const { return lanes_.size(); }
   std::size_t slots() const { return slots_.size(); }
   std::vector<std::pair<wire::InvocationId, std::string>> running() const;  // with their scopes
+
+  // For the simulator. Precondition: every decision is applied.
+  void check_against(const tables::AllRows& rows, const wire::Schema& schema) const;
 
  private:
   struct LaneState {

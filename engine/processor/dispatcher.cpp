@@ -180,6 +180,7 @@ Result<bool> Dispatcher::decide() {
   const std::size_t granted = commands.size() - dispatched;
   rates_.flush(now, commands);
   if (commands.empty()) return false;
+  has_unapplied_decision_ = true;
   while (true) {
     // The commands are taken only if this succeeds.
     const Result<Lsn> lsn =
@@ -192,6 +193,7 @@ Result<bool> Dispatcher::decide() {
     TRY_VOID(world.fibers.sleep_until(world.fibers.now() + dispatch_pause));
   }
   scheduler_.applied();
+  has_unapplied_decision_ = false;
   if (dispatched > 0) world.trace.count("flow.dispatched", dispatched);
   if (granted > 0) world.trace.count("flow.permits_granted", granted);
   return true;

@@ -16,6 +16,7 @@
 #include "engine/processor/idle_callers.h"
 #include "engine/processor/needs.h"
 #include "engine/processor/proposer.h"
+#include "engine/tables/all_rows.h"
 #include "engine/tables/rows.h"
 #include "engine/tables/store.h"
 
@@ -44,6 +45,8 @@ class Dispatcher {
   Result<void> run();
   Result<void> watch_schema();  // beside run(), until cancelled
 
+  void check_against(const tables::AllRows& rows) const;  // leader_invariants.cpp
+
  private:
   const wire::Schema& schema() const;
   void mirror(std::string_view key, const std::optional<std::string>& value);
@@ -58,6 +61,7 @@ class Dispatcher {
   const bool may_have_rows_;  // from earlier leaders
   io::Event changed_;
   bool has_news_ = false;
+  bool has_unapplied_decision_ = false;
   bool has_current_schema_ = false;
   std::uint64_t waiting_;  // as in PartitionRow
   std::optional<std::vector<RowChanged>> while_loading_ = std::vector<RowChanged>();

@@ -35,6 +35,7 @@
 #include "engine/processor/state_sweeper.h"
 #include "engine/processor/ticket.h"
 #include "engine/processor/timers.h"
+#include "engine/tables/all_rows.h"
 #include "engine/tables/scan.h"
 
 namespace perdure::processor {
@@ -66,6 +67,8 @@ class Leader {
   Result<InvocationStatus> await_completion(const wire::InvocationId&, Instant deadline);
   // Parks: whoever waits is told to go elsewhere, all fibers end.
   void end(const Error& why);
+
+  void check_against(const tables::AllRows& rows, bool is_settled) const;  // leader_invariants.cpp
 
  private:
   using Waiting = Ticket<InvocationStatus>;

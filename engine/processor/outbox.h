@@ -26,6 +26,7 @@
 #include "engine/processor/bounds.h"
 #include "engine/processor/needs.h"
 #include "engine/processor/proposer.h"
+#include "engine/tables/all_rows.h"
 #include "engine/tables/rows.h"
 #include "engine/tables/store.h"
 
@@ -47,6 +48,8 @@ class Outbox {
   void hold_truncation(Instant until) { truncation_held_until_ = until; }
 
   std::size_t in_window() const { return window_.size(); }
+
+  void check_against(const tables::AllRows& rows, bool is_settled) const;  // leader_invariants.cpp
 
  private:
   struct Message {

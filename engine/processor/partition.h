@@ -50,6 +50,7 @@
 #include "engine/processor/reading.h"
 #include "engine/processor/ticket.h"
 #include "engine/processor/witness.h"
+#include "engine/tables/all_rows.h"
 #include "engine/tables/checkpoint.h"
 #include "engine/tables/store.h"
 
@@ -178,6 +179,8 @@ class Partition final : private log::Observer, private Proposer {
   const Owner& owner() const { return owner_; }
   std::size_t pending() const { return pending_.size(); }
   void check_invariants() const;
+  // For the simulator: checks a leader's memory against `rows`, which are those at applied().
+  void check_leader_against(const tables::AllRows& rows) const;
 
  private:
   friend class Leader;

@@ -21,6 +21,7 @@
 #include "engine/processor/needs.h"
 #include "engine/processor/proposer.h"
 #include "engine/schedule/timetable.h"
+#include "engine/tables/all_rows.h"
 #include "engine/tables/store.h"
 #include "engine/wire/schedule.h"
 
@@ -41,6 +42,8 @@ class Schedules {
 
   Result<void> run();                      // until the fiber is cancelled or the leadership ends
   void changed(const RowChanged& change);  // ignores rows of other kinds
+
+  void check_against(const tables::AllRows& rows, bool is_settled) const;  // leader_invariants.cpp
 
  private:
   struct Entry {

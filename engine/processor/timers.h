@@ -19,6 +19,7 @@
 #include "engine/io/world.h"
 #include "engine/processor/bounds.h"
 #include "engine/processor/proposer.h"
+#include "engine/tables/all_rows.h"
 #include "engine/tables/keys.h"
 #include "engine/tables/store.h"
 
@@ -34,6 +35,8 @@ class Timers {
   Result<void> run();
 
   std::size_t waiting() const { return waiting_.size(); }
+
+  void check_against(const tables::AllRows& rows, bool is_settled) const;  // leader_invariants.cpp
 
  private:
   Result<void> load();

@@ -14,6 +14,7 @@
 #include "sim/check/payload_rules.h"
 #include "sim/check/row_rules.h"
 #include "sim/check/state_expiry_rules.h"
+#include "sim/model/reference/comparison.h"
 #include "sim/world/universe.h"
 
 namespace perdure::sim {
@@ -96,6 +97,8 @@ struct Replicas::Shadow {
     TRY(record, wire::decode<wire::Record>(bytes));
     processor::Changes changes;
     TRY_VOID(processor::apply(Lsn(applied() + 1), record, owner, store, changes));
+    const std::set<std::string> changed = changed_keys();
+    for (const tables::KeyRange& range : written.erased) rules.before_erasing(range);
     for (const auto& [from, to] : written.erased) rows.erase(from, to);
     for (const std::string& key : written.keys) rows.set(key, store.get(key));
     broken = rules.broken_after(record, written.keys, changes);
@@ -103,17 +106,30 @@ struct Replicas::Shadow {
     if (broken.empty()) broken = payload_rules.broken_after(written);
     if (broken.empty()) broken = expiry_rules.broken_after(record, written);
     if (broken.empty()) broken = exceeds_feature_level(record, written.keys, rows.rows());
+    model.apply(record);
+    difference = reference::first_difference(model, rows.rows(), changed, changes);
     if (observer && broken.empty()) {
       observer({.partition = owner.partition,
                 .lsn = Lsn(applied() + 1),
                 .record = record,
                 .changes = changes,
                 .written = written.keys,
-                .rows = rows.rows()});
+                .rows = rows.rows(),
+                .model = &model});
     }
     written = {};
     after.push_back({.record = hash64(bytes), .rows = rows.digest()});
     return {};
+  }
+
+  // Call this before `rows` follow what was written.
+  std::set<std::string> changed_keys() const {
+    std::set<std::string> keys = written.keys;
+    for (const auto& [from, to] : written.erased) {
+      const auto end = rows.rows().lower_bound(to);
+      for (auto row = rows.rows().lower_bound(from); row != end; ++row) keys.insert(row->first);
+    }
+    return keys;
   }
 
   const processor::Owner owner;
@@ -126,6 +142,8 @@ struct Replicas::Shadow {
   IndexRules index_rules{rows.rows()};
   PayloadRules payload_rules{rows.rows()};
   StateExpiryRules expiry_rules{rows.rows()};
+  reference::Model model{owner.partition, owner.partitions};
+  std::string difference;    // from the model, after the last record
   std::string broken;        // by the last record, if any is
   std::vector<After> after;  // of record 1, 2, ...
 };
@@ -180,6 +198,11 @@ class Replicas::View final : public processor::Witness {
                           lsn.raw(), host_.name(), first_difference(rows, shadow)));
   }
 
+  const MirrorRows* rows_of(PartitionId partition) const {
+    const auto known = rows_.find(partition);
+    return known == rows_.end() || host_.dying() ? nullptr : &known->second;
+  }
+
   bool lost_a_disk() const { return host_.lost_data() || &host_ == all_.corrupted_; }
   bool holds(std::string_view record) {
     if (!durable_ || wipes_ != host_.wipes()) durable_.emplace(host_.disk());
@@ -230,7 +253,15 @@ class Replicas::View final : public processor::Witness {
                 fmt::format("after LSN {}, {}", lsn.raw(), shadow.broken));
       return false;
     }
-    return true;
+    const std::string& violation = shadow.model.effects().violation;
+    if (violation.empty() && shadow.difference.empty()) return true;
+    constexpr std::size_t shown_bytes_max = 2000;
+    const std::string record = wire::show(reference::decoded<wire::Record>(bytes));
+    all_.fail(violation.empty() ? "matches-model" : "valid-record", shadow.owner,
+              fmt::format("at LSN {}, {}\nthe record: {}", lsn.raw(),
+                          violation.empty() ? shadow.difference : violation,
+                          record.substr(0, shown_bytes_max)));
+    return false;
   }
 
   static std::string first_difference(const MirrorRows& rows, const Shadow& shadow) {
@@ -267,6 +298,11 @@ processor::Witness& Replicas::witness(Host& host) {
   std::unique_ptr<View>& view = views_[host.name()];
   if (!view) view = std::make_unique<View>(*this, host);
   return *view;
+}
+
+const MirrorRows* Replicas::rows_of(const Host& host, PartitionId partition) const {
+  const auto view = views_.find(host.name());
+  return view == views_.end() ? nullptr : view->second->rows_of(partition);
 }
 
 Replicas::Shadow& Replicas::shadow(const processor::Owner& owner) {

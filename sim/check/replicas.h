@@ -7,6 +7,7 @@
 //          ┌─ the first to apply it: the shadow applies its copy, too            (PP-7)
 //          ▼
 //     shadow   rows after x ─► do they belong together?        rows-belong-together (row_rules.h)
+//                           ─► as the reference model says?    matches-model, valid-record
 //                           ─► digest(x) ◄── equal ──► digest of the host's rows after x
 //                                                      state-equals-replay  (PP-2, PP-6)
 //
@@ -34,6 +35,10 @@
 
 namespace perdure::sim {
 
+namespace reference {
+class Model;
+}  // namespace reference
+
 // Rows and a digest of them that does not depend on how they came about.
 class MirrorRows {
  public:
@@ -55,6 +60,7 @@ struct CommittedRecord {
   const processor::Changes& changes;
   const std::set<std::string>& written;                         // keys
   const std::map<std::string, std::string, std::less<>>& rows;  // all; outlive the call
+  const reference::Model* model = nullptr;  // after the record; outlives the call
 };
 
 class Replicas {
@@ -79,6 +85,9 @@ class Replicas {
   // The harness has corrupted a log file of this host, which hides the records after that byte.
   // Its disk counts as lost until this is called with nullptr.
   void set_corrupted(const Host* host) { corrupted_ = host; }
+
+  // The rows of a host's replica after the last record that it applied. Null if they are unknown.
+  const MirrorRows* rows_of(const Host& host, PartitionId partition) const;
 
   std::uint64_t records() const { return records_; }    // of all partitions
   std::uint64_t compared() const { return compared_; }  // rows after a record, with the shadow's

@@ -143,6 +143,16 @@ const tables::InvocationRow* RowRules::live(const Id& id) const {
 
 // --- what a record touched ---------------------------------------------------------------------
 
+void RowRules::before_erasing(const tables::KeyRange& range) {
+  if (tables::kind_of(range.from) != RowKind::promise) return;
+  for (auto at = rows_.lower_bound(range.from); at != rows_.lower_bound(range.to); ++at) {
+    const tables::PromiseRow promise = decoded<tables::PromiseRow>(&at->second).value();
+    for (const wire::Waiter& waiter : promise.waiters) {
+      dropped_waiters_.emplace(waiter.invocation, waiter.born, waiter.completion_id);
+    }
+  }
+}
+
 std::string RowRules::broken_after(const wire::Record& record, const std::set<std::string>& written,
                                    const processor::Changes& changes) {
   if (std::string wrong = flow_.broken_after(written, changes); !wrong.empty()) return wrong;
@@ -364,6 +374,7 @@ std::string RowRules::of_open_command(const Id& id, const tables::InvocationRow&
     return std::ranges::any_of(alive.open_sleeps, is_it) ? "" : "has no open sleep for " + what;
   }
   if (command.header.type == get_promise_command) {
+    if (dropped_waiters_.contains({id, alive.born, completion})) return "";
     const auto get = wire::decode<wire::PromiseCommand>(command.payload);
     const auto promise = decoded<tables::PromiseRow>(
         row(tables::promise_key(tables::object_of(id, alive.target), get ? get->key : "")));

@@ -26,6 +26,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include "engine/processor/apply.h"
@@ -42,6 +43,8 @@ class RowRules {
   RowRules(const processor::Owner& owner, const Rows& rows)
       : owner_(owner), rows_(rows), flow_(owner.partition, rows) {}
 
+  // Call this while the rows of a range that a record has erased are still there.
+  void before_erasing(const tables::KeyRange& range);
   // After a record that wrote these keys: the first rule that is broken, in words; or nothing.
   std::string broken_after(const wire::Record&, const std::set<std::string>& written,
                            const processor::Changes&);
@@ -83,6 +86,8 @@ class RowRules {
   std::map<Id, std::uint32_t> rested_;  // before it, with so many commands
   std::set<std::string> locks_;
   bool outbox_ = false;
+  // By invocation, generation and completion: the waiters that went with a workflow's promises.
+  std::set<std::tuple<Id, Lsn, std::uint32_t>> dropped_waiters_;
 };
 
 }  // namespace perdure::sim

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "engine/io/random.h"
+#include "sim/check/replicas.h"
 #include "sim/cluster/node_guest.h"
 #include "sim/cluster/serving.h"
 #include "sim/handlers/stub_deployment.h"
@@ -223,9 +224,11 @@ Verdict bad_deployment(const Config& config) {
 
   const auto shards =
       static_cast<std::uint32_t>(experiment->setting("cluster.shards", 1 + dice.below(2)));
-  const node::Options options = draw_node_options(*experiment);
+  node::Options options = draw_node_options(*experiment);
   stage.slots = options.concurrent_invocations_max;
   Host& node = universe.add_host({.name = "n1", .shards = shards});
+  Replicas replicas(universe, [&](Finding finding) { experiment->report(std::move(finding)); });
+  options.witness = &replicas.witness(node);
   node.start(node_guest(node, options));
   keep_looking_inside(universe, node);
   const auto add_helper = [&](std::string name, Factory guest) {

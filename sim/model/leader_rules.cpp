@@ -28,6 +28,9 @@ void LeaderRules::check(Host& host) {
     for (const auto& [number, replica] : rooms->replicas->all()) {
       const processor::Partition* const partition = replica->partition();
       if (partition == nullptr || !partition->leads()) continue;
+      if (const MirrorRows* rows = timeline_.replicas().rows_of(host, number)) {
+        partition->check_leader_against(rows->rows());
+      }
       const Lsn applied = partition->applied();
       for (const auto& attempt : rooms->invoker->list(number, std::nullopt, SIZE_MAX)) {
         const InvocationState& state = timeline_.state_at(attempt.id, applied);

@@ -48,7 +48,8 @@ std::uint64_t payload_hash(std::string_view payload) { return hash64(payload) | 
 
 }  // namespace
 
-Timeline::Timeline(Universe& universe, Replicas& replicas) : universe_(universe) {
+Timeline::Timeline(Universe& universe, Replicas& replicas)
+    : universe_(universe), replicas_(replicas) {
   replicas.on_committed([this](const CommittedRecord& committed) { follow(committed); });
 }
 

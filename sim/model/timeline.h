@@ -35,6 +35,7 @@ class Timeline final : public HandlerWatch {
   // Observes `replicas` from now on.  Findings go to the universe's loop.
   Timeline(Universe& universe, Replicas& replicas);
 
+  const Replicas& replicas() const { return replicas_; }
   // The states that `id` had at some time in [from, now], oldest first; never empty.
   std::span<const InvocationState> states_since(const Id& id, Nanos from) const;
   const InvocationState& state_at(const Id& id, Lsn applied) const;
@@ -84,6 +85,7 @@ class Timeline final : public HandlerWatch {
   void fail_told(std::string_view invocation, const std::string& what);
 
   Universe& universe_;
+  const Replicas& replicas_;
   DeliveryRules deliveries_;
   std::map<Id, Invocation> invocations_;
   std::map<PartitionId, Partition> partitions_;

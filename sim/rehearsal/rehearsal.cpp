@@ -10,6 +10,7 @@
 #include "engine/io/http.h"
 #include "engine/io/random.h"
 #include "sim/check/observers.h"
+#include "sim/check/replicas.h"
 #include "sim/cluster/node_guest.h"
 #include "sim/handlers/serve_handlers.h"
 #include "sim/world/guests.h"
@@ -94,7 +95,6 @@ struct Stage {
 
 void play(Rehearsal& rehearsal, Experiment& experiment, Host& node, Stage& stage) {
   Universe& universe = experiment.universe();
-  node.start(node_guest(node, draw_server(experiment)));
   universe.add_host({.name = "operator", .helper = true})
       .start(on_shard_0([&stage](io::World& world) {
         while (!(stage.registered = register_once(world))) {
@@ -190,6 +190,11 @@ Verdict rehearse(Rehearsal& rehearsal, const Config& config) {
   experiment->universe()
       .add_host({.name = "handlers", .helper = true})
       .start(serve_handlers([&rehearsal] { return rehearsal.services(); }, options, journals));
+  Replicas replicas(experiment->universe(),
+                    [&experiment](Finding finding) { experiment->report(std::move(finding)); });
+  node::Options server = draw_server(*experiment);
+  server.witness = &replicas.witness(node);
+  node.start(node_guest(node, server));
   play(rehearsal, *experiment, node, stage);
   Verdict verdict = experiment->verdict();
   experiment.reset();  // before what its fibers know

@@ -41,6 +41,7 @@ COMMAND_TEST = """# State in one sentence what {name} guarantees, then list the 
 COMMAND_NEXT = """Next steps:
   engine/wire/command.h: add the struct.
   engine/wire/command_kinds.h: add it at the end of the list, with a new number and its feature level.
+  sim/model/reference: say what it does to the reference model.
   {test}: write the fixture.
   docs/glossary.md: define the term if it is new."""
 ENDPOINT = """// {title}: describe what this endpoint reports or changes.
