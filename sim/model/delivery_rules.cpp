@@ -7,12 +7,19 @@
 
 #include "engine/tables/keys.h"
 #include "engine/tables/rows.h"
+#include "sim/model/lifecycle_rules.h"
+#include "sim/model/reference/model.h"
 
 namespace perdure::sim {
 
 std::string DeliveryRules::broken_by(const CommittedRecord& committed) {
   if (std::string broken = of_verdict(committed); !broken.empty()) return broken;
   PartitionState& state = partitions_[committed.partition];
+  if (committed.model != nullptr) {
+    for (const reference::Arrival& arrival : committed.model->effects().arrivals) {
+      if (arrival.is_new) state.last_start_at[arrival.request.id] = committed.lsn;
+    }
+  }
   for (const processor::Change& change : committed.changes.list) {
     const auto* announced = std::get_if<processor::LeaderAnnounced>(&change);
     if (announced == nullptr) continue;
@@ -27,6 +34,19 @@ std::string DeliveryRules::broken_by(const CommittedRecord& committed) {
   return broken.empty() ? of_outbox(committed) : broken;
 }
 
+// A job derives a request id from an invocation id. With another time, that request id is new only
+// for a later generation of the invocation.
+bool DeliveryRules::counts_request(const CommittedRecord& committed,
+                                   const wire::RequestProducer& request) {
+  PartitionState& state = partitions_[committed.partition];
+  if (!state.requests.emplace(request.id(), request.first_attempt).second) return false;
+  const Lsn earlier = std::exchange(state.last_request_at[request.id()], committed.lsn);
+  return earlier == Lsn() || std::ranges::any_of(subjects_of(committed.record.commands.at(0)),
+                                                 [&](const wire::InvocationId& id) {
+                                                   return state.last_start_at[id] > earlier;
+                                                 });
+}
+
 std::string DeliveryRules::of_verdict(const CommittedRecord& committed) {
   PartitionState& state = partitions_[committed.partition];
   const auto& producer = committed.record.producer;
@@ -38,8 +58,7 @@ std::string DeliveryRules::of_verdict(const CommittedRecord& committed) {
   } else if (const auto* source = std::get_if<wire::SourceProducer>(&producer)) {
     counts = source->seq > state.source_seqs[source->partition];
   } else if (const auto* request = std::get_if<wire::RequestProducer>(&producer)) {
-    counts = verdict != processor::Verdict::refused &&
-             state.requests.emplace(request->high, request->low).second;
+    counts = verdict != processor::Verdict::refused && counts_request(committed, *request);
   }
   if (counts == (verdict == processor::Verdict::applied)) return "";
   return counts ? fmt::format("a new record was dropped as {}", name_of(verdict))

@@ -31,11 +31,14 @@ class DeliveryRules {
   struct PartitionState {
     Epoch epoch;
     std::uint64_t leader_seq = 0;
-    std::set<std::pair<std::uint64_t, std::uint64_t>> requests;
+    std::set<std::pair<wire::Uuid, WallTime>> requests;
+    std::map<wire::Uuid, Lsn> last_request_at;
+    std::map<wire::InvocationId, Lsn> last_start_at;
     std::map<PartitionId, std::uint64_t> source_seqs;
     std::map<PartitionId, std::deque<std::uint64_t>> outgoing;  // not arrived, by destination
   };
 
+  bool counts_request(const CommittedRecord& committed, const wire::RequestProducer& request);
   std::string of_verdict(const CommittedRecord& committed);
   std::string of_arrivals(PartitionId to, const wire::SourceProducer& source);
   std::string of_outbox(const CommittedRecord& committed);

@@ -170,6 +170,11 @@ void Timeline::follow_rows(const CommittedRecord& committed, const Id& id) {
   if (const auto* scheduled = std::get_if<tables::Scheduled>(&row->status)) {
     state.due = scheduled->due;
   }
+  // One record may queue an invocation and then end the holder of its lock.
+  if (!last.is_live() && holds_lock && row->times.queued != WallTime()) {
+    invocation.states.push_back(state);
+    invocation.states.back().stage = Stage::queued;
+  }
   invocation.states.push_back(state);
 }
 
