@@ -54,6 +54,8 @@ struct Plan {
   faults::Schedule misfortunes;                        // on top of the drawn
   std::optional<std::vector<faults::Mishap>> mishaps;  // instead of by chance
   std::vector<std::string> skipped;                    // operations left out: "c1-4"
+  // The workload of the kind "generated": a serialized Application of scenario.proto.
+  std::optional<std::string> application = {};
 
   std::size_t size() const {  // what a shrinker makes smaller
     return misfortunes.size() + (mishaps ? mishaps->size() : 0) + weather.size();

@@ -109,6 +109,10 @@ bool Experiment::skipped(std::string_view token) const {
   return std::ranges::find(config_.plan.skipped, token) != config_.plan.skipped.end();
 }
 
+const std::string& Experiment::application(std::string drawn) {
+  return application_.emplace(config_.plan.application.value_or(std::move(drawn)));
+}
+
 bool Experiment::explores() const { return is_built_in(config_.plan); }
 
 void Experiment::explore_races(Trigger::Where servers) {
@@ -217,6 +221,7 @@ Plan Experiment::resolved(bool with_mishaps) const {
   Plan plan = config_.plan;
   plan.seed = config_.seed;
   plan.settings = asked_;
+  plan.application = application_;
   plan.pick = universe_->pick();
   plan.framed_http = universe_->http_over_streams();
   plan.no_chance = true;

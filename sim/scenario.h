@@ -100,6 +100,8 @@ class Experiment {
   std::chrono::milliseconds setting_ms(std::string_view name,
                                        Duration drawn);  // the name ends in _ms
   bool skipped(std::string_view token) const;            // an operation that the plan leaves out
+  // As setting(), for Plan::application.
+  const std::string& application(std::string drawn);
   // True if a built-in scenario searches for bugs.  A scenario file describes one situation, so it
   // gets none of the extra faults and workloads unless it asks for them.
   bool explores() const;
@@ -132,6 +134,7 @@ class Experiment {
   faults::Swarm swarm_;
   std::optional<Error> mistake_;  // in the plan
   Settings asked_;                // every setting that somebody asked for
+  std::optional<std::string> application_;
   Budget budget_;
   std::unique_ptr<Universe> universe_;
   std::unique_ptr<Nemesis> nemesis_;

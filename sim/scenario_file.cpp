@@ -12,6 +12,7 @@
 #include "engine/base/check.h"
 #include "faults/catalogue.h"
 #include "sim/fault_text.h"
+#include "sim/generator/application.h"
 #include "sim/old_fields.h"
 #include "sim/old_names.h"
 #include "sim/scenario.h"
@@ -140,6 +141,13 @@ Result<Plan> plan_of(const text::Scenario& scenario) {
                             "single_node, cluster, log_cluster or raft_cluster",
                             plan.kind));
   }
+  if (scenario.has_application()) {
+    if (plan.kind != "generated") {
+      return fail(Code::invalid, "'application' needs cluster { kind: \"generated\" }");
+    }
+    TRY_VOID(generator::validate(scenario.application()));
+    plan.application = scenario.application().SerializeAsString();
+  }
   plan.reaches.assign(scenario.reaches().begin(), scenario.reaches().end());
   for (const text::Expect& expect : scenario.expect()) {
     plan.expects.push_back(
@@ -256,6 +264,7 @@ text::Scenario scenario_of(const Plan& plan) {
   if (plan.seed) scenario.set_seed(*plan.seed);
   scenario.mutable_cluster()->set_kind(plan.kind);
   give_settings(plan, scenario);
+  if (plan.application) CHECK(scenario.mutable_application()->ParseFromString(*plan.application));
   for (const std::string& token : plan.skipped) scenario.mutable_workload()->add_skip(token);
   if (plan.pick) scenario.mutable_world()->set_pick(std::string(name_of(*plan.pick)));
   if (plan.framed_http) scenario.mutable_world()->set_framed_http(*plan.framed_http);

@@ -20,6 +20,7 @@
 #include "sim/cluster/single_node.h"
 #include "sim/cluster/traced_calls.h"
 #include "sim/flow/flow_control.h"
+#include "sim/generator/workload.h"
 #include "sim/kafka/topic_workload.h"
 #include "sim/orchestration/stateful_set.h"
 #include "sim/rehearsal/features.h"
@@ -40,16 +41,17 @@ struct Share {
   std::int64_t seeds = 0;
 };
 
-// A cluster runs nearly all of the engine, so it gets the most, although its seeds cost the most.
+// The generated workload combines the features on a cluster, so it gets the most.
 constexpr auto shares =
-    std::to_array<Share>({{"cluster", 16},       {"single_node", 12},   {"log_cluster", 8},
-                          {"raft_cluster", 6},   {"backup", 6},         {"follower_reads", 2},
-                          {"flow_control", 5},   {"bad_deployment", 3}, {"handler_features", 1},
-                          {"s3_client", 1},      {"scoped_objects", 1}, {"expiring_promises", 1},
-                          {"expiring_state", 1}, {"canary", 1},         {"schedules", 2},
-                          {"kafka", 2},          {"serverless", 1},     {"bulk_jobs", 1},
-                          {"traced_calls", 1},   {"failover", 1},       {"stateful_set", 1}});
-constexpr std::size_t period = 73;
+    std::to_array<Share>({{"generated", 40},        {"cluster", 10},       {"single_node", 8},
+                          {"log_cluster", 8},       {"raft_cluster", 6},   {"backup", 6},
+                          {"follower_reads", 2},    {"flow_control", 3},   {"bad_deployment", 3},
+                          {"handler_features", 1},  {"s3_client", 1},      {"scoped_objects", 1},
+                          {"expiring_promises", 1}, {"expiring_state", 1}, {"canary", 1},
+                          {"schedules", 1},         {"kafka", 2},          {"serverless", 1},
+                          {"bulk_jobs", 1},         {"traced_calls", 1},   {"failover", 1},
+                          {"stateful_set", 1}});
+constexpr std::size_t period = 100;
 
 // Smooth weighted round robin, so that every short range of seeds has about the same mix.
 constexpr std::array<std::string_view, period> server_of_seed = [] {
@@ -85,6 +87,9 @@ std::vector<Scenario>& all_scenarios() {
       Scenario{"cluster",
                "A cluster keeps its guarantees through crashes, partitions and lost disks.",
                cluster},
+      Scenario{"generated",
+               "Random services, handlers and operations on a cluster behave as the model says.",
+               generator::run_generated},
       Scenario{"backup",
                "A cluster that loses every disk is restored from its bucket, with each call "
                "exactly once.",

@@ -1,5 +1,6 @@
 #include "engine/node/schema_view.h"
 
+#include "engine/io/trace.h"
 #include "engine/registry/registry.h"
 #include "engine/wire/features.h"
 
@@ -7,9 +8,10 @@ namespace perdure::node {
 
 SchemaView::SchemaView(io::World& world, metadata::Metadata& metadata)
     : watched_(world, metadata, registry::schema_key,
-               [this] {
+               [this, &trace = world.trace] {
                  schema_ = watched_.now();
                  schema_.version = watched_.version();
+                 trace.event(io::Level::debug, "node.schema.seen", {{"version", schema_.version}});
                }),
       metadata_(metadata),
       read_ended_(world.fibers) {}

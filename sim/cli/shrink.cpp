@@ -11,6 +11,7 @@
 #include "sim/cli/report.h"
 #include "sim/cli/shrink.h"
 #include "sim/cli/verbs.h"
+#include "sim/scenario.pb.h"
 #include "sim/scenario_file.h"
 #include "sim/shrink/shrink.h"
 
@@ -24,7 +25,10 @@ std::string sizes(const Plan& plan) {
     const auto found = plan.settings.find(name);
     return found == plan.settings.end() ? 0 : found->second;
   };
-  const std::uint64_t operations = number("workload.clients") * number("workload.operations");
+  text::Application application;
+  CHECK(application.ParseFromString(plan.application.value_or("")));
+  const std::uint64_t operations =
+      number("workload.clients") * number("workload.operations") + application.operation_size();
   const auto counted = [](std::uint64_t count, std::string_view noun) {
     return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
   };

@@ -115,6 +115,16 @@ Fleet::Fleet(Experiment& experiment, const FleetShape& shape, const node::Option
   }
 }
 
+void Fleet::finish_upgrade() const {
+  for (std::size_t i = 0; i < shape_.upgraded_in.size(); ++i) {
+    Host& host = *hosts_[i];
+    while (host.incarnation() < shape_.upgraded_in[i]) {
+      if (host.up()) host.crash(Death::process_crash);
+      host.restart();
+    }
+  }
+}
+
 // --- looking -----------------------------------------------------------------------------
 
 struct Fleet::Seen {

@@ -52,6 +52,9 @@ class Fleet {
   const std::vector<Host*>& hosts() const { return hosts_; }
   const std::vector<std::string>& names() const { return names_; }
 
+  // Restarts each node until it runs this release.
+  void finish_upgrade() const;
+
   // Empty: it is so.  Else the first thing that is not, in words.
   std::string unformed() const;
   std::string unrest() const;

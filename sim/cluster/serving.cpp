@@ -6,14 +6,11 @@
 #include <functional>
 #include <utility>
 
-#include "engine/io/disk.h"
 #include "engine/io/fibers.h"
 #include "engine/io/random.h"
-#include "sim/check/debt.h"
 #include "sim/check/spec_check.h"
-#include "sim/cluster/at_rest.h"
+#include "sim/cluster/final_checks.h"
 #include "sim/cluster/node_guest.h"
-#include "sim/disk/disk_store.h"
 #include "sim/handlers/deployment.h"
 #include "sim/handlers/plain.h"
 #include "sim/tables/tables.h"
@@ -27,10 +24,6 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 namespace {
-
-constexpr Duration laid_down_at_most = seconds(90);  // by a checkpoint, all of it
-constexpr Duration at_rest_at_most = seconds(60);
-constexpr Duration look_again = milliseconds(200);
 
 Mischief draw_mischief(Experiment& experiment) {
   Dice dice = experiment.dice("handlers.mischief");
@@ -102,53 +95,6 @@ void register_handlers(io::World& world, const std::vector<std::string>& nodes,
   }
 }
 
-// Of one machine; empty when there is none.
-std::string debt_on(Universe& universe, Host& node, std::uint64_t abandoned) {
-  Debt debt(abandoned, node.clocks().wall(universe.loop.now()));
-  for (const PartitionId partition : replicated_on(node)) {
-    const std::string family = fmt::format("partition-{}", partition.raw());
-    node.visit_rows(family,
-                    [&](const std::string& key, const std::string&) { debt.see(family, key); });
-  }
-  const std::string text = debt.text();
-  return text.empty() ? text : node.name() + ": " + text;
-}
-
-// True: within that time nobody had to say anything.  Looks now and then, as it is dear.
-bool comes_to_nothing(Universe& universe, Duration within, std::string& left,
-                      const std::function<std::string()>& look) {
-  Nanos look_at = 0;
-  return universe.run_until(universe.loop.now() + nanos(within), [&] {
-    if (universe.loop.now() < look_at) return false;
-    look_at = universe.loop.now() + nanos(look_again);
-    left = look();
-    return left.empty();
-  });
-}
-
-// A bit of the newest snapshot of each partition that has an older one.
-void damage_newest_snapshots(DiskStore& disk) {
-  const auto partitions = disk.list("snapshots");
-  if (!partitions) return;
-  for (const std::string& partition : *partitions) {
-    const std::string folder = "snapshots/" + partition;
-    std::vector<std::string> whole;  // by what they have applied
-    for (const std::string& name : disk.list(folder).value_or(std::vector<std::string>())) {
-      if (disk.durable(folder + "/" + name + "/manifest")) whole.push_back(folder + "/" + name);
-    }
-    std::ranges::sort(whole);
-    if (whole.size() < 2) continue;
-    const std::string rows = whole.back() + "/rows";
-    const auto files = disk.list(rows);
-    if (!files || files->empty()) continue;
-    const auto file = disk.open(rows + "/" + files->front(), io::Open::existing);
-    if (!file) continue;
-    (void)disk.write(*file, 0, "rot");
-    (void)disk.sync(*file, disk.write_number());
-    disk.release(*file);
-  }
-}
-
 }  // namespace
 
 node::Options draw_node_options(Experiment& experiment) {
@@ -208,16 +154,21 @@ node::Options draw_node_options(Experiment& experiment) {
   return options;
 }
 
-void add_handlers(Experiment& experiment, Journals& journals, std::vector<std::string> nodes,
-                  bool& registered) {
-  Universe& universe = experiment.universe();
+HandlerProtocol draw_handler_protocol(Experiment& experiment) {
   // Half of them answer while they listen; the others in a second breath, or in HTTP/1.1.
   const std::uint64_t wire =
       experiment.setting("handlers.wire", experiment.dice("handlers.wire").below(4));
-  const bool http1 = wire == 3;
-  const DeploymentOptions handlers{
-      .mischief = draw_mischief(experiment),
-      .mode = wire >= 2 ? sdk::Mode::request_response : sdk::Mode::bidirectional};
+  return {.options = {.mischief = draw_mischief(experiment),
+                      .mode = wire >= 2 ? sdk::Mode::request_response : sdk::Mode::bidirectional},
+          .uses_http1 = wire == 3};
+}
+
+void add_handlers(Experiment& experiment, Journals& journals, std::vector<std::string> nodes,
+                  bool& registered) {
+  Universe& universe = experiment.universe();
+  const HandlerProtocol drawn = draw_handler_protocol(experiment);
+  const DeploymentOptions& handlers = drawn.options;
+  const bool http1 = drawn.uses_http1;
   const bool plain =
       experiment.setting("handlers.plain", experiment.dice("handlers.kind").below(3) == 0) != 0;
   universe.add_host({.name = "handlers", .helper = true})
@@ -286,42 +237,8 @@ void judge_the_end(Experiment& experiment, const std::vector<Host*>& nodes, Dura
                    RaceWorkload* races) {
   tour.start_probing();
   if (!experiment.heal(heal, [&] { return tour.probed(); })) return;
-  Universe& universe = experiment.universe();
-  std::string left;
-  const auto all = [&nodes](const auto& each) {
-    std::string text;
-    for (Host* node : nodes) text += each(*node);
-    return text;
-  };
-  if (!comes_to_nothing(universe, at_rest_at_most, left, [&] { return all(held_at_rest); })) {
-    return experiment.report({.check = "memory-remains", .subject = "node", .detail = left});
-  }
-  // Before the restart, after which new leaders would make up for it.
-  const auto undone = [&] {
-    std::string text = missing_copies(nodes);
-    if (!text.empty() || timeline == nullptr) return text;
-    const auto clock_stepped = [](Host* node) { return node->clocks().stepped(); };
-    const WallTime now = nodes.front()->clocks().wall(universe.loop.now());
-    return timeline->overdue(std::ranges::any_of(nodes, clock_stepped) ? WallTime() : now);
-  };
-  if (!comes_to_nothing(universe, at_rest_at_most, left, undone)) {
-    return experiment.report({.check = "work-remains", .subject = "node", .detail = left});
-  }
-  Dice rot = experiment.dice("tables.rot");
-  std::vector<Host*> with_rotten_snapshots;
-  // A damaged disk may be refused at this very start: then the others have the only copies.
-  const bool may_rot =
-      std::ranges::none_of(nodes, [](Host* node) { return node->disk().damaged(); });
-  for (Host* node : nodes) {
-    // RocksDB's snapshots share their files with its tables.
-    const bool tables_rot = may_rot && rot.below(2) == 0;
-    const bool snapshots_rot = tables_rot && node->rocks() == nullptr && rot.below(2) == 0;
-    if (tables_rot) node->tables().rot();
-    if (snapshots_rot) with_rotten_snapshots.push_back(node);
-  }
-  for (Host* node : nodes) node->crash(Death::power_loss);
-  for (Host* node : with_rotten_snapshots) damage_newest_snapshots(node->disk());
-  for (Host* node : nodes) node->restart();
+  if (!leaves_nothing_undone(experiment, nodes, timeline)) return;
+  restart_from_disks(experiment, nodes);
   workload.start_reading();
   tour.start_reading();
   if (races != nullptr) races->start_reading();
@@ -332,14 +249,7 @@ void judge_the_end(Experiment& experiment, const std::vector<Host*>& nodes, Dura
   if (auto wrong = against_spec(history.operations(), history.final_reads())) {
     return experiment.report(std::move(*wrong));
   }
-  const bool stepped =
-      std::ranges::any_of(nodes, [](Host* node) { return node->clocks().stepped(); });
-  if (stepped) return;  // timers may be due in hours
-  const auto debt = [&] {
-    return all([&](Host& node) { return debt_on(universe, node, history.abandoned()); });
-  };
-  if (comes_to_nothing(universe, laid_down_at_most, left, debt)) return;
-  experiment.report({.check = "debt-remains", .subject = "tables", .detail = left});
+  check_for_leaked_rows(experiment, nodes, history.abandoned());
 }
 
 }  // namespace perdure::sim

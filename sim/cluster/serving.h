@@ -10,6 +10,7 @@
 #include "engine/node/options.h"
 #include "sim/check/history.h"
 #include "sim/check/observers.h"
+#include "sim/handlers/deployment.h"
 #include "sim/model/leader_rules.h"
 #include "sim/races/race_workload.h"
 #include "sim/scenario.h"
@@ -21,6 +22,13 @@ namespace perdure::sim {
 
 // Limits are drawn tiny, so that seams that are rare in life are met in every run.
 node::Options draw_node_options(Experiment& experiment);
+
+// How a deployment speaks to the server, and which faults its handlers inject.
+struct HandlerProtocol {
+  DeploymentOptions options;
+  bool uses_http1 = false;
+};
+HandlerProtocol draw_handler_protocol(Experiment& experiment);
 
 // Hosts with the handlers, scripted or of the SDK, with what they do wrong on purpose; and an
 // operator, who registers them at any of these nodes, however often that takes, then says so.

@@ -95,6 +95,10 @@ void FlowChecker::follow_invocation(const CommittedRecord& committed, const Id& 
     invocation.has_run = invocation.is_paused = false;
     return;
   }
+  if (row->target.limit_key != invocation.target.limit_key) {  // a new generation of the id
+    invocation.target = row->target;
+    invocation.counters = limits_.counters_of(row->target);
+  }
   count_in(partition, id, invocation, true);
   const tables::FlowState& flow = invocation.flow;
   invocation.is_paused = std::holds_alternative<tables::Paused>(row->status);

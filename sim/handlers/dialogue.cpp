@@ -463,19 +463,21 @@ Result<void> Dialogue::send(std::string_view service, std::string_view handler,
 Result<void> Dialogue::send_later(std::string_view service, std::string_view handler,
                                   std::string_view key, std::string_view parameter,
                                   Duration delay) {
-  const std::uint32_t invocation = next_completion_++;
+  return send_command_later({.service_name = std::string(service),
+                             .handler_name = std::string(handler),
+                             .parameter = std::string(parameter),
+                             .key = std::string(key),
+                             .invocation_id_notification_idx = next_completion_++},
+                            delay);
+}
+
+Result<void> Dialogue::send_command_later(wire::OneWayCallCommand message, Duration delay) {
   TRY(replayed, replay("send_later", {MessageType::one_way_call_command}));
   if (replayed) return {};
   const WallTime due =
       world_.clock.wall() + std::chrono::duration_cast<std::chrono::milliseconds>(delay);
-  return emit(MessageType::one_way_call_command,
-              wire::OneWayCallCommand{
-                  .service_name = std::string(service),
-                  .handler_name = std::string(handler),
-                  .parameter = std::string(parameter),
-                  .invoke_time = static_cast<std::uint64_t>(due.time_since_epoch().count()),
-                  .key = std::string(key),
-                  .invocation_id_notification_idx = invocation});
+  message.invoke_time = static_cast<std::uint64_t>(due.time_since_epoch().count());
+  return emit(MessageType::one_way_call_command, message);
 }
 
 Result<std::string> Dialogue::attach(const Named& whom, bool only_if_ready) {

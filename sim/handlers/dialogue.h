@@ -124,6 +124,17 @@ class Dialogue {
   // Begins a run and waits for its result, which nobody else can give: nor may one say that.
   Result<void> suspend_on_own_run(std::string_view name);
 
+  // These are for a handler that builds its own commands. dialogue_messages.h defines command().
+  std::uint32_t new_completion() { return next_completion_++; }
+  template <class Message>
+  Result<bool> command(std::string_view what, wire::MessageType type, const Message& message);
+  Result<void> send_command_later(wire::OneWayCallCommand message, Duration delay);
+  // `future` has no nested ones. A named signal ends a suspension, but not the wait.
+  Result<void> await_future(const wire::Future& future);
+  bool has_stored_output() const {
+    return replaying() && journal_.back().type == wire::MessageType::output_command;
+  }
+
  private:
   struct Replayed {
     wire::MessageType type;
@@ -150,8 +161,6 @@ class Dialogue {
                                          std::initializer_list<wire::MessageType> types);
   template <class Message>
   Result<void> emit(wire::MessageType type, const Message& message);
-  template <class Message>
-  Result<bool> command(std::string_view what, wire::MessageType type, const Message& message);
   Result<wire::NotificationResult> wait_for(std::optional<std::uint32_t> completion,
                                             std::optional<std::uint32_t> signal);
   Result<std::string> value_of(const wire::NotificationResult& result);

@@ -66,6 +66,7 @@ Result<void> Dialogue::suspend_on(wire::Future tree) {
     std::erase_if(tree.completions, [this](std::uint32_t id) { return completions_.contains(id); });
     message.waiting_completions = std::move(tree.completions);
     message.waiting_signals = std::move(tree.signals);
+    message.waiting_named_signals = std::move(tree.named_signals);
     message.waiting_signals.push_back(wire::cancel_signal);
   }
   TRY_VOID(emit(MessageType::suspension, message));
@@ -101,6 +102,28 @@ Result<void> Dialogue::await_success(std::span<const Awaited> any) {
     const auto good = [&](Awaited each) { return is_there(each) && !has_failed(each); };
     return std::ranges::any_of(any, good) ||
            std::ranges::all_of(any, [&](Awaited each) { return has_failed(each); });
+  });
+}
+
+Result<void> Dialogue::await_future(const wire::Future& future) {
+  return await_tree(future, [&] {
+    bool any_open = false, any_failed = false, any_succeeded = false;
+    const auto note = [&](const auto& results, std::uint32_t number) {
+      const auto found = results.find(number);
+      if (found == results.end()) {
+        any_open = true;
+      } else {
+        (std::holds_alternative<wire::Failure>(found->second) ? any_failed : any_succeeded) = true;
+      }
+    };
+    for (const std::uint32_t number : future.completions) note(completions_, number);
+    for (const std::uint32_t number : future.signals) note(signals_, number);
+    switch (future.combinator) {
+      case wire::Combinator::all_completed: return !any_open;
+      case wire::Combinator::first_succeeded_or_all_failed: return any_succeeded || !any_open;
+      case wire::Combinator::all_succeeded_or_first_failed: return any_failed || !any_open;
+      default: return any_succeeded || any_failed;
+    }
   });
 }
 

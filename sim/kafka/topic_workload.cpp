@@ -488,13 +488,7 @@ Verdict kafka_subscriptions(const Config& config) {
         .marks = {"kafka.batch.applied", "kafka.partition.started", "processor.leader.announced"}};
     const bool survived = run->chaos(victims, std::chrono::seconds(30));
     // Subscriptions need every node to be upgraded.
-    for (std::size_t i = 0; survived && i < shape.upgraded_in.size(); ++i) {
-      Host& host = *fleet.hosts()[i];
-      while (host.incarnation() < shape.upgraded_in[i]) {
-        if (host.up()) host.crash(Death::process_crash);
-        host.restart();
-      }
-    }
+    if (survived) fleet.finish_upgrade();
     workload.finish(fleet.names());
     if (survived && run->heal(heal, [&] { return workload.finished(); }) &&
         run->dice("kafka.sweep").below(3) == 0) {

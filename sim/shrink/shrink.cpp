@@ -7,6 +7,7 @@
 
 #include "faults/catalogue.h"
 
+#include "sim/generator/shrink.h"
 #include "sim/old_names.h"
 
 namespace perdure::sim {
@@ -28,6 +29,7 @@ Plan Shrinker::shrink() {
   fewer_misfortunes();
   fewer_mishaps();
   fewer_operations();
+  smaller_application();
   smaller_numbers();
   shorter();
   fewer_misfortunes();
@@ -133,6 +135,22 @@ void Shrinker::fewer_operations() {
   if (kept.size() < tokens.size()) {
     accept(fmt::format("fewer operations (keeping {})", kept.size()), without_others(kept));
   }
+}
+
+void Shrinker::smaller_application() {
+  if (!plan_.application) return;
+  const auto with = [this](const text::Application& application) {
+    Plan candidate = plan_;
+    candidate.application = application.SerializeAsString();
+    return candidate;
+  };
+  text::Application application;
+  CHECK(application.ParseFromString(*plan_.application));
+  application =
+      generator::shrink(application, [&](const auto& some) { return fails_(with(some)); });
+  if (with(application).application == plan_.application) return;
+  plan_ = with(application);  // It has failed already, and the time may be up for another run.
+  tell_("smaller application", plan_);
 }
 
 void Shrinker::fewer_misfortunes() {

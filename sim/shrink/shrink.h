@@ -69,6 +69,7 @@ class Shrinker {
   void calm_weather();
   void simplify_world();
   void fewer_operations();
+  void smaller_application();
   void fewer_misfortunes();
   void fewer_mishaps();
   void smaller_numbers();

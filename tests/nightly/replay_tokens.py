@@ -5,7 +5,7 @@ import time
 
 from run import ROOT, Failure, Run
 
-SEEDS = 60  # one of each place in the default mix
+SEEDS = 100  # one of each place in the default mix
 
 
 def tokens(run: Run) -> str:

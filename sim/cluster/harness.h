@@ -1,0 +1,47 @@
+// Runs a workload on a cluster of any shape, under every kind of fault.
+//
+//     form ─► faults, lost disks, an operator ─► heal ─► one failover ─► repairs ─► final checks
+//
+// The harness checks what holds for any workload: the log, the replicas, the model, the leaders.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "sim/cluster/fleet.h"
+#include "sim/model/timeline.h"
+#include "sim/scenario.h"
+
+namespace perdure::sim {
+
+struct SimulatedCluster {
+  Experiment& experiment;
+  const FleetShape& shape;
+  const Fleet& fleet;
+  Replicas& replicas;
+  Timeline& timeline;
+  Duration heal;  // the time for all work to finish once the faults have stopped
+};
+
+// The harness calls these between events, in this order. It stops at the first finding.
+class ClusterWorkload {
+ public:
+  virtual ~ClusterWorkload() = default;
+
+  virtual Duration heal_timeout() const = 0;  // unless a scenario file sets it
+  virtual void configure(Experiment& experiment, const FleetShape& shape,
+                         node::Options& options) = 0;
+  // The nodes are starting. One of the workload's handlers must be Echo/echo.
+  virtual void deploy(const SimulatedCluster& cluster) = 0;
+  virtual bool is_deployed() const = 0;
+  virtual void start() = 0;
+  virtual std::vector<std::string> helpers() const = 0;  // its hosts that faults may hit
+  virtual void stop() = 0;
+  virtual bool is_finished() const = 0;
+  virtual void check_end() = 0;  // see final_checks.h
+};
+
+// All fibers have ended when this returns.
+Verdict run_on_cluster(const Config& config, ClusterWorkload& workload);
+
+}  // namespace perdure::sim

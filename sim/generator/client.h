@@ -1,0 +1,66 @@
+// Carries out the operations of an application through the ingress, the admin API and the broker,
+// and checks each response against the log (api-matches-log). Any number of fibers may use it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "sim/cluster/harness.h"
+#include "sim/flow/limit_history.h"
+#include "sim/generator/audit.h"
+#include "sim/kafka/broker.h"
+#include "sim/races/api_model.h"
+
+namespace perdure::sim::generator {
+
+class Client {
+ public:
+  using Id = wire::InvocationId;
+
+  Client(io::World& world, const SimulatedCluster& cluster, Audit& audit,
+         const LimitHistory& schemas, Broker& broker);
+
+  void perform(const Operation& operation);
+  void resume_all();
+  // Queries the service's invocations and state until both are answered, then reads some results.
+  void read_back(const std::string& service);
+
+  // One try at any node. `request` is a method and a path. Absent if the outcome is unknown.
+  std::optional<Answered> admin(std::string_view request, std::string body = {});
+  const wire::Schema& schema() const {
+    return schemas_.latest();
+  }  // the newest that any node has had
+  bool sleep(Duration span);  // false: the run is over
+
+ private:
+  std::optional<Answered> send(std::uint16_t port, Asked request);
+  void invoke(const Operation& operation);
+  std::string check_invoke(const Operation& operation, const std::string& input,
+                           ApiModel::Window window, const Answered& response);
+  void produce(const Operation& operation);
+  void configure(const std::string& request, const std::string& body = {});
+  void start_job(const Operation& operation);
+  std::optional<Id> pick(const Operation& operation) const;
+  void act_on(const Id& id, const Operation& operation);
+  // These return whether they were answered.
+  bool call_api(ApiCall call, const Id& id);
+  bool query_invocations(const std::string& service);
+  bool query_state(const std::string& service);
+  bool needs_upgrade(const Answered& response) const;
+  void report(std::string_view subject, std::string wrong);  // does nothing if that is empty
+
+  io::World& world_;
+  const SimulatedCluster cluster_;
+  Universe& universe_;
+  Audit& audit_;
+  const LimitHistory& schemas_;
+  Broker& broker_;
+  ApiModel api_;
+  std::vector<const Operation*> jobs_;
+  std::map<std::pair<const Operation*, Id>, int> job_actions_;  // that `api_` allows for
+};
+
+}  // namespace perdure::sim::generator

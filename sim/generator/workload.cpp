@@ -1,0 +1,221 @@
+#include "sim/generator/workload.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "engine/io/fibers.h"
+#include "sim/cluster/final_checks.h"
+#include "sim/cluster/serving.h"
+#include "sim/flow/flow_checker.h"
+#include "sim/generator/client.h"
+#include "sim/generator/draw.h"
+#include "sim/generator/endpoint.h"
+#include "sim/world/guests.h"
+
+namespace perdure::sim::generator {
+namespace {
+
+constexpr Duration poll_interval = std::chrono::milliseconds(250);
+// Invocations that wait for each other under two limits go on only when one of them is suspended.
+constexpr std::chrono::milliseconds inactivity_timeout_max(5000);
+
+class GeneratedWorkload final : public ClusterWorkload {
+ public:
+  // Hundreds of invocations may be queued for one object when the faults end.
+  Duration heal_timeout() const override { return std::chrono::minutes(15); }
+
+  void configure(Experiment& experiment, const FleetShape& /*shape*/,
+                 node::Options& options) override {
+    const Duration span = experiment.setting_ms("time.chaos_ms", chaos_of_servers(experiment));
+    const Application drawn = draw_application(experiment.dice("generator"), span);
+    CHECK(application_.ParseFromString(experiment.application(drawn.SerializeAsString())));
+    CHECK(validate(application_).has_value());
+    Dice dice = experiment.dice("generator.options");
+    options.protocol_v7 = experiment.setting("limit.protocol_v7", dice.below(4) != 0) != 0;
+    auto& inactivity = options.invocation_defaults.inactivity_timeout;
+    inactivity = experiment.setting_ms("limit.inactivity_timeout_ms",
+                                       std::min(inactivity, inactivity_timeout_max));
+    const std::uint64_t partitions =
+        experiment.setting("limit.topic_partitions", dice.between(1, 3));
+    options.kafka = &broker_.emplace(
+        experiment.universe(), static_cast<std::int32_t>(std::max<std::uint64_t>(partitions, 1)),
+        [this](const std::string& /*group*/, const io::KafkaCommit& commit) { check(commit); });
+  }
+
+  void deploy(const SimulatedCluster& cluster) override {
+    cluster_.emplace(cluster);
+    Universe& universe = cluster.experiment.universe();
+    std::set<std::string> services;
+    for (const text::Service& service : application_.service()) services.insert(service.name());
+    audit_.emplace(universe, application_);
+    flow_.emplace(universe, schemas_.emplace(cluster.fleet.hosts()), std::move(services));
+    // In a burst of changes, a leader may decide by a version that is gone at its next record.
+    universe.recorder.watch([this](std::string_view /*host*/, std::string_view mark) {
+      if (mark == "node.schema.seen") schemas_->sample();
+    });
+    cluster.replicas.on_committed([this](const CommittedRecord& committed) {
+      audit_->follow(committed);
+      flow_->follow(committed);
+    });
+    const HandlerProtocol deployment = draw_handler_protocol(cluster.experiment);
+    endpoint_.emplace(Endpoint{application_, deployment.options, *audit_, cluster.timeline});
+    universe.add_host({.name = "handlers", .helper = true}).start(serve(*endpoint_));
+    universe.add_host({.name = "client", .helper = true})
+        .start(on_shard_0([this, http1 = deployment.uses_http1](io::World& world) {
+          Client client(world, *cluster_, *audit_, *schemas_, *broker_);
+          if (set_up(client, http1)) run_client(world, client);
+        }));
+  }
+
+  bool is_deployed() const override { return phase_ >= Phase::deployed; }
+  std::vector<std::string> helpers() const override { return {"handlers"}; }
+
+  void start() override {
+    phase_ = Phase::running;
+    broker_->set_flaky(true);
+  }
+
+  void stop() override {
+    phase_ = Phase::stopping;
+    broker_->set_flaky(false);
+    broker_->rebalance(Duration(0));
+    cluster_->fleet.finish_upgrade();  // Scoped calls and subscriptions wait for it.
+  }
+
+  bool is_finished() const override { return phase_ == Phase::finished; }
+
+  void check_end() override {
+    Experiment& experiment = cluster_->experiment;
+    const std::vector<Host*>& nodes = cluster_->fleet.hosts();
+    if (!leaves_nothing_undone(experiment, nodes, &cluster_->timeline)) return;
+    restart_from_disks(experiment, nodes);
+    phase_ = Phase::reading;
+    if (!experiment.heal(cluster_->heal, [this] { return phase_ == Phase::read; })) return;
+    check_for_leaked_rows(experiment, nodes, /*abandoned=*/0);
+  }
+
+ private:
+  enum class Phase { deploying, deployed, running, stopping, finished, reading, read };
+
+  bool set_up(Client& client, bool uses_http1) {
+    const std::string body =
+        fmt::format(R"({{"uri":"http://handlers:9080","use_http_11":{}}})", uses_http1);
+    std::optional<Answered> response;
+    while (!(response = client.admin("POST /deployments", body)) || response->status == 409) {
+      if (!client.sleep(poll_interval)) return false;
+    }
+    if (response->status / 100 != 2) {
+      cluster_->experiment.report(
+          {.check = "api-matches-log", .subject = "registration", .detail = response->body});
+      return false;
+    }
+    for (const Operation& operation : application_.setup()) client.perform(operation);
+    phase_ = Phase::deployed;
+    return true;
+  }
+
+  void run_client(io::World& world, Client& client) {
+    while (phase_ == Phase::deployed) {
+      if (!client.sleep(std::chrono::milliseconds(10))) return;
+    }
+    io::Group operations(world.fibers);
+    operations.start("generated.operations", [&] { run_operations(world, client); });
+    // This goes on until the run ends, because a request that timed out may take effect much later.
+    do {
+      const bool has_sent_all = phase_ > Phase::running && operations.size() == 0;
+      const bool is_delivered = has_sent_all && audit_->have_all_records_arrived();
+      set_subscription(client, application_.has_kafka_sink() && !is_delivered);
+      if (phase_ == Phase::running) continue;
+      delete_schedules(client);
+      client.resume_all();
+      if (phase_ == Phase::stopping && is_delivered && is_idle()) phase_ = Phase::finished;
+      if (phase_ != Phase::reading) continue;
+      for (const text::Service& service : application_.service()) client.read_back(service.name());
+      phase_ = Phase::read;
+    } while (client.sleep(poll_interval));
+    operations.join();
+  }
+
+  void run_operations(io::World& world, Client& client) {
+    std::multimap<Instant, const Operation*> by_time;
+    for (const Operation& operation : application_.operation()) {
+      by_time.emplace(world.fibers.now() + std::chrono::microseconds(operation.at_us()),
+                      &operation);
+    }
+    io::Group running(world.fibers);
+    for (const auto& [at, operation] : by_time) {
+      if (!world.fibers.sleep_until(at)) break;
+      running.start(
+          "generated.operation", [&client, operation] { client.perform(*operation); },
+          io::Stack::large);
+    }
+    running.join();
+  }
+
+  // Takes one step towards having a subscription, or towards having none.
+  void set_subscription(Client& client, bool is_wanted) const {
+    const wire::Schema& schema = client.schema();
+    if (is_wanted != schema.subscriptions.empty()) return;
+    if (!is_wanted) {
+      client.admin("DELETE /subscriptions/" + schema.subscriptions.front().id);
+    } else if (schema.kafka_clusters.empty()) {
+      client.admin("POST /kafka-clusters",
+                   R"({"name":"sim","properties":{"bootstrap.servers":"broker:9092",)"
+                   R"("auto.offset.reset":"earliest"}})");
+    } else {
+      const text::Target& sink = application_.kafka_sink();
+      client.admin("POST /subscriptions",
+                   fmt::format(R"({{"source":"kafka://sim/topic","sink":"service://{}/{}"}})",
+                               sink.service(), sink.handler()));
+    }
+  }
+
+  void delete_schedules(Client& client) const {
+    std::vector<std::string> names;
+    for (const auto& [number, state] : audit_->partitions()) {
+      for (const auto& [id, each] : state->schedules)
+        names.push_back(each.progress.definition.name);
+    }
+    for (const std::string& name : names) client.admin("DELETE /schedules/" + name);
+  }
+
+  bool is_idle() const {
+    return std::ranges::all_of(audit_->partitions(), [](const auto& partition) {
+      const reference::State& state = *partition.second;
+      return state.live.empty() && state.outbox.empty() && state.schedules.empty();
+    });
+  }
+
+  void check(const io::KafkaCommit& commit) {
+    const auto partition = static_cast<std::size_t>(commit.partition);
+    for (const io::KafkaRecord& record : broker_->partitions().at(partition).records) {
+      if (record.offset >= commit.offset || audit_->has_arrived(record.value)) continue;
+      cluster_->experiment.report(
+          {.check = "kafka-commit",
+           .subject = "kafka",
+           .detail =
+               fmt::format("offset {} of partition {} is committed before offset {} is applied",
+                           commit.offset, partition, record.offset)});
+    }
+  }
+
+  Application application_;
+  Phase phase_ = Phase::deploying;
+  std::optional<SimulatedCluster> cluster_;
+  std::optional<Broker> broker_;
+  std::optional<Audit> audit_;
+  std::optional<LimitHistory> schemas_;
+  std::optional<FlowChecker> flow_;
+  std::optional<Endpoint> endpoint_;
+};
+
+}  // namespace
+
+Verdict run_generated(const Config& config) {
+  GeneratedWorkload workload;
+  return run_on_cluster(config, workload);
+}
+
+}  // namespace perdure::sim::generator
