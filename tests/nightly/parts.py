@@ -20,6 +20,7 @@ from telemetry import metrics, traces
 RESTATE_CLI_VERSION = "1.7.12"
 SEEDS_PER_SECOND_MAX = 100  # more than one process can run, so the budget ends a campaign
 MUTANTS_PER_BUILD = 40      # mutants of one batch share most of their compilation
+MUTANT_SECONDS = 60         # to build one; a short budget gets smaller batches, or it would end in the first build
 CHAOS_ROUND_SECONDS = 60    # Porcupine's memory grows with the square of a history's length
 CHAOS_HUNG_SECONDS = 600
 SQL_HUNG_SECONDS = 900
@@ -165,13 +166,14 @@ def mutants(run: Run) -> str:
     ids = [name for name in ids if recorded.get(name, {}).get("verdict") != "missed"]
     random.Random(run.seed).shuffle(ids)
     finished = 0
-    for number, first in enumerate(range(0, len(ids), MUTANTS_PER_BUILD), 1):
+    batch = max(1, min(MUTANTS_PER_BUILD, int(run.seconds_left() / MUTANT_SECONDS)))
+    for number, first in enumerate(range(0, len(ids), batch), 1):
         if run.seconds_left() == 0:
             break
         report = run.directory / f"batch{number}.json"
         report.unlink(missing_ok=True)
         outcome = run.execute(f"batch{number}", run.build / "perdure-sim", "mutate", "--jobs", run.jobs,
-                              "--json", report, "--only", ",".join(ids[first:first + MUTANTS_PER_BUILD]),
+                              "--json", report, "--only", ",".join(ids[first:first + batch]),
                               "--work", run.directory / "work", limit=run.seconds_left())
         # The report is rewritten after each mutant, so it also covers a batch that was stopped.
         results = json.loads(report.read_text() or "{}").get("plants", []) if report.exists() else []
