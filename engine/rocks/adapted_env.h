@@ -6,10 +6,8 @@
 // - RocksDB copies a file that it cannot link only if the error is NotSupported, but FAT, SMB and
 //   many FUSE file systems report EPERM or ENOSYS. Those errors become NotSupported.
 // - A compaction whose output is empty aborts the process if it cannot write that file. So the
-// error
-//   of a small output is reported only when the compaction opens it, which it does to verify every
-//   output before it installs any. An empty output is deleted instead, and its error does not
-//   matter.
+//   error of a small output is reported only when the compaction opens it, which it does to verify
+//   every output before it installs any. An empty output is deleted instead, with its error.
 #pragma once
 
 #include <memory>

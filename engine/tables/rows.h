@@ -57,7 +57,7 @@ struct PartitionRow {
   std::uint64_t waiting = 0;            // the number of its waiting rows
   bool has_scopes = false;              // It has ever stored an invocation or state in a scope.
   std::uint64_t state_ttls = 0;         // the number of its `state_ttl` rows (state_ttl.h)
-  WallTime last_removed_request = {};   // the latest `submitted_at` that has got a request row
+  WallTime last_removed_request = {};   // the latest `submitted_at` of a removed invocation
   // 8 was the version of a schema.
   static constexpr auto fields =
       wire::list(wire::field(1, "applied", &PartitionRow::applied),
