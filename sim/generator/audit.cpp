@@ -235,6 +235,11 @@ void Audit::check_query(const std::string& service, States found, Nanos from) {
 
 // --- invocations ---
 
+bool Audit::is_restart(const wire::StartMessage& start) const {
+  const auto known = generations_.find(Id::from_bytes(start.id).value());
+  return known != generations_.end() && known->second.front().request.inherited;
+}
+
 const wire::Target& Audit::target_of(const Id& id) const {
   return generations_.at(id).back().request.target;
 }

@@ -54,6 +54,7 @@ class Audit {
     return find_handler(application_, target.service(), target.handler()).value();
   }
   const std::vector<Id>& created() const { return created_; }  // oldest first
+  bool is_restart(const wire::StartMessage& start) const;
   const wire::Target& target_of(const Id& id) const;
   const reference::Invocation* find_unfinished(const Id& id) const;
   const std::map<PartitionId, const reference::State*>& partitions() const { return partitions_; }

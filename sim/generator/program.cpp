@@ -25,8 +25,9 @@ class Program {
       : world_(world), dialogue_(dialogue), declared_(declared), audit_(audit), errors_(errors) {}
 
   Result<void> run() {
-    // An earlier attempt may have stopped at a cancellation, where this one would find a result.
-    if (dialogue_.has_stored_output()) return dialogue_.end_without_output();
+    // The output has the id, so a restart cannot repeat an output that it has inherited.
+    if (dialogue_.has_stored_output() && audit_.is_restart(dialogue_.start()))
+      return dialogue_.end_without_output();
     const std::string& id = dialogue_.start().debug_id;
     for (const Step& step : declared_.handler.step()) {
       if (step.kind() == Step::FAIL) return dialogue_.output_failure(terminal_error_status, id);

@@ -126,10 +126,17 @@ void Dialogue::sort(wire::FrameView frame) {
   auto notification = wire::decode<wire::Notification>(frame.payload);
   if (!notification) return;
   if (const auto* completion = std::get_if<1>(&notification->id)) {
-    completions_[*completion] = std::move(notification->result);
+    (is_cancelled() ? late_completions_ : completions_)[*completion] =
+        std::move(notification->result);
   } else if (const auto* signal = std::get_if<2>(&notification->id)) {
-    signals_.emplace(*signal, std::move(notification->result));
+    (is_cancelled() ? late_signals_ : signals_).emplace(*signal, std::move(notification->result));
   }
+}
+
+void Dialogue::shrug_off_cancel() {
+  completions_.merge(late_completions_);
+  signals_.merge(late_signals_);
+  signals_.erase(wire::cancel_signal);
 }
 
 void Dialogue::receive_live(wire::FrameView frame) {
@@ -147,7 +154,8 @@ void Dialogue::receive_live(wire::FrameView frame) {
     if (!ack || !proposed_.contains(ack->completion_id)) {
       return watch_.mismatched(id, "the server acknowledged a result that was not proposed");
     }
-    completions_.insert(proposed_.extract(ack->completion_id));
+    (is_cancelled() ? late_completions_ : completions_)
+        .insert(proposed_.extract(ack->completion_id));
     return watch_.notified(id, start_.known_entries, notifications_++, "");
   }
   if (wire::is_notification(frame.header.type)) {
@@ -299,7 +307,7 @@ Result<std::string> Dialogue::run(std::string_view name,
   TRY(fresh, command("run", MessageType::run_command,
                      wire::CompletableCommand{.result_completion_id = id,
                                               .name = std::string(name) + release_}));
-  if (fresh || !completions_.contains(id)) {
+  if (fresh || (!completions_.contains(id) && !late_completions_.contains(id))) {
     if (!fresh) TRY_VOID(live_step());
     const std::string value = closure();
     watch_.ran(start_.debug_id, name);

@@ -118,7 +118,7 @@ class Dialogue {
   // This attempt ends with an error, as one does that may go better the next time.
   std::unexpected<Error> give_up(std::string_view why, std::optional<Duration> again_in = {});
   // It heard that it is cancelled, and goes on: what it awaits from now on is awaited anew.
-  void shrug_off_cancel() { signals_.erase(wire::cancel_signal); }
+  void shrug_off_cancel();
   // An End without an output, which nobody may say.
   Result<void> end_without_output();
   // Begins a run and waits for its result, which nobody else can give: nor may one say that.
@@ -165,6 +165,7 @@ class Dialogue {
                                             std::optional<std::uint32_t> signal);
   Result<std::string> value_of(const wire::NotificationResult& result);
   bool chance(double probability);
+  bool is_cancelled() const { return signals_.contains(wire::cancel_signal); }
   bool replaying() const { return !journal_.empty(); }
 
   io::World world_;
@@ -182,6 +183,9 @@ class Dialogue {
   std::string replayed_frames_;
   std::deque<Replayed> journal_;  // commands not yet met again
   std::map<std::uint32_t, wire::NotificationResult> completions_, signals_;
+  // Results that follow a cancellation in the journal. No wait may see them first, or a replay
+  // would go on where the first attempt was cancelled.
+  std::map<std::uint32_t, wire::NotificationResult> late_completions_, late_signals_;
   std::map<std::string, std::string, std::less<>> state_;
   bool state_is_partial_ = true;
   std::map<std::string, bool, std::less<>> cleared_;  // known to be absent

@@ -47,7 +47,7 @@ Result<void> Dialogue::await_tree(const wire::Future& tree, const std::function<
   while (true) {
     take_frames();
     if (settled()) return {};
-    if (signals_.contains(wire::cancel_signal)) return fail(Code::conflict, "cancelled");
+    if (is_cancelled()) return fail(Code::conflict, "cancelled");
     TRY_VOID(flush());
     if (input_ended_ || suspends) TRY_VOID(suspend_on(tree));
     if (const auto more = receive(); !more) return over(more.error().detail);
@@ -140,7 +140,7 @@ Result<wire::NotificationResult> Dialogue::wait_for(std::optional<std::uint32_t>
     take_frames();
     if (completion && completions_.contains(*completion)) return completions_.at(*completion);
     if (signal && signals_.contains(*signal)) return signals_.at(*signal);
-    if (signals_.contains(wire::cancel_signal)) return fail(Code::conflict, "cancelled");
+    if (is_cancelled()) return fail(Code::conflict, "cancelled");
     TRY_VOID(flush());
     if (input_ended_ || suspends) {
       TRY_VOID(suspend(completion, signal));

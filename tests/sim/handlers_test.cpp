@@ -22,7 +22,10 @@ using wire::MessageType;
 class TinyServer {
  public:
   TinyServer(io::World& world, std::string handler, std::string input, std::uint32_t version)
-      : world_(world), handler_(std::move(handler)), version_(version) {
+      : world_(world),
+        handler_(std::move(handler)),
+        version_(version),
+        cancels_(input.ends_with("cancel")) {
     wire::InputCommand command;
     command.value.content = std::move(input);
     store(MessageType::input_command, wire::encode(command));
@@ -117,10 +120,17 @@ class TinyServer {
       state_[set->key] = set->value.content;
     } else if (type == MessageType::sleep_command) {
       const auto sleep = wire::decode<wire::SleepCommand>(frame.payload);
+      if (cancels_) {
+        const std::string signal =
+            wire::encode(wire::Notification::of_signal(wire::cancel_signal, wire::Void()));
+        store(MessageType::signal_notification, signal);
+        wire::put_frame(back, MessageType::signal_notification, signal);
+      }
       complete(back, MessageType::sleep_completion, sleep->result_completion_id, wire::Void());
     } else if (type == MessageType::output_command) {
       const auto output = wire::decode<wire::OutputCommand>(frame.payload);
-      pending_output_ = std::get<wire::Value>(output->result).content;
+      const auto* failure = std::get_if<wire::Failure>(&output->result);
+      pending_output_ = failure ? failure->message : std::get<wire::Value>(output->result).content;
     } else if (type == MessageType::end) {
       output_ = pending_output_;
       return false;
@@ -132,6 +142,7 @@ class TinyServer {
   io::World& world_;
   const std::string handler_;
   const std::uint32_t version_;
+  const bool cancels_;  // just before a sleep ends
   std::string journal_;
   std::uint32_t entries_ = 0;
   std::map<std::string, std::string> state_;
@@ -170,6 +181,12 @@ Ran invoke(std::uint64_t seed, std::string handler, std::string input, std::uint
 
 constexpr Mischief bad = {
     .vanish = 0.1, .error = 0.1, .nonsense = 0.05, .slow = 0.2, .suspend = 0.3};
+
+TEST(Handlers, ACancellationWinsOverALaterResultInEveryAttempt) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    EXPECT_EQ(invoke(seed, "Sleeper/nap", "5 cancel", 6, bad, false).output, "cancelled");
+  }
+}
 
 // In how many attempts.
 int answer_all(Deploy deploy) {
