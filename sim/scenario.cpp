@@ -118,6 +118,8 @@ bool Experiment::explores() const { return is_built_in(config_.plan); }
 void Experiment::explore_races(Trigger::Where servers) {
   Dice drawn = dice("races");
   universe_->narrow_connections = extra("limit.narrow_connections", drawn.below(3)) != 0;
+  universe_->small_knobs_percent = extra("limit.small_knobs_percent", 30 * dice("knobs").below(3));
+  universe_->held_fibers_percent = extra("limit.held_fibers_percent", 25 * dice("fibers").below(2));
   if (!explores()) return;
   triggers_ = servers;
   if (forbidden_.contains(faults::Kind::code_sites) || drawn.below(3) == 0) return;

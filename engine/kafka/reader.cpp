@@ -259,7 +259,7 @@ void Reader::send_to(PartitionId destination) {
   const Options& options = parts_.needs.options;
   const Feed::Limits limits{
       .records = world_.trace.rarely("kafka.small_batches") ? 1 : options.batch_records,
-      .bytes = options.batch_bytes};
+      .bytes = world_.trace.knob("kafka.batch_bytes", options.batch_bytes)};
   while (feed_->has_batch(destination)) {
     if (!submit(destination, feed_->take(destination, limits))) return;
     feed_->applied(destination);

@@ -232,7 +232,9 @@ bool Reader::gone_by_now() {
 
 Result<void> Reader::pump_once() {
   const Chain& chain = chain_.chain;
-  if (ahead_bytes_ >= options_.ahead_bytes || chain.loglets.empty()) return changed_.wait();
+  if (ahead_bytes_ >= parts_.trace.knob("log.ahead_bytes", options_.ahead_bytes) ||
+      chain.loglets.empty())
+    return changed_.wait();
   if (fetched_ <= chain.trim_point || fetched_ < chain.loglets.front().base) {
     put_gap(std::max(chain.trim_point, chain.loglets.front().base.prev()));
     return {};
@@ -250,10 +252,12 @@ Result<void> Reader::pump_once() {
 
 Result<void> Reader::fetch(const Loglet& loglet, Offset first, Offset last) {
   TRY(fetched,
-      reach().fetch(
-          loglet.nodeset,
-          {.loglet = loglet.id, .first = first, .last = last, .bytes_max = options_.read_bytes},
-          parts_.fibers.now() + one_read));
+      reach().fetch(loglet.nodeset,
+                    {.loglet = loglet.id,
+                     .first = first,
+                     .last = last,
+                     .bytes_max = parts_.trace.knob("log.read_bytes", options_.read_bytes)},
+                    parts_.fibers.now() + one_read));
   if (fetched.records.empty()) {
     put_gap(lsn_of(loglet, std::min(fetched.trim_point, last)));
     return {};

@@ -192,7 +192,8 @@ Result<void> Replicator::send_frames(Link& link, const Store& store) {
   const PartitionId partition = partition_of(parts_.loglet.id);
   StoreFrame frame(head(link, store.first));
   const bool split_early = store.first < store.last && parts_.trace.rarely("log.small_frames");
-  const std::size_t bytes_max = split_early ? small_frame_bytes : frame_bytes;
+  const std::size_t bytes_max =
+      split_early ? small_frame_bytes : parts_.trace.knob("log.frame_bytes", frame_bytes);
   bool empty = true;
   for (Offset at = store.first; at <= store.last; at = at.next()) {
     const std::string_view record = parts_.sequencer.record(at);

@@ -82,7 +82,8 @@ class Journey {
   Result<Scrubbed> scrub(Offset first, Offset last) {
     Scrubbed scrubbed;
     while (first <= last) {
-      const Offset end = std::min(last, first + (window_offsets - 1));
+      const Offset end =
+          std::min(last, first + (trace_.knob("log.scrubbed_offsets", window_offsets) - 1));
       TRY(plan, plan_of({.first = first, .last = end, .aim = Aim::copies}));
       scrubbed.records += end - first + 1;
       for (const CopyOrder& order : plan.orders) {
@@ -246,9 +247,12 @@ class Journey {
   Result<std::vector<std::string>> read(const CopyOrder& order, Offset first) {
     std::optional<Error> why;
     for (const NodeId from : order.from) {
-      auto reply = reach_.read(
-          from, {.loglet = loglet_.id, .first = first, .last = order.last, .bytes_max = copy_bytes},
-          soon());
+      auto reply = reach_.read(from,
+                               {.loglet = loglet_.id,
+                                .first = first,
+                                .last = order.last,
+                                .bytes_max = trace_.knob("log.copy_bytes", copy_bytes)},
+                               soon());
       if (reply && !reply->records.empty()) return std::move(reply->records);
       if (!reply) why = reply.error();
       if (why && why->code == Code::cancelled) break;

@@ -19,6 +19,7 @@
 #include "engine/node/backups.h"
 #include "engine/node/budgets.h"
 #include "engine/node/departure.h"
+#include "engine/node/knobs.h"
 #include "engine/node/rooms.h"
 #include "engine/reshard/reshard.h"
 #include "engine/wal/storage_marker.h"
@@ -47,14 +48,15 @@ static_assert(watched_loglet != kept_by_the_group.snapshots);
 // --- storage -----------------------------------------------------------------------------
 
 wal::Options wal_options(Rooms& r, std::uint32_t number) {
-  return {.folder = wal::stream_folder(number),
-          .stream_id = r.layout.storage_id + number,
-          .segment_bytes = static_cast<std::uint32_t>(r.options.segment_bytes),
-          .bytes_max = r.options.log_bytes_max,
-          .rest_after_open = start_in_peace,
-          .became_full = [&r] {
-            if (r.checkpointer) r.checkpointer->look();
-          }};
+  wal::Options options = {.folder = wal::stream_folder(number),
+                          .stream_id = r.layout.storage_id + number,
+                          .segment_bytes = static_cast<std::uint32_t>(r.options.segment_bytes),
+                          .bytes_max = r.options.log_bytes_max,
+                          .rest_after_open = start_in_peace,
+                          .became_full = [&r] {
+                            if (r.checkpointer) r.checkpointer->look();
+                          }};
+  return with_knobs(r.world.trace, std::move(options));
 }
 
 bool is_known_to_be_alone(const Rooms& r) {

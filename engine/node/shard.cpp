@@ -16,6 +16,7 @@
 #include "engine/node/admin_port.h"
 #include "engine/node/backups.h"
 #include "engine/node/budgets.h"
+#include "engine/node/knobs.h"
 #include "engine/node/monitoring.h"
 #include "engine/node/node_port.h"
 #include "engine/node/opening.h"
@@ -79,7 +80,7 @@ void open_partitions(Shard::Rooms& r) {
   r.state->on_change([&r] { r.partitions.follow_plan(); });
   r.partitions.serve();
   r.journal = std::make_unique<PartitionJournal>(r.partitions);
-  invoker::Options observed = invoker_options(r.options);
+  invoker::Options observed = with_knobs(r.world.trace, invoker_options(r.options));
   observed.telemetry = r.telemetry.get();
   r.invoker =
       std::make_unique<invoker::Invoker>(r.world, std::move(observed), *r.journal, *r.schema);

@@ -100,7 +100,7 @@ Result<Indexer::Batch> Indexer::read_batch() {
   std::size_t bytes = 0;
   for (const auto& [bucket, at, id, size] : found) {
     if (batch.records.empty() || batch.records.back().older.size() >= bounds_.index_fill_batch ||
-        bytes >= index_fill_bytes) {
+        bytes >= world_.trace.knob("processor.index_fill_bytes", index_fill_bytes)) {
       batch.records.emplace_back();
       bytes = 0;
     }

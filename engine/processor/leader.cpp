@@ -78,6 +78,8 @@ Result<void> Leader::derive() {
   TRY_VOID(start_likely_running());
   const tables::KeyRange all = tables::all_of(tables::Kind::live);
   std::string from = all.from;
+  const std::size_t pause_at =
+      world_.trace.knob("processor.scanned_before_pause_bytes", scanned_before_pause_bytes);
   std::size_t scanned = 0;
   bool paused = false;
   while (true) {
@@ -86,15 +88,15 @@ Result<void> Leader::derive() {
     auto scan = store_.scan(from, all.to);
     if (!scan && scan.error().code != Code::retry_later) return std::unexpected(scan.error());
     while (scan) {
-      auto rows = (*scan)->next(paused ? bounds_.scan_bytes
-                                       : std::min(bounds_.scan_bytes, scanned_before_pause_bytes));
+      auto rows =
+          (*scan)->next(paused ? bounds_.scan_bytes : std::min(bounds_.scan_bytes, pause_at));
       if (!rows && rows.error().code != Code::retry_later) return std::unexpected(rows.error());
       if (!rows) break;
       if (rows->empty()) return touched_.reset(), Result<void>();
       TRY_VOID(start_running(*rows));
       from = rows->back().first + '\0';
       for (const auto& [key, value] : *rows) scanned += key.size() + value.size();
-      if (paused || scanned < scanned_before_pause_bytes) continue;
+      if (paused || scanned < pause_at) continue;
       paused = true;
       pause = long_scan_pause;
       break;

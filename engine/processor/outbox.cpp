@@ -155,7 +155,9 @@ std::string Outbox::record_of(const Lane& lane, std::size_t& count) const {
   for (const std::uint64_t seq : lane.seqs) {
     const Message& message = window_.at(seq);
     bytes += message.bytes;
-    if (count > 0 && (count == bounds_.outbox_batch || bytes > batch_bytes)) break;
+    if (count > 0 && (count == bounds_.outbox_batch ||
+                      bytes > world_.trace.knob("processor.outbox_batch_bytes", batch_bytes)))
+      break;
     record.commands.push_back(message.command);
     source.seqs.push_back(seq);
     source.seq = seq;

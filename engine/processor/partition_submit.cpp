@@ -19,7 +19,10 @@ Result<void> Partition::admit(const wire::Record& record, std::size_t bytes) con
   // A large one would wait for ever for a moment in which nothing else is on its way.
   const std::size_t counts_as = std::min(bytes, options_.pending_bytes_max / 2);
   const bool too_many_bytes = pending_bytes_ + counts_as > options_.pending_bytes_max;
-  if (!admits_new_work_ || pending_.size() >= options_.pending_records_max || too_many_bytes) {
+  if (!admits_new_work_ ||
+      pending_.size() >=
+          world_.trace.knob("processor.pending_records_max", options_.pending_records_max) ||
+      too_many_bytes) {
     return fail(Code::retry_later, "the partition is busy");
   }
   return {};

@@ -69,7 +69,10 @@ Result<void> Replica::open_log() {
                             .replication = wished.replication,
                             .nodeset_size = wished.size,
                             .readers = std::move(wished.readers),
-                            .window_bytes = needs_.options.bounds.append_bytes},
+                            .window_records = needs_.world.trace.knob(
+                                "log.window_records", log::Options().window_records),
+                            .window_bytes = needs_.world.trace.knob(
+                                "log.window_bytes", needs_.options.bounds.append_bytes)},
                            &needs_.cluster));
   standing_->log = std::move(logs.front());
   return {};

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/bytes.h"
+#include "engine/io/trace.h"
 
 namespace perdure::routing {
 namespace {
@@ -63,10 +64,12 @@ Result<std::string> QueryShard::run_for(const rpc::Asker& asker, std::string_vie
   TRY(result, queries_.run(wanted.sql, wanted.is_json ? query::Format::json : query::Format::arrow,
                            deadline));
   std::string_view rest = result;
-  for (; rest.size() > result_piece_bytes; rest.remove_prefix(result_piece_bytes)) {
+  const std::size_t piece_bytes =
+      world_.trace.knob("query.result_piece_bytes", result_piece_bytes, 256);
+  for (; rest.size() > piece_bytes; rest.remove_prefix(piece_bytes)) {
     std::string piece;
     put_be(piece, wanted.number);
-    piece.append(rest.substr(0, result_piece_bytes));
+    piece.append(rest.substr(0, piece_bytes));
     TRY_VOID(rpc_.ask(asker.shard, rpc::Verb::query_piece, piece, deadline + query_grace));
   }
   return std::string(rest);

@@ -1,5 +1,6 @@
 #include "engine/routing/query_source.h"
 
+#include "engine/io/trace.h"
 #include "engine/routing/read_check.h"
 #include "engine/tables/scan.h"
 #include "engine/wire/features.h"
@@ -74,11 +75,12 @@ query::Attempt attempt_of(invoker::InvocationState state) {
   return attempt;
 }
 
-Result<RowsAnswer> read_range(tables::Store& store, const RowsQuestion& question) {
+Result<RowsAnswer> read_range(tables::Store& store, const RowsQuestion& question,
+                              std::size_t piece_bytes) {
   TRY(scan, store.scan(question.from, question.to));
   RowsAnswer answer;
-  for (std::size_t bytes = 0; bytes < scan_piece_bytes && !answer.is_last;) {
-    TRY(found, scan->next(scan_piece_bytes - bytes));
+  for (std::size_t bytes = 0; bytes < piece_bytes && !answer.is_last;) {
+    TRY(found, scan->next(piece_bytes - bytes));
     answer.is_last = found.empty();
     for (auto& [key, value] : found) {
       bytes += key.size() + value.size();
@@ -88,7 +90,8 @@ Result<RowsAnswer> read_range(tables::Store& store, const RowsQuestion& question
   return answer;
 }
 
-Result<RowsAnswer> read_keys(tables::Store& store, std::span<const std::string> keys) {
+Result<RowsAnswer> read_keys(tables::Store& store, std::span<const std::string> keys,
+                             std::size_t piece_bytes) {
   RowsAnswer answer;
   std::size_t bytes = 0;
   while (answer.keys_read < keys.size()) {
@@ -102,7 +105,7 @@ Result<RowsAnswer> read_keys(tables::Store& store, std::span<const std::string> 
       if (!value) continue;
       bytes += value->size();
       answer.rows.push_back({.key = key, .value = std::move(*value)});
-      if (bytes >= scan_piece_bytes) return answer;
+      if (bytes >= piece_bytes) return answer;
     }
   }
   return answer;
@@ -224,8 +227,10 @@ Result<std::string> QuerySource::rows_here(std::string_view bytes) {
     return fail(Code::retry_later, "this node is not the partition's leader");
   }
   tables::Store& store = partition->store();
-  TRY(answer,
-      question.keys.empty() ? read_range(store, question) : read_keys(store, question.keys));
+  const std::size_t piece_bytes =
+      parts_.world.trace.knob("query.scan_piece_bytes", scan_piece_bytes);
+  TRY(answer, question.keys.empty() ? read_range(store, question, piece_bytes)
+                                    : read_keys(store, question.keys, piece_bytes));
   return wire::encode(answer);
 }
 

@@ -13,6 +13,7 @@
 #include "sim/network/streams.h"
 #include "sim/rocks/machine.h"
 #include "sim/tables/tables.h"
+#include "sim/world/held_fibers.h"
 #include "sim/world/host.h"
 #include "sim/world/random.h"
 #include "sim/world/universe.h"
@@ -70,6 +71,13 @@ class SimTrace final : public io::Trace {
     if (!universe.mishaps.befalls(faults::Kind::code_sites, site, chance)) return false;
     universe.recorder.count("mishap.code_sites", 1);
     return true;
+  }
+  std::uint64_t knob_value(std::string_view name, std::uint64_t usual,
+                           std::uint64_t least) override {
+    const Universe& universe = shard_.universe();
+    if (universe.small_knobs_percent == 0 || usual <= least) return usual;
+    Dice dice(universe.seed(), "knob", hash64(name));
+    return dice.below(100) < universe.small_knobs_percent ? dice.log_between(least, usual) : usual;
   }
 
  private:
@@ -193,7 +201,8 @@ Shard::Shard(Universe& universe, Host& host, Life life, std::uint32_t index)
       life_(life),
       index_(index),
       clock_(std::make_unique<ShardClock>()),
-      scheduler_(std::make_unique<host::Scheduler>(*clock_, &universe.stacks)),
+      scheduler_(host.helper() ? std::make_unique<host::Scheduler>(*clock_, &universe.stacks)
+                               : std::make_unique<HoldingScheduler>(*clock_, universe)),
       twins_(std::make_unique<Twins>(*this)) {
   clock_->set(host.clocks(), universe.loop.now());
   scheduler_->direct(this);
