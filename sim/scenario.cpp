@@ -137,8 +137,12 @@ faults::Schedule Experiment::draw_triggered(const faults::Victims& victims) cons
   Dice drawn = dice("triggers");
   const double chance = 0.08 * static_cast<double>(drawn.below(4));
   for (const Trigger& trigger : triggers()) {
-    if (trigger.where > *triggers_ || !drawn.chance(chance)) continue;
-    add(drawn, trigger, drawn.between(1, trigger.nth_max));
+    // Each probe has its own draws, so that a new one leaves the faults at the others unchanged.
+    const bool is_probe = trigger.mark.starts_with("probe.");
+    Dice own = dice(trigger.mark);
+    Dice& from = is_probe ? own : drawn;
+    if (trigger.where > *triggers_ || !from.chance(is_probe ? chance / 2 : chance)) continue;
+    add(from, trigger, from.between(1, trigger.nth_max));
   }
   if (const std::optional<Variant>& variant = config_.variant) {
     const Trigger& trigger = triggers()[variant->trigger];

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <vector>
 
 #include "engine/base/check.h"
+#include "sim/world/probes.h"
 
 namespace perdure::sim {
 namespace {
@@ -58,7 +60,15 @@ constexpr unsigned trigger_shift = 56, number_shift = 48;
 
 }  // namespace
 
-std::span<const Trigger> triggers() { return all_triggers; }
+std::span<const Trigger> triggers() {
+  static const std::vector<Trigger> with_probes = [] {
+    std::vector<Trigger> all(all_triggers.begin(), all_triggers.end());
+    for (const std::string_view mark : probe_marks()) all.push_back({.mark = mark, .nth_max = 2});
+    CHECK(all.size() <= UINT64_MAX >> trigger_shift);  // A variant's seed has the position.
+    return all;
+  }();
+  return with_probes;
+}
 
 faults::Schedule draw_fault_at(Dice& dice, std::string_view mark, std::uint64_t nth,
                                std::span<const std::string> nodes,
@@ -110,14 +120,14 @@ faults::Schedule draw_fault_at(Dice& dice, std::string_view mark, std::uint64_t 
 
 std::uint64_t Variant::seed() const {
   CHECK(base <= base_max);
-  CHECK(trigger < all_triggers.size());
+  CHECK(trigger < triggers().size());
   CHECK(number <= number_max);
   return std::uint64_t{trigger + 1} << trigger_shift | number << number_shift | base;
 }
 
 std::optional<Variant> Variant::of_seed(std::uint64_t seed) {
   const std::uint64_t trigger = seed >> trigger_shift;
-  if (trigger == 0 || trigger > all_triggers.size()) return std::nullopt;
+  if (trigger == 0 || trigger > triggers().size()) return std::nullopt;
   return Variant{.base = seed & base_max,
                  .trigger = trigger - 1,
                  .number = (seed >> number_shift) & number_max};

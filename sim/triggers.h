@@ -29,7 +29,7 @@ struct Trigger {
   std::uint64_t nth_max = 1;  // about how often a run reaches it
   Where where = Where::any_server;
 };
-std::span<const Trigger> triggers();
+std::span<const Trigger> triggers();  // chosen trace events, and then every probe
 
 // One fault at the `nth` time that `mark` is reached, as one or more entries of a schedule.  Empty
 // if the drawn fault is of a forbidden kind.

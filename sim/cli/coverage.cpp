@@ -10,6 +10,7 @@
 #include "sim/cli/report.h"
 #include "sim/cli/verbs.h"
 #include "sim/scenario_file.h"
+#include "sim/world/probes.h"
 
 namespace perdure::sim::cli {
 namespace {
@@ -29,6 +30,7 @@ class Coverage final : public Verb {
         ->type_name("MARK...");
     command.add_flag("--scenarios", scenarios_,
                      "Also require every mark that a built-in scenario file names");
+    command.add_flag("--probes", probes_, "Also require every probe of the engine");
   }
 
   int run() override {
@@ -66,6 +68,7 @@ class Coverage final : public Verb {
         for (const auto& expected : plan.expects) wanted.push_back(expected.mark);
       }
     }
+    if (probes_) wanted.insert(wanted.end(), probe_marks().begin(), probe_marks().end());
     std::ranges::sort(wanted);
     wanted.erase(std::ranges::unique(wanted).begin(), wanted.end());
     std::uint64_t missed = 0;
@@ -81,7 +84,7 @@ class Coverage final : public Verb {
 
  private:
   std::vector<std::string> files_, required_;
-  bool scenarios_ = false;
+  bool scenarios_ = false, probes_ = false;
 };
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include "sim/tables/tables.h"
 #include "sim/world/held_fibers.h"
 #include "sim/world/host.h"
+#include "sim/world/probes.h"
 #include "sim/world/random.h"
 #include "sim/world/universe.h"
 
@@ -285,6 +286,7 @@ void Shard::turn() {
   steps_in_turn_ = 0;
   clock_->set(host_.clocks(), loop.now());
   host_.turn_begins();
+  send_probes_to(&twins_->trace);
   turn_cause_ = loop.cause();
   for (std::size_t count = inbox_.size(); count > 0; --count) {
     Delivery delivery = std::move(inbox_.front());
@@ -298,6 +300,7 @@ void Shard::turn() {
   scheduler_->fire_deadlines(clock_->steady());
   firing_deadlines_ = false;
   scheduler_->run_ready();
+  send_probes_to(nullptr);
   host_.turn_ends();
 
   const faults::Weather& weather = universe_.weather;
