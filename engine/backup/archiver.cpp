@@ -376,4 +376,21 @@ Duration Archiver::lag() const {
   return most;
 }
 
+void Archiver::check_invariants() const {
+  if (group_.cancelled()) return;
+  std::size_t uploading = 0;
+  for (const auto& [id, here] : partitions_) {
+    CHECK(here.state.uploaded().from <= here.state.uploaded().through);
+    CHECK(here.state.archived() <= here.state.uploaded().through);
+    if (here.uploads_log) ++uploading;
+    const replica::Replica* const leader = leader_of(id);
+    if (leader == nullptr || !here.window || here.window->epoch != leader->partition()->epoch())
+      continue;
+    CHECK(here.window->recorder.timeline().last == leader->partition()->applied());
+  }
+  CHECK(uploading == log_uploads_ + log_queue_.size());
+  IMPLIES(!log_queue_.empty(), log_uploads_ > 0);
+  CHECK(snapshot_of_.has_value() == snapshot_group_.has_value());
+}
+
 }  // namespace perdure::backup

@@ -45,6 +45,8 @@ class Archiver final : public replica::Archive {
   Result<void> restore(PartitionId, Lsn at_least, tables::Snapshots& into) override;
   void closing(PartitionId) override;
 
+  void check_invariants() const;
+
  private:
   struct Window {
     std::uint64_t id = 0;

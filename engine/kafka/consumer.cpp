@@ -194,4 +194,8 @@ wire::ConsumerStatus Consumer::status() const {
   return status;
 }
 
+void Consumer::check_invariants() const {
+  for (const auto& [partition, reader] : readers_) reader->check_invariants();
+}
+
 }  // namespace perdure::kafka

@@ -24,6 +24,7 @@ class Consumer {
   void schema_changed(const wire::Subscription& subscription);
   const io::KafkaProperties& properties() const { return properties_; }
   wire::ConsumerStatus status() const;
+  void check_invariants() const;
 
  private:
   void run();

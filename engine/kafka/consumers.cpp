@@ -128,4 +128,8 @@ std::vector<wire::ConsumerStatus> Consumers::status() const {
   return all;
 }
 
+void Consumers::check_invariants() const {
+  for (const auto& [subscription, consumer] : consumers_) consumer->check_invariants();
+}
+
 }  // namespace perdure::kafka

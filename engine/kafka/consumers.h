@@ -24,6 +24,7 @@ class Consumers {
   void stop();  // parks
 
   std::vector<wire::ConsumerStatus> status() const;
+  void check_invariants() const;
 
  private:
   void follow_schema();

@@ -145,4 +145,20 @@ bool Feed::is_idle() const {
   });
 }
 
+void Feed::check_invariants() const {
+  std::size_t bytes = 0;
+  for (const Destination& each : destinations_) {
+    IMPLIES(each.in_flight, each.in_flight->next > each.next);
+    if (each.in_flight) bytes += each.in_flight->bytes;
+    std::uint64_t next = each.in_flight ? each.in_flight->next : each.next;
+    for (const Waiting& waiting : each.waiting) {
+      CHECK(waiting.record.offset >= next);  // Its destination would drop it otherwise.
+      CHECK(waiting.record.offset < position_);
+      next = waiting.record.offset + 1;
+      bytes += waiting.command.size();
+    }
+  }
+  CHECK(bytes == bytes_);
+}
+
 }  // namespace perdure::kafka

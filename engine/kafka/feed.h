@@ -85,6 +85,7 @@ class Feed {
   std::uint64_t delivered() const;  // every record below it is applied, so it may be committed
   std::size_t bytes() const { return bytes_; }  // of commands that are not applied yet
   bool is_idle() const;                         // no batch is due or in flight
+  void check_invariants() const;
 
  private:
   struct Waiting {

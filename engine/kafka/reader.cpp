@@ -314,4 +314,13 @@ wire::TopicPartitionStatus Reader::status() const {
           .error = blocked_at_ ? block_reason_ : error_};
 }
 
+void Reader::check_invariants() const {
+  IMPLIES(is_reading_, feed_.has_value());
+  if (!feed_) return;
+  feed_->check_invariants();
+  for (std::uint64_t i = 0; i < has_sender_.size(); ++i) {
+    IMPLIES(feed_->has_batch(PartitionId(i)), has_sender_[i]);
+  }
+}
+
 }  // namespace perdure::kafka

@@ -45,6 +45,7 @@ class Reader {
   std::size_t bytes() const { return feed_ ? feed_->bytes() : 0; }
   std::optional<io::KafkaCommit> progress() const;
   wire::TopicPartitionStatus status() const;
+  void check_invariants() const;
 
  private:
   void run();

@@ -78,6 +78,7 @@ Result<Lsn> Log::append(std::string record, wal::Admission admission) {
   TRY_VOID(wal_.admit(record.size(), admission));
   TRY(offset, sequencer_.submit(std::move(record)));
   const Lsn at = lsn_of(open(), offset);
+  CHECK(at == next_);
   next_ = at.next();
   if (!timed_append_) timed_append_ = Timed{.offset = offset, .appended = fibers_.now()};
   if (!timed_commit_) timed_commit_ = Timed{.offset = offset, .appended = fibers_.now()};
@@ -102,7 +103,9 @@ void Log::pay(const SequencerEffects& effects) {
   bool grew = false;
   for (const Settled& settled : effects.settled) {
     if (settled.outcome == Outcome::unknown) continue;  // end() tells
+    CHECK(lsn_of(open(), settled.first) == committed_.next());
     committed_ = lsn_of(open(), settled.last);
+    CHECK(committed_ < next_);
     grew = true;
   }
   if (!grew) return;
@@ -260,6 +263,7 @@ Result<void> Log::trim(Lsn last) {
 // In every loglet that begins at or before it, so that space is freed before the chain
 // has changed.
 Result<void> Log::trim_within(Lsn last) {
+  CHECK(last <= committed_);
   for (std::size_t i = 0; i < chain_.chain.loglets.size(); ++i) {
     const Loglet& loglet = chain_.chain.loglets[i];
     if (loglet.base > last) break;
@@ -304,6 +308,8 @@ Result<void> Log::drop_whole_loglets() {
   if (trimming_chain_) return {};  // another fiber is at it
   TRY(after, trimmed(chain_.chain, trim_point_));
   if (after.loglets.size() == chain_.chain.loglets.size()) return {};
+  CHECK(after.loglets.front().base <= trim_point_.next());
+  CHECK(after.loglets.back().id == open().id);
   std::vector<Loglet> gone;
   for (const Loglet& loglet : chain_.chain.loglets) {
     if (loglet.id < after.loglets.front().id) gone.push_back(loglet);

@@ -326,6 +326,8 @@ void Shard::check_invariants() const {
   for (const auto& [stream, wal] : rooms_->wals) wal->check_invariants();
   if (rooms_->invoker) rooms_->invoker->check_invariants();
   if (rooms_->reads) rooms_->reads->check_invariants();
+  if (rooms_->subscriptions) rooms_->subscriptions->check_invariants();
+  if (rooms_->archiver) rooms_->archiver->check_invariants();
 }
 
 }  // namespace perdure::node

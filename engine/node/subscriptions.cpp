@@ -43,6 +43,10 @@ class ShardSubscriptions final : public Subscriptions, private kafka::Node {
     if (consumers_) consumers_->stop();
   }
 
+  void check_invariants() const override {
+    if (consumers_) consumers_->check_invariants();
+  }
+
   io::Kafka* client() override { return r_.options.kafka; }
   std::vector<wire::ConsumerStatus> consumers() override { return collect(/*only_here=*/false); }
 

@@ -15,6 +15,7 @@ class Subscriptions : public admin::Subscriptions {
  public:
   virtual void stop() = 0;                // parks
   virtual std::string gauges_text() = 0;  // parks: asks the other shards of this node
+  virtual void check_invariants() const {}
 };
 
 // Starts this shard's consumers, if the node is a worker and has a Kafka client.

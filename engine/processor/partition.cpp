@@ -156,6 +156,7 @@ void Partition::stop() {
 }
 
 void Partition::announced(const LeaderAnnounced& change) {
+  CHECK(change.epoch > epoch_);
   epoch_ = change.epoch;
   features_ = change.features;
   if (leader_) step_down(elsewhere());
@@ -240,6 +241,8 @@ Result<Lsn> Partition::checkpoint() {
   const auto written = store_.write_frozen();
   checkpointing_ = false;
   if (!written) return std::unexpected(written.error());
+  CHECK(laid_down_ <= frozen_at_);
+  CHECK(frozen_at_ <= applied_);
   laid_down_ = frozen_at_;
   return frozen_at_;
 }

@@ -51,6 +51,7 @@ std::size_t discounted_bytes(const wire::Record& record) {
 }  // namespace
 
 void Partition::committed(Lsn last) {
+  CHECK(last >= committed_);
   committed_ = last;
   work_.notify_one();
 }
@@ -230,6 +231,8 @@ void Partition::settle(const Pending& done) {
   follow_changes();
   if (done.about) handlers_.applied(*done.about);
   if (!done.ticket) return;
+  CHECK(done.lsn == applied_);  // A request is acknowledged only once it is committed and applied.
+  CHECK(done.lsn <= committed_);
   Submitted submitted{.lsn = done.lsn,
                       .began = changes_.began,
                       .duplicate = changes_.verdict == Verdict::duplicate};

@@ -16,6 +16,7 @@ Result<void> Partition::confirm(Instant deadline) {
   const Result<Lsn> at = append_own({}, std::nullopt);
   Result<void> applied = at ? wait_applied(*at, deadline) : std::unexpected(at.error());
   if (!applied && applied.error().code == Code::fenced) return std::unexpected(elsewhere());
+  IMPLIES(applied.has_value(), applied_ >= *at);
   return applied;
 }
 

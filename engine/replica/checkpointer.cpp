@@ -126,6 +126,7 @@ Result<void> Checkpointer::checkpoint(const Subject& subject) {
     TRY_VOID(world_.fibers.sleep_until(world_.clock.steady() + dirty_rows_pause));
   }
   TRY(snapshot, subject.snapshots.take(subject.family, applied));
+  CHECK(subject.partition.laid_down() == applied);  // The tables did not change under the export.
   last_snapshots_[snapshot.partition] = {.since = world_.clock.steady(), .at = world_.clock.wall()};
   world_.trace.took("snapshot", world_.clock.steady() - begun);
   if (log_is_full_()) subject.snapshots.forget_readers();

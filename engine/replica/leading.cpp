@@ -79,6 +79,8 @@ Result<void> Replica::open_log() {
 }
 
 Result<void> Replica::lead() {
+  CHECK(!partition_->leads());
+  CHECK(!standing_->log);
   leads_since_ = needs_.world.clock.steady();
   TRY(epoch, mint_epoch());
   TRY_VOID(open_log());
@@ -86,12 +88,16 @@ Result<void> Replica::lead() {
   const bool too_late = !done && done.error().code == Code::not_found;  // trimmed, maybe unseen
   if (done) done = partition_->lead(epoch, needs_.state.nodes().features);
   if (done) {
+    // The announcement is in the new loglet, so every record of the predecessors is applied.
+    CHECK(partition_->epoch() == epoch);
+    CHECK(partition_->applied() >= standing_->log->chain().loglets.back().base);
     needs_.world.trace.count("partition.elections");
     needs_.world.trace.took("partition.takeover", needs_.world.clock.steady() - leads_since_);
     settled({});
     done = lead_while_planned();
   }
   partition_->close();
+  CHECK(!partition_->leads());
   standing_->log->stop();
   standing_->log.reset();
   if (too_late) return replace_stale_tables();

@@ -108,6 +108,7 @@ Result<void> Replica::make() {
     unmake();
     return opened;
   }
+  CHECK(partition_->laid_down() == partition_->applied());
   needs_.partitions.add(std::shared_ptr<processor::Partition>(standing_, partition_));
   needs_.checkpointer.add({.partition = *partition_,
                            .family = *standing_->family,
@@ -138,6 +139,7 @@ void Replica::unmake() {
 // replaced by a newer snapshot: a local one, which an error may have hidden, another node's, or
 // the state in the bucket.
 Result<void> Replica::replace_stale_tables() {
+  CHECK(!partition_->leads());
   needs_.checkpointer.remove(id_);  // which would take snapshots too
   const Lsn applied = partition_->applied();
   const Result<bool> is_here = standing_->snapshots.has_whole_one(
@@ -154,6 +156,9 @@ Result<void> Replica::replace_stale_tables() {
       return std::unexpected(is_here.error());
     }
     TRY_VOID(fetched);
+    // The tables are dropped only for a snapshot that has more.
+    CHECK(!standing_->snapshots.kept().empty());
+    CHECK(standing_->snapshots.kept().back().applied > applied);
   }
   unmake();
   return needs_.world.tables.drop(family_of(id_));  // the next make() restores the newest
@@ -173,6 +178,8 @@ std::vector<NodeId> Replica::snapshot_sources() const {
 // --- following -------------------------------------------------------------------------------
 
 Result<void> Replica::follow() {
+  CHECK(!partition_->leads());
+  CHECK(!standing_->log);
   settled({});
   std::optional<Result<void>> ended;
   io::Group reading(needs_.world.fibers);
@@ -223,6 +230,11 @@ Result<void> Replica::read_and_apply() {
 }
 
 void Replica::check_invariants() const {
+  CHECK((partition_ != nullptr) == (standing_ != nullptr));
+  if (partition_ && partition_->leads()) {
+    CHECK(standing_->log);
+    CHECK(partition_->applied() <= standing_->log->committed());
+  }
   if (partition_) partition_->check_invariants();
   if (standing_ && standing_->store) standing_->store->check_invariants();
   if (standing_ && standing_->log) standing_->log->check_invariants();

@@ -19,6 +19,7 @@ constexpr Duration trim_pause = std::chrono::minutes(1);  // or less, if checkpo
 
 Result<void> Replica::trim(Lsn last) {
   if (!log() || !partition_->leads()) return {};
+  CHECK(last <= partition_->applied());
   TrimFacts facts{.unneeded = last};
   if (needs_.state.replication().copies > 1) facts.checkpoints = checkpoints_of_others();
   // Those requests park, so the rest is read afterwards.
@@ -33,6 +34,8 @@ Result<void> Replica::trim(Lsn last) {
   }
   const Lsn safe = safe_trim_point(facts);
   if (!needs_trim(safe, log->trim_point(), log->chain())) return {};
+  CHECK(safe <= last);
+  IMPLIES(facts.archived && !facts.log_is_full, safe <= *facts.archived);
   return log->trim(safe);
 }
 

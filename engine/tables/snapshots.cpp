@@ -252,6 +252,7 @@ void Snapshots::forget_readers() {
 void Snapshots::remove_leftovers() {
   std::erase_if(leftovers_, [&](const std::string& folder) {
     if (pinned_.contains(folder)) return false;
+    for (const SnapshotManifest& kept : kept_) CHECK(folder_of(kept) != folder);
     const auto gone = disk_.remove_folder(folder);
     if (gone || gone.error().code == Code::not_found) return true;  // a full disk never made it
     skip(folder, gone.error());

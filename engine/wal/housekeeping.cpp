@@ -126,6 +126,8 @@ Result<void> Wal::retire_oldest() {
   if (has_put_off_) tell_what_was_put_off();
   TRY_VOID(wait_durable(freed_at_));
   const std::uint32_t number = segments_.at(0).number;
+  CHECK(loglets_.live_in(number).frames == 0);
+  CHECK(durable_ > position_of(segments_.at(1).number, segment_head_bytes));
   TRY_VOID(segments_.retire_oldest(surplus_until));
   trace_.event(io::Level::debug, "wal.segment.retired", {{"number", number}});
   return {};

@@ -228,9 +228,11 @@ Verdict bad_deployment(const Config& config) {
   stage.slots = options.concurrent_invocations_max;
   Host& node = universe.add_host({.name = "n1", .shards = shards});
   Replicas replicas(universe, [&](Finding finding) { experiment->report(std::move(finding)); });
+  Timeline timeline(universe, replicas);
+  LeaderRules leaders(universe, timeline);
   options.witness = &replicas.witness(node);
   node.start(node_guest(node, options));
-  keep_looking_inside(universe, node);
+  keep_looking_inside(universe, node, &leaders);
   const auto add_helper = [&](std::string name, Factory guest) {
     universe.add_host({.name = std::move(name), .helper = true}).start(std::move(guest));
   };

@@ -63,6 +63,8 @@ Verdict SdkWorkload::run(const Config& config, std::vector<sdk::Service> (*servi
   run.explore_races(Trigger::Where::cluster);
   shape_ = draw_fleet(run);
   Replicas replicas(universe, report, shape_.copies);
+  Timeline timeline(universe, replicas);
+  LeaderRules leaders(universe, timeline);
   RaftGroup group(report);
   MismatchWatch watch(report);
   node::Options options = draw_node_options(run);
@@ -70,7 +72,7 @@ Verdict SdkWorkload::run(const Config& config, std::vector<sdk::Service> (*servi
   const Fleet fleet(run, shape_, options, replicas, group);
   hosts_ = fleet.hosts();
   nodes_ = fleet.names();
-  for (Host* host : fleet.hosts()) keep_looking_inside(universe, *host);
+  for (Host* host : fleet.hosts()) keep_looking_inside(universe, *host, &leaders);
   universe.add_host({.name = "handlers", .helper = true})
       .start(serve_handlers(services, draw_deployment(run), watch));
 

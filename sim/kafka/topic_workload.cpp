@@ -471,11 +471,13 @@ Verdict kafka_subscriptions(const Config& config) {
   run->explore_races(Trigger::Where::cluster);
   const FleetShape shape = draw_fleet(*run);
   Replicas replicas(universe, report, shape.copies);
+  Timeline timeline(universe, replicas);
+  LeaderRules leaders(universe, timeline);
   RaftGroup group(report);
   node::Options options = draw_node_options(*run);
   workload.enable(*run, options);
   const Fleet fleet(*run, shape, options, replicas, group);
-  for (Host* host : fleet.hosts()) keep_looking_inside(universe, *host);
+  for (Host* host : fleet.hosts()) keep_looking_inside(universe, *host, &leaders);
 
   const Duration heal = run->setting_ms("time.heal_ms", std::chrono::seconds(600));
   run->have_fair_weather(true);
