@@ -10,6 +10,7 @@
 
 #include "engine/io/disk.h"
 #include "engine/node/rooms.h"
+#include "sim/backup/cluster_backup.h"
 #include "sim/backup/guarded_bucket.h"
 #include "sim/backup/transfers.h"
 #include "sim/cluster/fleet.h"
@@ -38,32 +39,6 @@ const std::vector<std::string> backup_marks = {
     "backup.log.uploaded",    "backup.snapshot.uploaded",   "backup.point.created",
     "backup.restore.started", "backup.restore.done",        "backup.restore.applied",
     "tables.snapshot.taken",  "processor.leader.announced", "node.snapshot.fetched"};
-
-backup::Options draw_backup_options(Experiment& experiment) {
-  Dice dice = experiment.dice("backup.options");
-  const auto limit = [&](const std::string& name, std::uint64_t drawn) {
-    return experiment.setting("limit." + name, drawn);
-  };
-  const auto limit_ms = [&](const std::string& name, std::uint64_t least, std::uint64_t most) {
-    return experiment.setting_ms("limit." + name + "_ms",
-                                 milliseconds(dice.log_between(least, most)));
-  };
-  backup::Options options{.destination = "sim://bucket"};
-  options.archive_every = limit_ms("archive_every", 100, 2000);
-  options.backlog_bytes_max =
-      limit("archive_backlog_bytes", dice.below(3) == 0 ? 2048 : options.backlog_bytes_max);
-  options.segment_bytes = limit("archive_segment_bytes", dice.log_between(1024, 64 << 10));
-  options.snapshot_every = limit_ms("snapshot_every", 1000, 30'000);
-  options.snapshot_log_bytes = limit("snapshot_log_bytes", dice.log_between(2048, 128 << 10));
-  options.snapshot_bytes_per_second =
-      limit("snapshot_bandwidth", dice.log_between(64 << 10, 16 << 20));
-  options.point_every = limit_ms("point_every", 2000, 30'000);
-  options.retention = {
-      .snapshots = static_cast<std::uint32_t>(limit("snapshots_retained", 1 + dice.below(3))),
-      .points = static_cast<std::uint32_t>(limit("points_retained", 1 + dice.below(4)))};
-  options.cleanup_every = limit_ms("cleanup_every", 200, 5000);
-  return options;
-}
 
 FleetShape draw_shape(Experiment& experiment, const std::string& prefix, const char* nodes_setting,
                       const char* copies_setting) {
@@ -104,30 +79,32 @@ void lose_local_snapshots(DiskStore& disk, bool damage) {
   }
 }
 
-// Notes the LSN and the content of the tables with which the restored cluster begins.
-class FirstOpenings final : public processor::Witness {
+// The nodes of the restored cluster choose the point. So the first tables that one of them opens
+// decide where the model of that partition continues.
+class RestoredWitness final : public processor::Witness {
  public:
-  struct Opening {
-    Lsn lsn;
-    std::uint64_t rows = 0;
+  struct Shared {
+    const Replicas& original;
+    Replicas restored;
+    std::map<PartitionId, Lsn> cut = {};
   };
-  void watch(Host& founder) { founder_ = &founder; }
-  const std::map<PartitionId, Opening>& all() const { return openings_; }
+  RestoredWitness(Shared& shared, Host& host) : shared_(shared), host_(host) {}
 
   void opened(const processor::Owner& owner, Lsn applied) override {
-    if (founder_->dying() || openings_.contains(owner.partition)) return;
-    MirrorRows rows;
-    founder_->visit_rows(
-        fmt::format("partition-{}", owner.partition.raw()),
-        [&rows](const std::string& key, const std::string& value) { rows.set(key, &value); });
-    openings_[owner.partition] = {.lsn = applied, .rows = rows.digest()};
+    if (!host_.dying() && applied > Lsn(0) &&
+        shared_.cut.emplace(owner.partition, applied).second) {
+      shared_.restored.inherit(shared_.original, shared_.cut);
+    }
+    shared_.restored.witness(host_).opened(owner, applied);
   }
-  void applied(const processor::Owner&, Lsn, const wire::Record&,
-               const processor::RowsWritten&) override {}
+  void applied(const processor::Owner& owner, Lsn lsn, const wire::Record& record,
+               const processor::RowsWritten& written) override {
+    shared_.restored.witness(host_).applied(owner, lsn, record, written);
+  }
 
  private:
-  Host* founder_ = nullptr;
-  std::map<PartitionId, Opening> openings_;
+  Shared& shared_;
+  Host& host_;
 };
 
 class BackupRun {
@@ -201,44 +178,32 @@ class BackupRun {
     original_.emplace(*experiment_, shape_, options_, replicas_, group_,
                       [this](Host& host, node::Options& options) {
                         options.witness = &ledger_.witness(host, *options.witness);
-                        options.backup.open = opener([](std::string_view) {});
+                        options.backup.open = bucket_opener([](std::string_view) {});
                         return !restoring_ || original_survives_;
                       });
     restored_.emplace(
-        *experiment_, restored_shape_, options_, replicas_, restored_group_,
+        *experiment_, restored_shape_, options_, restore_.restored, restored_group_,
         [this](Host& host, node::Options& options) { return prepare_restored(host, options); });
     flow_.emplace(*experiment_, replicas_, original_->hosts(), FlowWorkload::Use::sometimes);
-    openings_.watch(*restored_->hosts().front());
-    for (Host* const host : original_->hosts()) keep_looking_inside(universe_, *host);
+    for (Host* const host : original_->hosts()) keep_looking_inside(universe_, *host, &leaders_);
     for (Host* const host : restored_->hosts()) keep_looking_inside(universe_, *host);
     add_handlers(*experiment_, journals_, original_->names(), registered_);
-    trims_.count_bucket([this](PartitionId partition) {
-      const backup::Catalog* const catalog = bucket_.catalog(bucket_.original());
-      const auto snapshot = catalog != nullptr ? catalog->newest_snapshot(partition) : std::nullopt;
-      return snapshot ? snapshot->lsn : Lsn(0);
-    });
+    trims_.count_bucket(
+        [this](PartitionId partition) { return bucket_.newest_snapshot(partition); });
     if (loses_local_copies_ && !universe_.rocks()) {
       for (Host* const host : original_->hosts())
         host->on_death([this, host](Death) { lose_local_copies(*host); });
     }
   }
 
-  static decltype(backup::Options::open) opener(GuardedBucket::OnWrite on_write) {
-    return [on_write](const io::World& world,
-                      std::string_view) -> Result<std::unique_ptr<io::Objects>> {
-      return std::make_unique<GuardedBucket>(world.objects, on_write);
-    };
-  }
-
   // Every node gets the same settings, as from one unit file.
   bool prepare_restored(Host& host, node::Options& options) {
-    const bool is_first = host.name() == "r1";
-    options.witness = is_first ? &openings_ : nullptr;
+    options.witness = &witnesses_.try_emplace(host.name(), restore_, host).first->second;
     options.partitions += 1;  // the backup's number must win
     options.start_paused = starts_paused_ && !resumed_;
     options.backup.restore_from = options.backup.destination;
     options.backup.restore_to = restore_to_ ? std::to_string(*restore_to_) : "";
-    options.backup.open = opener([this](std::string_view key) {
+    options.backup.open = bucket_opener([this](std::string_view key) {
       if (!key.contains(backup::hex_id(bucket_.original()))) return;
       fail("restore-isolated", fmt::format("the restored cluster changed {}", key));
     });
@@ -376,15 +341,7 @@ class BackupRun {
 
   const backup::Point* restored_point() {
     backup::Cut cut;
-    for (const auto& [partition, opening] : openings_.all()) {
-      cut.push_back(opening.lsn);
-      const Ledger::Entry* const expected = ledger_.at(partition, opening.lsn);
-      if (expected != nullptr && expected->rows == opening.rows) continue;
-      fail("restore-equals-point",
-           fmt::format("the restored tables of partition {} differ from the original's at LSN {}",
-                       partition.raw(), opening.lsn.raw()));
-      return nullptr;
-    }
+    for (const auto& [partition, lsn] : restore_.cut) cut.push_back(lsn);
     for (const auto& [number, point] : bucket_.published()) {
       const bool is_acceptable =
           restore_to_ ? number == *restore_to_ : number >= oldest_acceptable_;
@@ -416,6 +373,8 @@ class BackupRun {
   const FleetShape shape_, restored_shape_;
   node::Options options_;
   Replicas replicas_;
+  Timeline timeline_{universe_, replicas_};
+  LeaderRules leaders_{universe_, timeline_};
   Trims trims_;
   RaftGroup group_, restored_group_;
   Ledger ledger_;
@@ -423,7 +382,9 @@ class BackupRun {
   Transfers transfers_;
   BackgroundSchedules schedules_;
   TopicWorkload topics_;
-  FirstOpenings openings_;
+  RestoredWitness::Shared restore_{.original = replicas_,
+                                   .restored = {universe_, report_, restored_shape_.copies}};
+  std::map<std::string, RestoredWitness> witnesses_;  // by host
   std::optional<Fleet> original_, restored_;
   std::optional<FlowWorkload> flow_;
 

@@ -38,6 +38,12 @@ const backup::Catalog* BucketChecker::catalog(std::uint64_t cluster) const {
   return found == catalogs_.end() ? nullptr : &found->second;
 }
 
+Lsn BucketChecker::newest_snapshot(PartitionId partition) const {
+  const backup::Catalog* const found = catalog(original_);
+  const auto snapshot = found != nullptr ? found->newest_snapshot(partition) : std::nullopt;
+  return snapshot ? snapshot->lsn : Lsn(0);
+}
+
 void BucketChecker::changed(std::string_view name, const std::string* bytes) {
   const std::string key(name);
   if (bytes == nullptr) {

@@ -27,6 +27,8 @@ class BucketChecker {
   const backup::Catalog* catalog(std::uint64_t cluster) const;
   // Every point that the original has published, by number.
   const std::map<std::uint64_t, backup::Point>& published() const { return published_; }
+  Lsn newest_snapshot(
+      PartitionId partition) const;  // in the original's catalog; 0 if there is none
 
   // Damages the newest snapshot of each partition that the original's latest point can do without.
   void damage_newest_snapshots();

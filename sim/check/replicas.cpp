@@ -228,6 +228,7 @@ class Replicas::View final : public processor::Witness {
       return false;
     }
     ++all_.records_;
+    all_.committed_.emplace_back(shadow.owner.partition, bytes);
     std::size_t copies = 0, lost = 0;
     for (const auto& [name, view] : all_.views_) {
       copies += view->holds(bytes) ? 1 : 0;
@@ -298,6 +299,15 @@ processor::Witness& Replicas::witness(Host& host) {
   std::unique_ptr<View>& view = views_[host.name()];
   if (!view) view = std::make_unique<View>(*this, host);
   return *view;
+}
+
+void Replicas::inherit(const Replicas& original, const std::map<PartitionId, Lsn>& cut) {
+  for (const auto& [partition, bytes] : original.committed_) {
+    Shadow& restored = shadow(original.shadows_.at(partition)->owner);
+    if (!cut.contains(partition) || restored.applied() >= cut.at(partition).raw()) continue;
+    const Result<void> applied = restored.apply(bytes, observer_);
+    CHECK(applied.has_value());
+  }
 }
 
 const MirrorRows* Replicas::rows_of(const Host& host, PartitionId partition) const {

@@ -28,6 +28,8 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "engine/processor/witness.h"
 #include "sim/check/history.h"
@@ -82,6 +84,9 @@ class Replicas {
       added(committed);
     };
   }
+  // For a restored cluster, before it opens these partitions: replays the records of `original` up
+  // to the given LSNs, so that the model and the observers go on from there.
+  void inherit(const Replicas& original, const std::map<PartitionId, Lsn>& cut);
   // The harness has corrupted a log file of this host, which hides the records after that byte.
   // Its disk counts as lost until this is called with nullptr.
   void set_corrupted(const Host* host) { corrupted_ = host; }
@@ -106,6 +111,7 @@ class Replicas {
   std::map<PartitionId, std::unique_ptr<Shadow>> shadows_;
   std::map<std::string, std::unique_ptr<View>> views_;  // by host
   std::function<void(const CommittedRecord&)> observer_;
+  std::vector<std::pair<PartitionId, std::string>> committed_;  // in the order of their first apply
   const Host* corrupted_ = nullptr;
   std::uint64_t records_ = 0, compared_ = 0, openings_ = 0;
 };

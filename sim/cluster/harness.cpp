@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "faults/catalogue.h"
+#include "sim/backup/cluster_backup.h"
 #include "sim/check/replicas.h"
 #include "sim/cluster/at_rest.h"
 #include "sim/cluster/failover_probe.h"
@@ -160,93 +161,221 @@ bool restores_copies(Experiment& experiment, const Fleet& fleet) {
                      [&fleet] { return missing_copies(fleet.hosts()); });
 }
 
+// One cluster with its checks. `fleet` is absent until the nodes start.
+struct CheckedCluster {
+  CheckedCluster(Universe& universe, FleetShape of)
+      : shape(std::move(of)),
+        report([this, &universe](Finding finding) {
+          if (!is_lost) universe.loop.report(std::move(finding));
+        }),
+        epochs(report),
+        replicas(universe, report, shape.copies),
+        timeline(universe, replicas),
+        leaders(universe, timeline),
+        group(report) {
+    epochs.attach(universe.recorder);
+  }
+
+  void start(Experiment& experiment, const node::Options& options, const Fleet::Prepare& prepare) {
+    fleet.emplace(experiment, shape, options, replicas, group, prepare);
+    for (Host* host : fleet->hosts()) keep_looking_inside(experiment.universe(), *host, &leaders);
+  }
+
+  const FleetShape shape;
+  bool is_lost = false;  // for good; later events are those of the restored cluster
+  const History::Report report;
+  Epochs epochs;
+  Replicas replicas;
+  Timeline timeline;
+  LeaderRules leaders;
+  RaftGroup group;  // the metadata
+  std::optional<Fleet> fleet;
+};
+
+class ClusterRun {
+ public:
+  ClusterRun(const Config& config, ClusterWorkload& workload)
+      : plan_(config.plan),
+        workload_(workload),
+        experiment_(std::in_place, config),
+        universe_(experiment_->universe()),
+        corruption_(*experiment_),
+        original_(universe_, draw_fleet(*experiment_)),
+        trims_(universe_, original_.report, original_.shape.copies) {}
+
+  Verdict run() {
+    start_nodes();
+    draw_events();
+    if (forms() && survives_faults()) {
+      const bool can_restore = restores_ && !backup_->latest_cut().empty();
+      if (can_restore ? restored_cluster_recovers() : original_recovers()) {
+        corruption_.stop_watching();
+        workload_.check_end();
+      }
+    }
+    Verdict verdict = experiment_->verdict();
+    experiment_.reset();  // before the checkers, which its fibers use
+    verdict.drawn +=
+        fmt::format("; {} nodes, replication {}, {} elections, {} leader changes{}",
+                    original_.shape.nodes, original_.shape.copies, original_.group.elections(),
+                    original_.epochs.moves(), restored_ ? "; restored" : "");
+    // A check that never looked proves nothing.
+    verdict.marks["check.replicas.compared"] = original_.replicas.compared();
+    verdict.marks["check.replicas.openings"] = original_.replicas.openings();
+    verdict.marks["check.trims.looked"] = trims_.looked();
+    verdict.marks["check.leaders.moved"] = original_.epochs.moves();
+    verdict.marks["check.raft.committed"] = original_.group.committed();
+    if (restored_) verdict.marks["check.restored.compared"] = restored_->replicas.compared();
+    return verdict;
+  }
+
+ private:
+  const Fleet& fleet() const { return *original_.fleet; }
+
+  SimulatedCluster view_of(CheckedCluster& cluster) {
+    return {*experiment_, cluster.shape, *cluster.fleet, cluster.replicas, cluster.timeline, heal_};
+  }
+
+  void start_nodes() {
+    Experiment& experiment = *experiment_;
+    experiment.explore_races(Trigger::Where::backup);
+    heal_ = experiment.setting_ms("time.heal_ms", workload_.heal_timeout());
+    options_ = draw_node_options(experiment);
+    workload_.configure(experiment, original_.shape, options_);
+    Dice dice = experiment.dice("cluster.backups");
+    if (experiment.extra("limit.backups", dice.below(3) == 0) != 0) {
+      backup_.emplace(experiment);
+      restores_ = workload_.can_move() && experiment.extra("limit.restore", dice.below(2)) != 0;
+      trims_.count_bucket([this](PartitionId id) { return backup_->bucket().newest_snapshot(id); });
+    }
+    original_.start(experiment, options_, [this](Host& host, node::Options& options) {
+      if (backup_) backup_->configure_original(host, options);
+      return !original_.is_lost;
+    });
+    disks_go_ = may_lose_disks(experiment, plan_);
+    if (disks_go_) set_budget(experiment, fleet(), original_.shape);
+    workload_.deploy(view_of(original_));
+  }
+
+  void draw_events() {
+    Experiment& experiment = *experiment_;
+    probe_within_ = milliseconds(
+        experiment.extra("limit.failover_within_ms", failover_at_most / milliseconds(1)));
+    // A disk that is lost before the others know what was on it is lost for good.
+    const bool forms_first = experiment.dice("cluster.forms_first").below(3) != 0 || disks_go_;
+    forms_first_ = experiment.setting("limit.forms_first", forms_first) != 0;
+
+    // The swarm alone seldom wipes a disk.  One may go during the faults, or else after them.
+    Dice loss = experiment.dice("cluster.loss");
+    loses_disk_at_ = milliseconds(experiment.extra(
+        "limit.lose_disk_at_ms", disks_go_ && loss.below(3) == 0 ? loss.between(1, 20'000) : 0));
+    loses_disk_at_rest_ = experiment.extra("limit.lose_disk_at_rest", disks_go_) != 0;
+
+    const bool operated =
+        experiment.dice("cluster.operated").below(experiment.explores() ? 2 : 3) == 0;
+    operated_ = experiment.setting("limit.operated", operated) != 0 && forms_first_;
+    operator_.emplace(experiment, OperatorOptions{.nodes = fleet().names(),
+                                                  .copies = original_.shape.copies,
+                                                  .zones = original_.shape.zones});
+  }
+
+  bool forms() {
+    if (forms_first_) experiment_->have_fair_weather(true);
+    return experiment_->heal(form_at_most, [this] { return workload_.is_deployed(); }) &&
+           (!forms_first_ || comes_to_be(*experiment_, form_at_most, "liveness.forming",
+                                         [this] { return fleet().unformed(); }));
+  }
+
+  bool survives_faults() {
+    Experiment& experiment = *experiment_;
+    experiment.have_fair_weather(false);
+    // Beside a disk that is lost this would be one loss too many.
+    const bool no_disk_goes = !operated_ && plan_.misfortunes.empty() && !disks_go_;
+    let_tables_rot(experiment, fleet().hosts(), no_disk_goes);
+    // Other damage to a disk may be beyond repair, and would then block that of the log.
+    const bool may_corrupt = options_.scrub_every > Duration::zero() &&
+                             original_.shape.copies > 1 && !operated_ && !disks_go_;
+    corrupts_ = experiment.setting("limit.latent_corruption", may_corrupt) != 0;
+    workload_.start();
+    if (operated_) operator_->start();
+    if (loses_disk_at_ > Duration()) {
+      universe_.loop.after(nanos(loses_disk_at_), Life(), Kind::nemesis, 0,
+                           [this] { lose_a_disk(*experiment_, fleet()); });
+    }
+    const faults::Victims victims = {
+        .nodes = fleet().names(), .helpers = workload_.helpers(), .marks = crash_marks};
+    const bool survived = experiment.chaos(victims, chaos_of_servers(experiment));
+    operator_->finish();
+    return survived;
+  }
+
+  bool original_recovers() {
+    Experiment& experiment = *experiment_;
+    workload_.stop();
+    if (backup_) fleet().finish_upgrade();  // Backups wait for it.
+    return experiment.heal(heal_,
+                           [this] { return operator_->finished() && workload_.is_finished(); }) &&
+           comes_to_rest(experiment, fleet()) &&
+           (!backup_ || comes_to_be(experiment, rest_at_most, "liveness.backup",
+                                    [this] { return backup_->unarchived(); })) &&
+           goes_on_without_one(experiment, fleet(), probe_within_) &&
+           (!loses_disk_at_rest_ || restores_copies(experiment, fleet())) &&
+           (!corrupts_ ||
+            repairs_latent_corruption(experiment, fleet(), corruption_, original_.replicas));
+  }
+
+  void lose_original() {
+    original_.is_lost = true;
+    trims_.stop();
+    for (Host* host : fleet().hosts()) {
+      if (host->up()) host->crash(Death::power_loss);
+    }
+    // Its last writes may still reach the bucket.
+    (void)experiment_->heal(heal_, [] { return true; });
+    (void)universe_.run_until(universe_.loop.now() + nanos(rest_at_most), [] { return false; });
+  }
+
+  bool restored_cluster_recovers() {
+    lose_original();
+    FleetShape shape = original_.shape;
+    shape.prefix = "r";
+    shape.upgraded_in.clear();
+    CheckedCluster& restored = restored_.emplace(universe_, std::move(shape));
+    restored.start(*experiment_, options_, [this](Host& /*host*/, node::Options& options) {
+      backup_->configure_restored(options);
+      return true;
+    });
+    workload_.move_to(view_of(restored));
+    restored.replicas.inherit(original_.replicas, backup_->latest_cut());
+    if (!comes_to_be(*experiment_, form_at_most, "liveness.restore",
+                     [&] { return restored.fleet->unformed(); }))
+      return false;
+    workload_.stop();
+    return experiment_->heal(heal_, [this] { return workload_.is_finished(); }) &&
+           comes_to_rest(*experiment_, *restored.fleet) &&
+           goes_on_without_one(*experiment_, *restored.fleet, probe_within_);
+  }
+
+  const Plan& plan_;
+  ClusterWorkload& workload_;
+  std::optional<Experiment> experiment_;
+  Universe& universe_;
+  LatentCorruption corruption_;
+  CheckedCluster original_;
+  Trims trims_;
+  node::Options options_;
+  std::optional<ClusterBackup> backup_;
+  std::optional<CheckedCluster> restored_;
+  std::optional<Operator> operator_;
+  Duration heal_ = {}, probe_within_ = {}, loses_disk_at_ = {};
+  bool restores_ = false, disks_go_ = false, forms_first_ = false, loses_disk_at_rest_ = false;
+  bool operated_ = false, corrupts_ = false;
+};
+
 }  // namespace
 
 Verdict run_on_cluster(const Config& config, ClusterWorkload& workload) {
-  std::optional<LatentCorruption> corruption;  // It outlives the fibers that use it.
-  std::optional<Experiment> experiment(std::in_place, config);
-  corruption.emplace(*experiment);
-  const auto report = [&](Finding finding) { experiment->report(std::move(finding)); };
-  Epochs epochs(report);
-  Universe& universe = experiment->universe();
-  epochs.attach(universe.recorder);
-  const FleetShape shape = draw_fleet(*experiment);
-  Replicas replicas(universe, report, shape.copies);
-  const Trims trims(universe, report, shape.copies);
-  Timeline timeline(universe, replicas);
-  LeaderRules leaders(universe, timeline);
-  experiment->explore_races(Trigger::Where::cluster);
-  const Duration probe_within = milliseconds(
-      experiment->extra("limit.failover_within_ms", failover_at_most / milliseconds(1)));
-  const Duration heal = experiment->setting_ms("time.heal_ms", workload.heal_timeout());
-  RaftGroup group(report);  // the metadata
-  node::Options options = draw_node_options(*experiment);
-  workload.configure(*experiment, shape, options);
-  const Fleet fleet(*experiment, shape, options, replicas, group);
-  for (Host* host : fleet.hosts()) keep_looking_inside(universe, *host, &leaders);
-  const bool disks_go = may_lose_disks(*experiment, config.plan);
-  if (disks_go) set_budget(*experiment, fleet, shape);
-  workload.deploy({*experiment, shape, fleet, replicas, timeline, heal});
-  // A disk that is lost before the others know what was on it is lost for good.
-  const bool forms_first =
-      experiment->setting("limit.forms_first",
-                          experiment->dice("cluster.forms_first").below(3) != 0 || disks_go) != 0;
-
-  // The swarm alone seldom wipes a disk.  One may go during the faults, or else after them.
-  Dice loss = experiment->dice("cluster.loss");
-  const Duration loses_disk_at = milliseconds(experiment->extra(
-      "limit.lose_disk_at_ms", disks_go && loss.below(3) == 0 ? loss.between(1, 20'000) : 0));
-  const bool loses_disk_at_rest = experiment->extra("limit.lose_disk_at_rest", disks_go) != 0;
-
-  const bool operator_drawn =
-      experiment->dice("cluster.operated").below(experiment->explores() ? 2 : 3) == 0;
-  const bool operated = experiment->setting("limit.operated", operator_drawn) != 0 && forms_first;
-  Operator foreman(*experiment,
-                   {.nodes = fleet.names(), .copies = shape.copies, .zones = shape.zones});
-  if (forms_first) experiment->have_fair_weather(true);
-  if (experiment->heal(form_at_most, [&] { return workload.is_deployed(); }) &&
-      (!forms_first || comes_to_be(*experiment, form_at_most, "liveness.forming",
-                                   [&] { return fleet.unformed(); }))) {
-    experiment->have_fair_weather(false);
-    // Beside a disk that is lost this would be one loss too many.
-    const bool no_disk_goes = !operated && config.plan.misfortunes.empty() && !disks_go;
-    let_tables_rot(*experiment, fleet.hosts(), no_disk_goes);
-    // Other damage to a disk may be beyond repair, and would then block that of the log.
-    const bool may_corrupt =
-        options.scrub_every > Duration::zero() && shape.copies > 1 && !operated && !disks_go;
-    const bool corrupts = experiment->setting("limit.latent_corruption", may_corrupt) != 0;
-    workload.start();
-    if (operated) foreman.start();
-    if (loses_disk_at > Duration()) {
-      universe.loop.after(nanos(loses_disk_at), Life(), Kind::nemesis, 0,
-                          [&] { lose_a_disk(*experiment, fleet); });
-    }
-    const faults::Victims victims = {
-        .nodes = fleet.names(), .helpers = workload.helpers(), .marks = crash_marks};
-    const bool survived = experiment->chaos(victims, chaos_of_servers(*experiment));
-    foreman.finish();
-    if (survived) workload.stop();
-    if (survived &&
-        experiment->heal(heal, [&] { return foreman.finished() && workload.is_finished(); }) &&
-        comes_to_rest(*experiment, fleet) &&
-        goes_on_without_one(*experiment, fleet, probe_within) &&
-        (!loses_disk_at_rest || restores_copies(*experiment, fleet)) &&
-        (!corrupts || repairs_latent_corruption(*experiment, fleet, *corruption, replicas))) {
-      corruption->stop_watching();
-      workload.check_end();
-    }
-  }
-  Verdict verdict = experiment->verdict();
-  experiment.reset();  // before the checkers, which its fibers use
-  verdict.drawn += fmt::format("; {} nodes, replication {}, {} elections, {} leader changes",
-                               shape.nodes, shape.copies, group.elections(), epochs.moves());
-  // A check that never looked proves nothing.
-  verdict.marks["check.replicas.compared"] = replicas.compared();
-  verdict.marks["check.replicas.openings"] = replicas.openings();
-  verdict.marks["check.trims.looked"] = trims.looked();
-  verdict.marks["check.leaders.moved"] = epochs.moves();
-  verdict.marks["check.raft.committed"] = group.committed();
-  return verdict;
+  return ClusterRun(config, workload).run();
 }
 
 }  // namespace perdure::sim

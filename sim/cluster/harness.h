@@ -1,6 +1,7 @@
 // Runs a workload on a cluster of any shape, under every kind of fault.
 //
 //     form ─► faults, lost disks, an operator ─► heal ─► one failover ─► repairs ─► final checks
+//                                            └─► all nodes are lost ─► restore ─► heal ─► ...
 //
 // The harness checks what holds for any workload: the log, the replicas, the model, the leaders.
 #pragma once
@@ -36,6 +37,10 @@ class ClusterWorkload {
   virtual bool is_deployed() const = 0;
   virtual void start() = 0;
   virtual std::vector<std::string> helpers() const = 0;  // its hosts that faults may hit
+  // If it can move, some seeds with backups replace the cluster by a restored one. The inherited
+  // records reach the observers of `restored` after this call.
+  virtual bool can_move() const { return false; }
+  virtual void move_to(const SimulatedCluster& /*restored*/) { UNREACHABLE(); }
   virtual void stop() = 0;
   virtual bool is_finished() const = 0;
   virtual void check_end() = 0;  // see final_checks.h

@@ -49,6 +49,16 @@ void Audit::follow(const CommittedRecord& committed) {
   for (const reference::Invocation& each : effects.completed) count_features(each, state);
 }
 
+void Audit::forget_log() {
+  for (auto& [label, request] : requests_)
+    request = {.operation = request.operation, .sent_at = request.sent_at};
+  partitions_.clear();
+  generations_.clear();
+  created_.clear();
+  seeds_.clear();
+  versions_.clear();
+}
+
 // --- requests ---
 
 std::string Audit::add_request(const Operation& operation) {

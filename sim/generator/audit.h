@@ -34,6 +34,8 @@ class Audit {
       : universe_(universe), application_(application) {}
 
   void follow(const CommittedRecord& committed);
+  // The cluster was lost. The records that its successor inherits will be followed again.
+  void forget_log();
 
   // Notes a request or a Kafka record that is about to be sent, and returns its unique input.
   std::string add_request(const Operation& operation);

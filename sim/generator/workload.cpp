@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <ranges>
 
 #include "engine/io/fibers.h"
 #include "sim/cluster/final_checks.h"
@@ -20,6 +21,8 @@ namespace {
 constexpr Duration poll_interval = std::chrono::milliseconds(250);
 // Invocations that wait for each other under two limits go on only when one of them is suspended.
 constexpr std::chrono::milliseconds inactivity_timeout_max(5000);
+// A restored cluster gets the first operations again, which meet the results that it has inherited.
+constexpr std::ptrdiff_t operations_after_restore = 25;
 
 class GeneratedWorkload final : public ClusterWorkload {
  public:
@@ -65,7 +68,7 @@ class GeneratedWorkload final : public ClusterWorkload {
     universe.add_host({.name = "client", .helper = true})
         .start(on_shard_0([this, http1 = deployment.uses_http1](io::World& world) {
           Client client(world, *cluster_, *audit_, *schemas_, *broker_);
-          if (set_up(client, http1)) run_client(world, client);
+          if (is_deployed() || set_up(client, http1)) run_client(world, client);
         }));
   }
 
@@ -75,6 +78,25 @@ class GeneratedWorkload final : public ClusterWorkload {
   void start() override {
     phase_ = Phase::running;
     broker_->set_flaky(true);
+  }
+
+  bool can_move() const override { return true; }
+
+  void move_to(const SimulatedCluster& restored) override {
+    Universe& universe = restored.experiment.universe();
+    for (const char* name : {"client", "handlers"}) {
+      universe.host(name).crash(Death::process_crash);
+      universe.host(name).restart_after(0);
+    }
+    cluster_.emplace(restored);
+    flow_.reset();  // It knows limits by the schema versions of the original.
+    schemas_.emplace(restored.fleet.hosts());
+    audit_->forget_log();
+    restored.replicas.on_committed(
+        [this](const CommittedRecord& committed) { audit_->follow(committed); });
+    endpoint_.emplace(Endpoint{application_, endpoint_->options, *audit_, restored.timeline});
+    operations_max_ = operations_after_restore;
+    phase_ = Phase::deployed;
   }
 
   void stop() override {
@@ -145,7 +167,7 @@ class GeneratedWorkload final : public ClusterWorkload {
                       &operation);
     }
     io::Group running(world.fibers);
-    for (const auto& [at, operation] : by_time) {
+    for (const auto& [at, operation] : std::views::take(by_time, operations_max_)) {
       if (!world.fibers.sleep_until(at)) break;
       running.start(
           "generated.operation", [&client, operation] { client.perform(*operation); },
@@ -202,6 +224,7 @@ class GeneratedWorkload final : public ClusterWorkload {
   }
 
   Application application_;
+  std::ptrdiff_t operations_max_ = PTRDIFF_MAX;
   Phase phase_ = Phase::deploying;
   std::optional<SimulatedCluster> cluster_;
   std::optional<Broker> broker_;

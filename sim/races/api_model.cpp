@@ -127,7 +127,13 @@ ApiModel::Window ApiModel::open() const {
   return window;
 }
 
-void ApiModel::sending(ApiCall call, const Id& id) { ++sent_[{id, command_of(call)}]; }
+void ApiModel::sending(ApiCall call, const Id& id) {
+  // A restored cluster has inherited the requests of earlier clients.
+  const auto is_inherited = [this](Nanos at) { return at <= created_at_; };
+  const auto inherited =
+      std::ranges::count_if(timeline_.requests(id, command_of(call)), is_inherited);
+  ++sent_.try_emplace({id, command_of(call)}, inherited).first->second;
+}
 
 // A result counts as absent once its retention has passed by the clock of the server that is asked.
 std::vector<InvocationState> ApiModel::visible(const Id& id, Window window) const {

@@ -47,6 +47,7 @@ class ApiModel {
   Universe& universe_;
   const Timeline& timeline_;
   const std::vector<std::string> nodes_;
+  const Nanos created_at_ = universe_.loop.now();
   std::map<std::pair<Id, std::string_view>, std::size_t> sent_;  // by command
 };
 

@@ -1,0 +1,114 @@
+#include "sim/backup/cluster_backup.h"
+
+#include <fmt/format.h>
+
+#include <memory>
+
+#include "engine/node/rooms.h"
+#include "sim/cluster/node_guest.h"
+
+namespace perdure::sim {
+
+backup::Options draw_backup_options(Experiment& experiment) {
+  Dice dice = experiment.dice("backup.options");
+  const auto limit = [&](const std::string& name, std::uint64_t drawn) {
+    return experiment.setting("limit." + name, drawn);
+  };
+  const auto limit_ms = [&](const std::string& name, std::uint64_t least, std::uint64_t most) {
+    return experiment.setting_ms("limit." + name + "_ms",
+                                 std::chrono::milliseconds(dice.log_between(least, most)));
+  };
+  backup::Options options{.destination = "sim://bucket"};
+  options.archive_every = limit_ms("archive_every", 100, 2000);
+  options.backlog_bytes_max =
+      limit("archive_backlog_bytes", dice.below(3) == 0 ? 2048 : options.backlog_bytes_max);
+  options.segment_bytes = limit("archive_segment_bytes", dice.log_between(1024, 64 << 10));
+  options.snapshot_every = limit_ms("snapshot_every", 1000, 30'000);
+  options.snapshot_log_bytes = limit("snapshot_log_bytes", dice.log_between(2048, 128 << 10));
+  options.snapshot_bytes_per_second =
+      limit("snapshot_bandwidth", dice.log_between(64 << 10, 16 << 20));
+  options.point_every = limit_ms("point_every", 2000, 30'000);
+  options.retention = {
+      .snapshots = static_cast<std::uint32_t>(limit("snapshots_retained", 1 + dice.below(3))),
+      .points = static_cast<std::uint32_t>(limit("points_retained", 1 + dice.below(4)))};
+  options.cleanup_every = limit_ms("cleanup_every", 200, 5000);
+  return options;
+}
+
+decltype(backup::Options::open) bucket_opener(const GuardedBucket::OnWrite& on_write) {
+  return
+      [on_write](const io::World& world, std::string_view) -> Result<std::unique_ptr<io::Objects>> {
+        return std::make_unique<GuardedBucket>(world.objects, on_write);
+      };
+}
+
+ClusterBackup::ClusterBackup(Experiment& experiment)
+    : universe_(experiment.universe()),
+      options_(draw_backup_options(experiment)),
+      bucket_(universe_, ledger_,
+              [this](Finding finding) { universe_.loop.report(std::move(finding)); }) {
+  universe_.recorder.watch([this](std::string_view host, std::string_view mark) {
+    if (mark == "node.checkpoint.done" || mark == "backup.log.uploaded" ||
+        mark == "backup.snapshot.uploaded") {
+      check_claims(universe_.host(host));
+    }
+  });
+}
+
+void ClusterBackup::configure_original(Host& host, node::Options& options) {
+  options.witness = &ledger_.witness(host, *options.witness);
+  options.backup = options_;
+  options.backup.open = bucket_opener([](std::string_view) {});
+}
+
+void ClusterBackup::configure_restored(node::Options& options) {
+  options.backup = options_;
+  options.backup.restore_from = options_.destination;
+  options.backup.open = bucket_opener([this](std::string_view key) {
+    if (!key.contains(backup::hex_id(bucket_.original()))) return;
+    universe_.loop.report({.check = "restore-isolated",
+                           .subject = "backup",
+                           .detail = fmt::format("the restored cluster changed {}", key)});
+  });
+}
+
+std::map<PartitionId, Lsn> ClusterBackup::latest_cut() const {
+  std::map<PartitionId, Lsn> cut;
+  const backup::Catalog* const catalog = bucket_.catalog(bucket_.original());
+  if (catalog == nullptr || !catalog->latest || catalog->latest->schema_version == 0) return cut;
+  for (const Lsn lsn : catalog->latest->cut) cut.emplace(PartitionId(cut.size()), lsn);
+  return cut;
+}
+
+std::string ClusterBackup::unarchived() {
+  const std::map<PartitionId, Lsn> cut = latest_cut();
+  for (const auto& [partition, archived] : cut) {
+    Lsn last = archived;
+    while (ledger_.at(partition, last.next()) != nullptr) last = last.next();
+    if (archived >= awaited_.emplace(partition, last).first->second) continue;
+    return fmt::format("the backup of partition {} stays at LSN {} of {}", partition.raw(),
+                       archived.raw(), last.raw());
+  }
+  return cut.empty() ? "there is no restore point with a schema" : "";
+}
+
+void ClusterBackup::check_claims(Host& host) {
+  for (const node::Shard::Rooms* const rooms : rooms_on(host)) {
+    const backup::Catalog* const catalog = bucket_.catalog(rooms->layout.fingerprint);
+    if (!rooms->archiver || catalog == nullptr) continue;
+    for (PartitionId partition(0); partition.raw() < catalog->partitions();
+         partition = PartitionId(partition.raw() + 1)) {
+      const auto claimed = rooms->archiver->trim_limits(partition, /*log_bytes=*/0);
+      const Lsn snapshot = catalog->newest_snapshot(partition).value_or(backup::SnapshotRef()).lsn;
+      if (claimed.archived <= catalog->archived(partition) && claimed.snapshot <= snapshot)
+        continue;
+      universe_.loop.report(
+          {.check = "backup-claim",
+           .subject = "archiver",
+           .detail = fmt::format("{} would trim partition {} further than the catalog allows",
+                                 host.name(), partition.raw())});
+    }
+  }
+}
+
+}  // namespace perdure::sim

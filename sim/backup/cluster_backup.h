@@ -1,0 +1,45 @@
+// The backup of a cluster in the harness (sim/cluster/harness.h), under any workload. It has the
+// checks of bucket_checker.h, and these:
+//
+//     backup-claim       an archiver lets the log be trimmed only by what the bucket's catalog has
+//     restore-isolated   a restored cluster never changes an object of the original
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "engine/node/options.h"
+#include "sim/backup/bucket_checker.h"
+#include "sim/backup/guarded_bucket.h"
+#include "sim/scenario.h"
+
+namespace perdure::sim {
+
+backup::Options draw_backup_options(Experiment& experiment);
+decltype(backup::Options::open) bucket_opener(const GuardedBucket::OnWrite& on_write);
+
+class ClusterBackup {
+ public:
+  explicit ClusterBackup(Experiment& experiment);
+
+  // For each start of a node.
+  void configure_original(Host& host, node::Options& options);
+  void configure_restored(node::Options& options);
+
+  const BucketChecker& bucket() const { return bucket_; }
+  // The LSNs of the latest restore point. Empty until a point has a schema.
+  std::map<PartitionId, Lsn> latest_cut() const;
+  // Names a partition that had records at the first call which no restore point has yet.
+  std::string unarchived();
+
+ private:
+  void check_claims(Host& host);
+
+  Universe& universe_;
+  const backup::Options options_;
+  Ledger ledger_;
+  BucketChecker bucket_;
+  std::map<PartitionId, Lsn> awaited_;
+};
+
+}  // namespace perdure::sim
