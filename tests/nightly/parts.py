@@ -12,6 +12,7 @@ import shutil
 import sys
 
 import kubernetes_part
+from line_coverage import coverage, probes
 from releases import FIRST_RELEASE, PREVIOUS_RELEASE, checkout_of, server_of
 from replay_tokens import tokens
 from run import ROOT, Failure, Part, Run
@@ -294,6 +295,8 @@ PARTS = [
     Part("kube", "20m", "release", ("perdure",), kubernetes_part.kubernetes, packages=kubernetes_part.PACKAGES),
     Part("services", "10m", "release", ("perdure-sim",), services, packages=("npm", "python3-venv", "golang-go")),
     Part("seeds", "1h", "release", ("perdure-sim",), seeds),
+    Part("probes", "15m", "release", ("perdure-sim",), probes),
+    Part("coverage", "30m", "release", ("perdure-sim-coverage",), coverage),
     Part("tokens", "10m", "release", ("perdure-sim",), tokens),
     Part("backup", "15m", "release", ("perdure-sim",), backup),
 ]

@@ -1,0 +1,71 @@
+"""Measures which lines, trace events and probes of the engine the default seeds reach."""
+import collections
+import json
+import re
+import subprocess
+from pathlib import Path
+
+from run import ROOT, Run
+
+SEEDS = 1000         # those of CI
+PROBE_SEEDS = 3000
+EVENT = re.compile(r'\bevent\(\s*[^";]*"([a-z_.]+)"')
+
+Counts = dict[str, dict[int, int]]  # executions, by file and line
+
+
+def read_counts(objects: Path) -> Counts:
+    counts: Counts = collections.defaultdict(lambda: collections.defaultdict(int))
+    for notes in objects.rglob("*.gcno"):
+        report = subprocess.run(["gcov", "--json-format", "--stdout", notes], check=True, capture_output=True).stdout
+        for source in json.loads(report)["files"]:
+            path = Path(source["file"])
+            if path.is_relative_to(ROOT / "engine") and path.suffix == ".cpp":
+                for line in source["lines"]:
+                    counts[str(path.relative_to(ROOT))][line["line_number"]] += line["count"]
+    return counts
+
+
+def lines_by_module(counts: Counts, missed: Path) -> list[str]:
+    """Return a row for each module, and write the lines that never ran to `missed`."""
+    modules: dict[str, list[bool]] = collections.defaultdict(list)
+    with missed.open("w") as listing:
+        for file in sorted(counts):
+            text = (ROOT / file).read_text().splitlines()
+            for number, count in sorted(counts[file].items()):
+                code = text[number - 1].strip()
+                if not code.strip("});"):  # gcov puts the cleanup for exceptions here
+                    continue
+                modules[file.split("/")[1]].append(count > 0)
+                if count == 0:
+                    print(f"{file}:{number}: {code}", file=listing)
+    return [f"{name:12}{100 * sum(ran) // len(ran):3} % of {len(ran)} lines" for name, ran in modules.items()]
+
+
+def silent_events(results: Path) -> list[str]:
+    marks = {mark for line in results.read_text().splitlines() for mark in json.loads(line)["marks"]}
+    return sorted({name for path in ROOT.glob("engine/**/*.cpp") for name in EVENT.findall(path.read_text())} - marks)
+
+
+def coverage(run: Run) -> str:
+    """Report the engine's line coverage under CI's seeds, by module, and the trace events that never fire."""
+    objects = run.build / "CMakeFiles/perdure-sim-coverage.dir"
+    for counters in objects.rglob("*.gcda"):
+        counters.unlink()
+    results, missed = run.directory / "seeds.jsonl", run.directory / "missed-lines.log"
+    output = run.require("seeds", run.build / "perdure-sim-coverage", "run", "--seeds", SEEDS, "--jobs", run.jobs,
+                         "--rerun-one-in", 0, "--time-budget", f"{max(1, round(run.seconds_left()))}s",
+                         "--json", results)
+    return "\n  ".join([output.splitlines()[-1], *lines_by_module(read_counts(objects), missed),
+                        f"lines that never ran: {missed}",
+                        f"events that never fired: {' '.join(silent_events(results))}"])
+
+
+def probes(run: Run) -> str:
+    """Run 3,000 new seeds, once, and fail if none of them reaches some probe."""
+    results, first = run.directory / "seeds.jsonl", run.seed * 1000
+    simulator = run.build / "perdure-sim"
+    run.require("seeds", simulator, "run", "--seed-range", f"{first}:{first + PROBE_SEEDS}", "--jobs", run.jobs,
+                "--json", results)
+    report = run.require("probes", simulator, "coverage", "--probes", results)
+    return f"{report.count(' probe.')} probes reached by {PROBE_SEEDS} seeds, starting at {first}"
