@@ -14,6 +14,7 @@
 #include "sim/cli/verbs.h"
 #include "sim/cli/workers.h"
 #include "sim/exam/examiner.h"
+#include "sim/exam/survey.h"
 #include "sim/exam/workshop.h"
 #include "sim/scenario.h"
 #include "sim/scenario_file.h"
@@ -27,7 +28,7 @@ namespace fs = std::filesystem;
 struct ExamOptions {
   std::string plants, json, source, build, work, scenario;
   std::vector<std::string> only;
-  std::uint64_t seeds = 5000;
+  std::uint64_t seeds = 5000, survey = 0;
   std::uint32_t jobs = 1;
   bool only_check = false;  // whether each plant fits
   bool only_build = false;  // and compiles
@@ -72,18 +73,7 @@ std::vector<std::string> scenario_files() {
   return names;
 }
 
-std::vector<exam::SeedSeen> run_planted(const fs::path& counters, const fs::path& program,
-                                        std::uint32_t plant, const std::string& scenario,
-                                        std::uint64_t from, std::uint64_t to, std::uint32_t jobs,
-                                        bool stop_at_failure) {
-  WorkOrder order = {.scenario = scenario,
-                     .jobs = jobs,
-                     .twins_one_in = 0,
-                     .fail_fast = stop_at_failure,
-                     .program = program.string(),
-                     .environment = {{"PERDURE_PLANT", std::to_string(plant)},
-                                     {"PERDURE_PLANT_COUNTERS", counters.string()}}};
-  for (std::uint64_t seed = from; seed < to; ++seed) order.seeds.push_back(seed);
+std::vector<exam::SeedSeen> outcomes_of(const WorkOrder& order) {
   std::vector<exam::SeedSeen> seen;
   run_seeds(order, [&](const SeedResult& result) {
     seen.push_back({.seed = result.seed,
@@ -93,6 +83,26 @@ std::vector<exam::SeedSeen> run_planted(const fs::path& counters, const fs::path
                     .digest = result.digest});
   });
   return seen;
+}
+
+WorkOrder order_for(const fs::path& program, std::uint32_t mutant, std::string scenario,
+                    std::uint32_t jobs) {
+  return {.scenario = std::move(scenario),
+          .jobs = jobs,
+          .twins_one_in = 0,
+          .program = program.string(),
+          .environment = {{"PERDURE_PLANT", std::to_string(mutant)}}};
+}
+
+std::vector<exam::SeedSeen> run_planted(const fs::path& counters, const fs::path& program,
+                                        std::uint32_t plant, const std::string& scenario,
+                                        std::uint64_t from, std::uint64_t to, std::uint32_t jobs,
+                                        bool stop_at_failure) {
+  WorkOrder order = order_for(program, plant, scenario, jobs);
+  order.fail_fast = stop_at_failure;
+  order.environment["PERDURE_PLANT_COUNTERS"] = counters.string();
+  for (std::uint64_t seed = from; seed < to; ++seed) order.seeds.push_back(seed);
+  return outcomes_of(order);
 }
 
 class Exam {
@@ -183,16 +193,17 @@ class Exam {
     const auto batch = std::ranges::find_if(planted, [](const exam::Planted& each) {
       return each.form != exam::Form::replacement && !each.program.empty();
     });
-    exam::Examiner examiner(
-        {.seeds_most = options_.seeds,
-         .jobs = options_.jobs,
-         .scenarios = server_scenarios(),
-         .files = scenario_files(),
-         .counters = counters,
-         .plain = batch != planted.end() ? batch->program : workshop.plain_program(),
-         .weights = scenario_weights(),
-         .only_scenario = options_.scenario},
-        run);
+    const fs::path plain = batch != planted.end() ? batch->program : workshop.plain_program();
+    if (options_.survey > 0) take_survey(plain);
+    exam::Examiner examiner({.seeds_most = options_.seeds,
+                             .jobs = options_.jobs,
+                             .scenarios = server_scenarios(),
+                             .files = scenario_files(),
+                             .counters = counters,
+                             .plain = plain,
+                             .weights = scenario_weights(),
+                             .only_scenario = options_.scenario},
+                            run);
     std::cout << exam::table_head() << "\n";
     for (std::size_t i = 0; i < plants_.size(); ++i) {
       const bool is_canary = i + 1 == plants_.size();
@@ -205,7 +216,9 @@ class Exam {
         continue;
       }
       if (terminal_) say(fmt::format("{} of {}: {}", i + 1, plants_.size(), plants_[i].id));
-      exam::PlantResult result = examiner.examine(plants_[i], planted[i]);
+      const bool is_surveyed = options_.survey > 0 && !is_canary && !planted[i].program.empty();
+      exam::PlantResult result = is_surveyed ? examine_by_survey(plants_[i], planted[i])
+                                             : examiner.examine(plants_[i], planted[i]);
       workshop.forget(planted[i]);
       if (is_canary) canary_sang_ = result.verdict == exam::Verdict::found;
       add(std::move(result));
@@ -213,6 +226,36 @@ class Exam {
     std::error_code ignored;
     fs::remove(counters, ignored);
     return finish();
+  }
+
+  std::string surveyed_scenario() const {
+    return options_.scenario.empty() ? std::string(default_scenario()) : options_.scenario;
+  }
+
+  void take_survey(const fs::path& program) {
+    say(fmt::format("finding the mutants that each of {} seeds executes", options_.survey));
+    WorkOrder order = order_for(program, exam::survey_number, surveyed_scenario(), options_.jobs);
+    for (std::uint64_t seed = 1; seed <= options_.survey; ++seed) order.seeds.push_back(seed);
+    run_seeds(order, [this](const SeedResult& result) {
+      if (result.outcome != Outcome::passed) {
+        std::cout << fmt::format("seed {} is left out: it fails without any mutant\n", result.seed);
+        return;
+      }
+      survey_.add(result.seed, result.scenario, result.digest, result.marks);
+      slowest_seed_ = std::max(slowest_seed_, std::chrono::seconds(result.wall_us / 1'000'000 + 1));
+    });
+  }
+
+  exam::PlantResult examine_by_survey(const exam::Plant& mutant, const exam::Planted& built) const {
+    return survey_.examine(
+        mutant, built, options_.seeds, [&](const std::vector<std::uint64_t>& seeds) {
+          WorkOrder order =
+              order_for(built.program, built.number, surveyed_scenario(), options_.jobs);
+          order.seeds = seeds;
+          order.fail_fast = true;
+          order.patience = 3 * slowest_seed_;
+          return outcomes_of(order);
+        });
   }
 
   void add(exam::PlantResult result) {
@@ -253,6 +296,8 @@ class Exam {
   const bool terminal_;
   std::vector<exam::Plant> plants_;  // that fit; the last is the canary
   std::vector<exam::PlantResult> results_;
+  exam::Survey survey_;
+  std::chrono::seconds slowest_seed_{5};  // of the survey
   bool canary_sang_ = true, kept_ = true;
 };
 
@@ -292,8 +337,17 @@ class ExamVerb final : public Verb {
         ->type_name("DIR");
     auto* check = command.add_flag("--check", options_.only_check,
                                    "Only check that each mutant applies to the source");
-    command.add_flag("--only-build", options_.only_build, "Only check that each mutant compiles")
-        ->excludes(check);
+    auto* build =
+        command
+            .add_flag("--only-build", options_.only_build, "Only check that each mutant compiles")
+            ->excludes(check);
+    command
+        .add_option("--survey", options_.survey,
+                    "Of seeds 1 to N, give each mutant only those that execute its code")
+        ->type_name("N")
+        ->check(CLI::Range(1, 1'000'000))
+        ->excludes(check)
+        ->excludes(build);
   }
   int run() override { return Exam(options_).run(); }
 

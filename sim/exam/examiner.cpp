@@ -171,11 +171,10 @@ Range Examiner::search(PlantResult& result, const Planted& planted, std::uint64_
   if (!options_.only_scenario.empty() && result.plant.id != "canary") {
     named = {{.scenario = options_.only_scenario, .seeds = seeds}};
   }
-  if (named.empty() && result.plant.expected_within == Class::control) {
-    named.push_back({.scenario = options_.scenarios.front(), .seeds = seeds});
-  }
   if (!named.empty()) {
     (void)take_turns(search, named);
+  } else if (result.plant.expected_within == Class::control) {
+    (void)search_servers(search, (seeds + 1) / 2);
   } else if (!search_servers(search, seeds)) {
     (void)search_files(search, seeds);
   }

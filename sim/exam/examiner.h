@@ -12,7 +12,7 @@
 // A mutant that names no scenario gets twice its seeds in the built-in scenarios: a third in all of
 // them, and the rest in those that run its code, weighted as in the default mix.  Then all
 // scenario files share its seeds once, and those in which it changed something share them again.  A
-// control runs in the first scenario only.
+// control gets its seeds once, in the built-in scenarios that run its code.
 #pragma once
 
 #include <cstdint>

@@ -383,6 +383,14 @@ Common common_of(const Edit& edit) {
   return common;
 }
 
+// Whether only the truth of the expression is used. Its two sides may then have any types.
+bool is_condition(std::string_view before, std::string_view after) {
+  const std::string_view left = last_token(before), right = first_token(after);
+  if (is_one_of(left, {"&&", "||"})) return is_one_of(right, {"&&", "||", ")", ";"});
+  if (is_one_of(right, {"&&", "||"})) return is_one_of(left, {"(", "=", "return"});
+  return right == ")" && (before.ends_with(" if (") || before.ends_with(" while ("));
+}
+
 int rank(Form form) { return static_cast<int>(form); }
 
 }  // namespace
@@ -419,7 +427,7 @@ Graft graft_of(std::uint32_t number, PlantKind kind, const Edit& edit, std::stri
       best.at = from;
       best.old_text = std::move(piece.old_text);
       best.new_text = std::move(piece.new_text);
-      if (form == Form::pure) return best;
+      if (form == Form::pure || kind == PlantKind::statement) return best;
     }
     // Far from what differs, both sides hardly ever differ as a whole.
     if (best.form != Form::replacement && more > 24) return best;
@@ -439,8 +447,10 @@ std::string planted(std::string_view text, std::vector<Graft> grafts,
   for (const Graft& graft : grafts) {
     result += text.substr(done, graft.at - done);
     const std::uint32_t n = graft.number;
-    const std::string& was = graft.old_text;
-    const std::string& is = graft.new_text;
+    const bool casts = graft.form <= Form::lazy &&
+                       is_condition(text.substr(0, graft.at), text.substr(graft.end()));
+    const std::string was = casts ? "static_cast<bool>(" + graft.old_text + ")" : graft.old_text;
+    const std::string is = casts ? "static_cast<bool>(" + graft.new_text + ")" : graft.new_text;
     switch (graft.form) {
       case Form::pure:
         result += fmt::format(

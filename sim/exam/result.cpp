@@ -175,10 +175,12 @@ std::string table_head() {
 std::string table_line(const PlantResult& result) {
   const auto first = std::ranges::find_if(result.ranges, &Range::found);
   const bool found = first != result.ranges.end();
-  std::string by = result.verdict == Verdict::unfit ? "cannot apply: " + result.why
-                   : found ? first->check + (result.by_expected() ? "" : " (unexpected)")
-                   : result.verdict == Verdict::clean ? "no check, as expected"
-                                                      : result.gap();
+  std::string by =
+      result.verdict == Verdict::unfit ? "cannot apply: " + result.why
+      : found                          ? first->check +
+                    (result.plant.expect.empty() || result.by_expected() ? "" : " (unexpected)")
+      : result.verdict == Verdict::clean ? "no check, as expected"
+                                         : result.gap();
   const auto median = result.median();
   // Where sides cannot be compared, in how many seeds the run went otherwise.
   const std::string mattered =
@@ -206,6 +208,7 @@ std::string to_json(const std::vector<PlantResult>& results, std::string_view bu
                                     {"class", name_of(result.plant.expected_within)},
                                     {"kind", name_of(result.plant.kind)},
                                     {"planted_as", name_of(result.form)},
+                                    {"description", result.plant.story},
                                     {"expect", result.plant.expect},
                                     {"verdict", name_of(result.verdict)},
                                     {"found", false},

@@ -322,8 +322,11 @@ namespace planted {
 struct Counters { std::uint64_t reached, mattered; };
 Counters& counters();
 std::uint32_t active();  // number of the one plant that is switched on; 0: none
+void report_to_survey(std::uint32_t mutant);
 inline bool on(std::uint32_t plant) {
-  if (plant != active()) return false;
+  const std::uint32_t enabled = active();
+  if (enabled == UINT32_MAX) report_to_survey(plant);
+  if (plant != enabled) return false;
   ++counters().reached;
   return true;
 }
@@ -339,7 +342,16 @@ void note(const Old& old_side, const New& new_side) {
 #include <sys/mman.h>
 #include <unistd.h>
 #include <cstdlib>
+#include <string>
+#include <vector>
+namespace perdure { [[gnu::weak]] void probe_reached(const char* mark); }
 namespace planted {
+void report_to_survey(std::uint32_t mutant) {
+  static auto& hits = *new std::vector<std::uint64_t>();
+  if (hits.size() <= mutant) hits.resize(mutant + 1);
+  const bool is_sampled = ++hits[mutant] < 50000 || hits[mutant] % 101 == 0;  // for hot lines
+  if (is_sampled && perdure::probe_reached) perdure::probe_reached(("mutant." + std::to_string(mutant)).c_str());
+}
 Counters& counters() {
   static Counters* const shared = [] {
     static Counters own = {};

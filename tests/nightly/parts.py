@@ -22,6 +22,8 @@ RESTATE_CLI_VERSION = "1.7.12"
 SEEDS_PER_SECOND_MAX = 100  # more than one process can run, so the budget ends a campaign
 MUTANTS_PER_BUILD = 40      # mutants of one batch share most of their compilation
 MUTANT_SECONDS = 60         # to build one; a short budget gets smaller batches, or it would end in the first build
+SAMPLED_MUTANT_SECONDS = 18
+SURVEY_SEEDS = 300
 CHAOS_ROUND_SECONDS = 60    # Porcupine's memory grows with the square of a history's length
 CHAOS_HUNG_SECONDS = 600
 SQL_HUNG_SECONDS = 900
@@ -184,6 +186,24 @@ def mutants(run: Run) -> str:
     return f"{require_progress(finished, 'mutants')} of {len(ids)}"
 
 
+def sample(run: Run) -> str:
+    """Generate new mutants, run each on up to 60 seeds that execute it, and list the survivors."""
+    folder, report = run.directory / "mutants", run.directory / "results.json"
+    shutil.rmtree(folder, ignore_errors=True)
+    report.unlink(missing_ok=True)
+    count = max(1, round(run.seconds_left() / SAMPLED_MUTANT_SECONDS))
+    run.require("generate", sys.executable, ROOT / "tests/plants/generate.py", folder, "--seed", run.seed,
+                "--count", count)
+    outcome = run.execute("mutate", run.build / "perdure-sim", "mutate", "--mutants", folder, "--survey", SURVEY_SEEDS,
+                          "--seeds", 60, "--jobs", run.jobs, "--json", report, "--work", run.directory / "work")
+    if outcome.status not in (0, 1):  # 1 means survivors, and many of those are harmless.
+        raise outcome.failure()
+    results = [each for each in json.loads(report.read_text())["plants"]
+               if each["id"] != "canary" and each["verdict"] != "unfit"]
+    survivors = [f"\n  {each['id']}: {each['description']} ({each['gap']})" for each in results if not each["found"]]
+    return f"{len(results) - len(survivors)} of {require_progress(len(results), 'mutants')} found{''.join(survivors)}"
+
+
 def limits(run: Run) -> str:
     """Kill the nodes of a real cluster while a handler counts its invocations against a limit of 5."""
     seconds = max(10, round(run.seconds_left()))
@@ -284,6 +304,7 @@ PARTS = [
     Part("sdks", "1m", "release", ("perdure",), sdks, packages=("maven", "openjdk-17-jdk-headless", "cargo-web")),
     Part("console", "5m", "release", ("perdure",), console, packages=("chromium",)),
     Part("mutants", "2h", "release", ("perdure-sim",), mutants),
+    Part("sample", "1h", "release", ("perdure-sim",), sample),
     Part("limits", "5m", "release", ("perdure",), limits),
     Part("chaos", "30m", "release", ("perdure",), chaos, packages=("golang-go",)),
     Part("sql", "2m", "release", ("perdure",), sql, packages=("npm", "iproute2")),

@@ -9,6 +9,7 @@
 #include "sim/exam/graft.h"
 #include "sim/exam/plant.h"
 #include "sim/exam/result.h"
+#include "sim/exam/survey.h"
 
 namespace perdure::sim::exam {
 namespace {
@@ -168,6 +169,13 @@ TEST(Graft, ManyStandInOneText) {
   EXPECT_TRUE(overlap(two, {.at = 10, .old_text = ";"}));
 }
 
+TEST(Graft, TheSidesOfAConditionMayHaveDifferentTypes) {
+  const Graft negated = {
+      .number = 1, .form = Form::lazy, .at = 5, .old_text = "p", .new_text = "!p"};
+  EXPECT_TRUE(planted(" if (p) f();", {negated}, "a").contains(": (static_cast<bool>(p))"));
+  EXPECT_FALSE(planted(" use(p);", {negated}, "a").contains("static_cast"));
+}
+
 // An examiner of a program in which only one scenario shows the bug, from that seed on.
 PlantResult examined(Class within, std::map<std::string, std::uint64_t>& seeds,
                      const std::string& shows = "log/two", std::uint64_t first = 1) {
@@ -207,10 +215,32 @@ TEST(Examiner, LetsServersOfEveryKindTakeTurns) {
   EXPECT_EQ(seeds["single_node"], 60U);
 }
 
-TEST(Examiner, AsksOfAControlTheFirstScenarioOnly) {
+TEST(Examiner, RunsAControlInEveryScenarioThatMayExecuteIt) {
   std::map<std::string, std::uint64_t> seeds;
   EXPECT_EQ(examined(Class::control, seeds).verdict, Verdict::clean);
-  EXPECT_EQ(seeds.size(), 1U);
+  EXPECT_EQ(seeds["single_node"] + seeds["cluster"], seeds_of(Class::control));
+  EXPECT_EQ(examined(Class::control, seeds, "cluster").verdict, Verdict::false_alarm);
+}
+
+TEST(Survey, GivesAMutantOnlyTheSeedsThatExecuteIt) {
+  Survey survey;
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    survey.add(seed, "cluster", "", {{seed % 5 == 0 ? "mutant.1" : "mutant.12", 1}});
+  }
+  std::vector<std::uint64_t> given;
+  const auto examine = [&](std::uint32_t number, std::uint64_t seeds_max) {
+    return survey.examine({}, {.number = number, .form = Form::branch}, seeds_max,
+                          [&](const auto& seeds) {
+                            std::vector<SeedSeen> seen;
+                            for (const std::uint64_t seed : given = seeds)
+                              seen.push_back({.seed = seed, .failed = seed >= 15});
+                            return seen;
+                          });
+  };
+  EXPECT_EQ(examine(1, 2).verdict, Verdict::missed);
+  EXPECT_EQ(given, (std::vector<std::uint64_t>{5, 10}));
+  EXPECT_EQ(examine(1, 60).ranges.at(0).seed, 15U);
+  EXPECT_EQ(examine(2, 60).gap(), "workload gap");
 }
 
 TEST(Examiner, SpendsSeedsWhereTheMutantRunsAndMostWhereItMatters) {
