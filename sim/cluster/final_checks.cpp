@@ -4,9 +4,12 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 
 #include "engine/io/disk.h"
+#include "engine/node/rooms.h"
 #include "sim/check/debt.h"
+#include "sim/check/durable_snapshots.h"
 #include "sim/cluster/at_rest.h"
 #include "sim/cluster/node_guest.h"
 #include "sim/disk/disk_store.h"
@@ -70,6 +73,32 @@ void damage_newest_snapshots(DiskStore& disk) {
   }
 }
 
+// Only the leader that trimmed has the trimmed records in two snapshots. If its disk was lost, the
+// newest snapshots of the others may be their last copies. One of those is then taken off the list.
+void spare_last_copies(const std::vector<Host*>& nodes, std::vector<Host*>& to_damage) {
+  std::map<PartitionId, Lsn> trim_points;
+  for (Host* node : nodes) {
+    for (const node::Shard::Rooms* rooms : rooms_on(*node)) {
+      if (!rooms->replicas) continue;
+      for (const auto& [id, replica] : rooms->replicas->all()) {
+        if (replica->log()) trim_points[id] = replica->log()->trim_point();
+      }
+    }
+  }
+  for (const auto& [id, trimmed] : trim_points) {
+    Host* holder = nullptr;
+    bool has_safe_copy = false;
+    for (Host* node : nodes) {
+      if (std::ranges::count(replicated_on(*node), id) == 0) continue;
+      const auto copies = std::ranges::count_if(durable_snapshots(node->disk(), id),
+                                                [&](Lsn each) { return each >= trimmed; });
+      has_safe_copy |= copies > std::ranges::count(to_damage, node);
+      if (copies > 0) holder = node;
+    }
+    if (!has_safe_copy) std::erase(to_damage, holder);
+  }
+}
+
 std::string on_all(const std::vector<Host*>& nodes, const std::function<std::string(Host&)>& each) {
   std::string text;
   for (Host* node : nodes) text += each(*node);
@@ -115,11 +144,7 @@ void restart_from_disks(Experiment& experiment, const std::vector<Host*>& nodes)
     if (tables_rot) node->tables().rot();
     if (snapshots_rot) with_rotten_snapshots.push_back(node);
   }
-  // Only the leader that trimmed has the trimmed records in two snapshots. If its disk was lost,
-  // damage to the newest snapshots of all other replicas would destroy the last copy.
-  if (with_rotten_snapshots.size() > 1 && std::ranges::any_of(nodes, &Host::lost_data)) {
-    with_rotten_snapshots.resize(1);
-  }
+  if (std::ranges::any_of(nodes, &Host::lost_data)) spare_last_copies(nodes, with_rotten_snapshots);
   for (Host* node : nodes) node->crash(Death::power_loss);
   for (Host* node : with_rotten_snapshots) damage_newest_snapshots(node->disk());
   for (Host* node : nodes) node->restart();
