@@ -16,6 +16,8 @@ using text::Application;
 using text::Operation;
 using text::Step;
 
+inline constexpr std::string_view second_deployment_uri = "http://handlers:9080/v2";
+
 struct DeclaredHandler {
   const text::Service& service;
   const text::Handler& handler;

@@ -163,8 +163,13 @@ void Audit::check_giving_up(const Id& id, bool is_killed) {
 void Audit::check_start(const DeclaredHandler& declared, const wire::StartMessage& start,
                         std::uint32_t protocol_version) {
   const text::HandlerOptions options = declared.options();
-  const bool is_one_too_many = options.has_max_attempts() &&
-                               start.retry_count_since_last_stored_entry >= options.max_attempts();
+  std::uint32_t attempts_max = options.max_attempts();
+  for (const Step& step : declared.handler.step()) {
+    if (step.kind() == Step::ERROR && step.ms() > 0)
+      attempts_max += 2;  // A delay that is asked for is free.
+  }
+  const bool is_one_too_many =
+      options.has_max_attempts() && start.retry_count_since_last_stored_entry >= attempts_max;
   if (is_one_too_many || (options.lazy_state() && !start.state_map.empty())) {
     return report("handler-options", "attempt",
                   fmt::format("a handler that declares {{ {} }} was started with {}",

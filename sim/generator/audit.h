@@ -4,8 +4,7 @@
 //     request-matches-log   A request arrives as it was sent, and starts at most one invocation.
 //     handler-options       Retentions, retry policies and lazy state are as declared.
 //     start-matches-log     An attempt gets the key, scope and random seed of its invocation.
-//     state-matches-log     A shared handler or a query reads a state that the object had
-//     meanwhile.
+//     state-matches-log     A shared handler or a query reads a state that existed meanwhile.
 #pragma once
 
 #include <cstdint>

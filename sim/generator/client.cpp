@@ -67,7 +67,7 @@ void Client::perform(const Operation& operation) {
     case Operation::REBALANCE:
       broker_.rebalance(std::chrono::milliseconds(operation.delay_ms()));
       break;
-    case Operation::ADMIN: configure(operation.request(), operation.body()); break;
+    case Operation::ADMIN: administer(operation); break;
     case Operation::JOB: start_job(operation); break;
     case Operation::QUERY_INVOCATIONS: query_invocations(operation.target().service()); break;
     case Operation::QUERY_STATE: query_state(operation.target().service()); break;
@@ -140,6 +140,20 @@ void Client::configure(const std::string& request, const std::string& body) {
   if (!response || response->status == 404 || response->status == 409) return;
   if (response->status / 100 == 2 || needs_upgrade(*response)) return;
   report("admin", unexpected(request + " " + body, *response));
+}
+
+void Client::administer(const Operation& operation) {
+  constexpr std::string_view placeholder = "{v2}";
+  std::string request = operation.request();
+  if (const std::size_t at = request.find(placeholder); at != std::string::npos) {
+    const auto is_second = [](const wire::Deployment& each) {
+      return each.uri.starts_with(second_deployment_uri);
+    };
+    const auto found = std::ranges::find_if(schema().deployments, is_second);
+    if (found == schema().deployments.end()) return;
+    request.replace(at, placeholder.size(), found->id.text());
+  }
+  configure(request, operation.body());
 }
 
 void Client::start_job(const Operation& operation) {

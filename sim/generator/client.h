@@ -30,9 +30,8 @@ class Client {
 
   // One try at any node. `request` is a method and a path. Absent if the outcome is unknown.
   std::optional<Answered> admin(std::string_view request, std::string body = {});
-  const wire::Schema& schema() const {
-    return schemas_.latest();
-  }  // the newest that any node has had
+  // The newest that any node has had.
+  const wire::Schema& schema() const { return schemas_.latest(); }
   bool sleep(Duration span);  // false: the run is over
 
  private:
@@ -42,6 +41,7 @@ class Client {
                            ApiModel::Window window, const Answered& response);
   void produce(const Operation& operation);
   void configure(const std::string& request, const std::string& body = {});
+  void administer(const Operation& operation);
   void start_job(const Operation& operation);
   std::optional<Id> pick(const Operation& operation) const;
   void act_on(const Id& id, const Operation& operation);

@@ -122,7 +122,7 @@ class Generator {
       step.set_name(one_of({"x", "x", "y"}));
     }
     if (is({Step::SLEEP, Step::AWAIT_PROMISE, Step::AWAIT_SIGNAL}) ||
-        (kind == Step::SEND && one_in(3))) {
+        (is({Step::SEND, Step::ERROR}) && one_in(3))) {
       step.set_ms(scaled(2, 1500));
     }
     if (kind == Step::RUN) step.set_ms(scaled(1, 200));
@@ -132,6 +132,8 @@ class Generator {
     if (is({Step::CALL, Step::SEND}))
       *step.mutable_target() = draw_target(any_handler(service + 1));
     if (is({Step::SLEEP, Step::CALL, Step::ATTACH})) step.set_async(one_in(2));
+    if (is({Step::ATTACH, Step::GET_OUTPUT})) step.set_by_name(one_in(2));
+    if (is({Step::RUN, Step::RESOLVE_PROMISE, Step::SIGNAL})) step.set_rejects(one_in(4));
     return step;
   }
 
@@ -176,6 +178,7 @@ class Generator {
                                         {&Generator::pause_or_resume, 40, 1, 0},
                                         {&Generator::patch_state, 50, 1, 0},
                                         {&Generator::start_job, 35, 1, 0},
+                                        {&Generator::release, 35, 1, 1},
                                         {&Generator::query, 50, 1, 0}}) {
       if (below(100) >= percent_of_seeds) continue;
       actions.insert(actions.end(), weight, action);
@@ -267,6 +270,17 @@ class Generator {
     operation.mutable_target()->set_service(target_.service());
   }
 
+  // The second deployment names its runs differently, so it cannot replay a journal of the first.
+  void release() {
+    const int percent = one_of({0, 30, 70, 100});
+    if (is_setup_ || one_in(3)) {
+      return add_admin("POST /deployments",
+                       {{"uri", second_deployment_uri}, {"traffic_percent", percent}});
+    }
+    one_in(4) ? add_admin("POST /deployments/{v2}/rollback")
+              : add_admin("PUT /deployments/{v2}/traffic", {{"percent", percent}});
+  }
+
   void set_limit() {
     nlohmann::json limits;
     if (one_in(3)) {
@@ -313,9 +327,13 @@ class Generator {
     }
     const std::string key = target_.key().empty() ? "" : "/" + target_.key();
     nlohmann::json body = {{"target", target_.service() + key + "/" + target_.handler()},
-                           {"every", fmt::format("{}ms", scaled(700, 5000))},
                            {"input", "tick"},
                            {"overlap", one_of({"allow", "skip", "queue"})}};
+    if (one_in(3)) {
+      body["cron"] = fmt::format("*/{} * * * * *", 1 + below(5));
+    } else {
+      body["every"] = fmt::format("{}ms", scaled(700, 5000));
+    }
     // After a clock step of hours, `allow` with `all` would start more than a run can finish.
     body["catch_up"] = body["overlap"] != "allow" && one_in(2) ? "all" : one_of({"latest", "none"});
     if (!target_.scope().empty()) body["scope"] = target_.scope();

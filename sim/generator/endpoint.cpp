@@ -72,6 +72,8 @@ class OnlyMismatches final : public HandlerWatch {
 
 void answer(io::World& world, io::Exchange& exchange, Endpoint& endpoint) {
   std::string_view path = exchange.request().target;
+  const std::string_view release = path.starts_with("/v2/") ? "/v2" : "";
+  path.remove_prefix(release.size());
   if (path == "/discover") {
     return exchange.respond(
         {.status = 200,
@@ -85,7 +87,7 @@ void answer(io::World& world, io::Exchange& exchange, Endpoint& endpoint) {
   OnlyMismatches only_mismatches(endpoint.watch);
   const bool may_run_on_follower = declared && !declared->handler.reads().empty();
   Dialogue dialogue(world, exchange, endpoint.options.mischief,
-                    may_run_on_follower ? only_mismatches : endpoint.watch);
+                    may_run_on_follower ? only_mismatches : endpoint.watch, release);
   if (!dialogue.begin()) return;
   if (declared) {
     endpoint.audit.check_start(*declared, dialogue.start(), dialogue.version());

@@ -46,7 +46,7 @@ class Program {
     switch (step.kind()) {
       case Step::RUN: return run_closure(step);
       case Step::SLEEP: return sleep(step);
-      case Step::ERROR: return fail_twice();
+      case Step::ERROR: return fail_twice(step);
       case Step::GET: return get(step.name());
       case Step::KEYS: return list_keys();
       case Step::SET: return dialogue_.set(step.name(), value_of(step));
@@ -55,7 +55,8 @@ class Program {
       case Step::AWAIT_PROMISE: return await_promise(step);
       case Step::PEEK_PROMISE: return ignore_value(dialogue_.peek_promise(step.name()));
       case Step::RESOLVE_PROMISE:
-        return ignore_value(dialogue_.complete_promise(step.name(), value_of(step)));
+        return ignore_value(
+            dialogue_.complete_promise(step.name(), step.rejects() ? "!" : value_of(step)));
       case Step::AWAIT_SIGNAL:
         return await_with_timeout(
             {.signals = {wire::first_awakeable_signal}, .named_signals = {step.name()}}, step);
@@ -76,8 +77,10 @@ class Program {
 
   template <class Value>
   static Result<void> ignore_value(const Result<Value>& result) {
-    if (!result) return std::unexpected(result.error());
-    return {};
+    // A run or a promise whose result is a failure does not end the program.
+    if (result || (result.error().code == Code::conflict && result.error().detail != "cancelled"))
+      return {};
+    return std::unexpected(result.error());
   }
 
   // "r7.2" is the value of the third step in the invocation whose input is "r7".
@@ -88,13 +91,15 @@ class Program {
   Result<void> run_closure(const Step& step) {
     return ignore_value(dialogue_.run("run", [&] {
       (void)world_.fibers.sleep_until(world_.fibers.now() + std::chrono::milliseconds(step.ms()));
-      return payload(dialogue_.drawn(), step.bytes());
+      return payload(step.rejects() ? "!" : dialogue_.drawn(), step.bytes());
     }));
   }
 
-  Result<void> fail_twice() {
+  Result<void> fail_twice(const Step& step) {
     if (++errors_[{dialogue_.start().debug_id, step_number_}] > 2) return {};
-    return dialogue_.give_up("the program has an ERROR step");
+    std::optional<Duration> delay;
+    if (step.ms() > 0) delay = std::chrono::milliseconds(step.ms());
+    return dialogue_.give_up("the program has an ERROR step", delay);
   }
 
   Result<void> get(const std::string& key) {
@@ -149,6 +154,7 @@ class Program {
   template <class Call>
   Call call_of(const Step& step) {
     const text::Target& target = step.target();
+    callee_target_ = &target;
     callee_ = {dialogue_.new_completion()};
     Call call = {.service_name = target.service(),
                  .handler_name = target.handler(),
@@ -178,9 +184,25 @@ class Program {
     return dialogue_.send_command_later(std::move(command), std::chrono::milliseconds(step.ms()));
   }
 
+  void name_callee(wire::AttachCommand& command) const {
+    const text::Target& target = *callee_target_;
+    const auto unless_empty = [](const std::string& text) {
+      return text.empty() ? std::nullopt : std::optional(text);
+    };
+    const auto scope = dialogue_.version() < 7 ? std::nullopt : unless_empty(target.scope());
+    if (audit_.handler_of(target).is_workflow_run()) {
+      command.target = wire::WorkflowTarget{target.service(), target.key(), scope};
+    } else if (!target.idempotency_key().empty()) {
+      command.target =
+          wire::IdempotentRequestTarget{target.service(), unless_empty(target.key()),
+                                        target.handler(), target.idempotency_key(), scope};
+    }
+  }
+
   Result<void> attach(const Step& step, MessageType type) {
     TRY(callee, dialogue_.await(callee_));
-    const wire::AttachCommand command = {callee, dialogue_.new_completion()};
+    wire::AttachCommand command = {callee, dialogue_.new_completion()};
+    if (step.by_name()) name_callee(command);
     TRY_VOID(dialogue_.command("attach", type, command));
     return await_or_defer(step, command.result_completion_id);
   }
@@ -188,7 +210,13 @@ class Program {
   Result<void> signal(const Step& step) {
     TRY(callee, dialogue_.await(callee_));
     if (step.kind() == Step::CANCEL) return dialogue_.cancel(callee);
-    const wire::Value value = {value_of(step)};
+    return step.rejects()
+               ? send_signal(step, callee, wire::Failure{.code = 500, .message = value_of(step)})
+               : send_signal(step, callee, wire::Value{value_of(step)});
+  }
+
+  template <class Value>
+  Result<void> send_signal(const Step& step, const std::string& callee, const Value& value) {
     if (!step.name().empty()) {
       return ignore_value(dialogue_.command("signal", MessageType::send_signal_command,
                                             wire::SendSignalCommand{callee, step.name(), value}));
@@ -204,6 +232,7 @@ class Program {
   Audit& audit_;
   ErrorCounts& errors_;
   int step_number_ = 0;
+  const text::Target* callee_target_ = nullptr;
   Dialogue::Awaited callee_ = {};       // has the id of the last one
   std::vector<std::uint32_t> pending_;  // the completions of asynchronous steps
 };

@@ -113,9 +113,16 @@ void Model::check_ticks(const Schedule& schedule, const wire::AdvanceSchedule& c
           "skips a tick against its policy");
   require(command.missed == 0 || definition.catch_up != wire::CatchUp::all, command.name,
           "misses a tick against its policy");
-  if (!definition.timing.cron.empty()) return;
+  const std::string& cron = definition.timing.cron;
+  Duration every = cron.empty() ? Duration(definition.timing.every) : Duration();
+  for (int seconds = 1; seconds <= 6; ++seconds) {  // These divide a minute.
+    if (cron == "*/" + std::to_string(seconds) + " * * * * *")
+      every = std::chrono::seconds(seconds);
+  }
+  if (every == Duration()) return;  // The model has no calendar.
+  const WallTime anchor = cron.empty() ? before.anchor : WallTime();
   const auto ticks_through = [&](WallTime time) {
-    return static_cast<std::uint64_t>((time - before.anchor) / definition.timing.every);
+    return static_cast<std::uint64_t>((time - anchor) / every);
   };
   const std::uint64_t passed = ticks_through(command.cursor) - ticks_through(before.cursor);
   require(before.queued.size() + passed ==
