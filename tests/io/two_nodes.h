@@ -56,7 +56,10 @@ class NetTwoNodes final : public TwoNodes {
       : authority_(std::move(authority)) {
     for (Node& node : nodes_) node.start(*this);
   }
-  ~NetTwoNodes() override { pool_.stop(); }
+  ~NetTwoNodes() override {
+    pool_.stop();
+    loop_.scheduler.kill_all();  // A fiber that accepts connections still holds a port.
+  }
 
   void run(std::move_only_function<void()> body) override {
     loop_.scheduler.spawn_root("test", [this, body = std::move(body)]() mutable {
