@@ -308,6 +308,9 @@ class BackupRun {
       if (original_survives_) {
         std::ranges::move(bucket_.garbage(bucket_.original()), std::back_inserter(keys));
       }
+      // A new object is not needed either, until the next catalog is written.
+      std::erase_if(garbage_since,
+                    [&](const auto& each) { return std::ranges::count(keys, each.first) == 0; });
       for (const std::string& key : keys) garbage_since.try_emplace(key, universe_.loop.now());
       const auto since = [&](const std::string& key) { return garbage_since.at(key); };
       return keys.empty() ? std::string() : std::ranges::min(keys, {}, since);

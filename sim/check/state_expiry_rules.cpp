@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <set>
 
 #include "engine/tables/flow.h"
 
@@ -36,7 +37,13 @@ std::string StateExpiryRules::broken_after(const wire::Record& record,
     if (!broken.empty()) return broken;
   }
   if (rows_within(rows_, tables::all_of(tables::state_ttl_kind)).empty()) return "";
-  for (const std::string& key : written.keys) {
+  std::set<std::string> keys = written.keys;
+  if (!record.commands.empty() &&
+      std::holds_alternative<wire::PatchState>(record.commands.front().body)) {
+    for (const tables::KeyRange& range : written.erased)
+      keys.insert(range.from);  // It may be empty.
+  }
+  for (const std::string& key : keys) {
     if (std::string broken = check_key(key, record.at); !broken.empty()) return broken;
   }
   return "";

@@ -371,7 +371,8 @@ class LogNode final : public Guest, private wal::Listener {
         }
       }
       arena_.read_up_to[{host_.node(), partition}] = reader.cursor();
-      if (chance("reader.dawdles", 0.05) && !pause(draw("reader.pause", seconds(1)))) return false;
+      const bool dawdles = chance("reader.dawdles", 0.05) && !arena_.calm;
+      if (dawdles && !pause(draw("reader.pause", seconds(1)))) return false;
     }
     return true;
   }
