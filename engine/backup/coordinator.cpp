@@ -6,6 +6,7 @@
 #include "engine/backup/cleanup.h"
 #include "engine/backup/ownership.h"
 #include "engine/backup/parallel.h"
+#include "engine/base/probe.h"
 #include "engine/io/clock.h"
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
@@ -315,6 +316,7 @@ Result<Coordinator::Responses> Coordinator::ask_leaders(LeaderStep step, const F
 Result<Cut> Coordinator::find_cut() {
   const Result<Responses> opened = ask_leaders(LeaderStep::open);
   if (!opened) {
+    PROBE("backup.window_not_opened");
     if (stored_) (void)ask_leaders(LeaderStep::notify);
     return std::unexpected(opened.error());
   }
@@ -341,6 +343,7 @@ Result<void> Coordinator::check_leaders(const Responses& leaders) {
   for (std::size_t p = 0; p < leaders.size(); ++p) {
     const std::vector<log::Loglet>& loglets = chains[p].chain.loglets;
     if (loglets.empty() || loglets.back().id != leaders[p].loglet) {
+      PROBE("backup.leader_changed_in_window");
       return fail(Code::retry_later, about(p, "its leader changed"));
     }
   }
@@ -400,6 +403,7 @@ Result<void> Coordinator::publish(Point point, const Now& began,
   const std::string etag = std::exchange(stored_, std::nullopt)->etag;
   const Result<std::string> new_etag = repository_.put_catalog(next, etag);
   if (!new_etag && new_etag.error().code == Code::conflict) {
+    PROBE("backup.catalog_conflict");
     return fail(Code::retry_later, "another coordinator changed the catalog");
   }
   if (!new_etag) return std::unexpected(new_etag.error());

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/probe.h"
 
 namespace perdure::backup {
 namespace {
@@ -76,6 +77,7 @@ Result<Cut> latest_consistent_cut(const std::vector<Timeline>& timelines) {
                         std::to_string(unmet.lsn.raw()) + " depends on records of partition " +
                         std::to_string(other) + " after LSN " + std::to_string(cut[other].raw()));
       }
+      PROBE("backup.cut_moved_back");
       cut[unmet.partition] = unmet.lsn.prev();
       to_examine.push_back(unmet.partition);
     }

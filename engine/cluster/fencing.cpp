@@ -1,5 +1,6 @@
 #include "engine/cluster/fencing.h"
 
+#include "engine/base/probe.h"
 #include "engine/io/clock.h"
 
 namespace perdure::cluster {
@@ -19,6 +20,7 @@ bool lacks_its_vote(const FencingNeeds& r, const VoterNeeds& voter) {
 void stop_if_over(const FencingNeeds& r, const membership::Nodes& nodes) {
   const membership::NodeEntry* const self = nodes.find(r.layout.node);
   if (nodes.was_removed(r.layout.node)) {
+    PROBE("cluster.node_was_removed");
     if (r.removed) r.removed();
     return r.stop({Code::fenced, "this node was removed from the cluster"});
   }

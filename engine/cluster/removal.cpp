@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/probe.h"
 
 namespace perdure::cluster {
 namespace {
@@ -76,6 +77,7 @@ Result<void> check_drained(NodeId node, const membership::Nodes& nodes, const Pl
     if (chain.loglets.empty()) continue;
     const log::Loglet& open = chain.loglets.back();
     if (chain.sealed_tail == Lsn(0) && is_on(open)) {
+      PROBE("cluster.removal_refused_for_open_loglet");
       return fail(Code::conflict,
                   "the log of partition " + partition_of(open) + " is still written to " + name);
     }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/check.h"
+#include "engine/base/probe.h"
 #include "engine/flow/policy.h"
 
 namespace perdure::flow {
@@ -93,6 +94,7 @@ std::optional<Permits::Name> Permits::grant_next(Groups::value_type& entry,
   const auto [arrival, request] = *source->second.begin();
   const Name name = request.name;
   if (request.schema_version > schema.version && arrival > confirmed_) {
+    PROBE("flow.permit_requested_by_newer_schema");
     doubts_schema_ = true;
     return std::nullopt;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/check.h"
+#include "engine/base/probe.h"
 #include "engine/flow/policy.h"
 #include "engine/wire/queue_id.h"
 
@@ -273,6 +274,7 @@ std::string Scheduler::try_dispatch(LaneState& state, Round& round) {
   if (limits.is_paused) return until_resumed;
   wire::Dispatch dispatch{.id = head.row.id, .ticket = head.ticket};
   if (is_queue_paused(rules, head.row.id, target)) {
+    PROBE("flow.head_of_lane_is_paused");
     if (is_one_queue(target) || !lane.paused_queue.empty()) return until_resumed;
     dispatch.action = wire::DispatchAction::set_aside;
     dispatch.paused_queue = wire::queue_id(head.row.id, target);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/match.h"
+#include "engine/base/probe.h"
 #include "engine/invoker/revision.h"
 #include "engine/invoker/versions.h"
 #include "engine/io/clock.h"
@@ -102,6 +103,7 @@ ConversationEnd Attempt::journey() {
   observer_.begin(live_->partition, id_, *replay);
   has_slot_ = replay->has_slot;
   if (!deployment) {
+    PROBE("invoker.deployment_unknown");
     if (std::optional<AttemptFailure> why = look_for_deployment(*replay)) return std::move(*why);
     deployment = deployment_for(*replay, shared_.schemas.current());
     charge(deployment->id);
@@ -328,6 +330,7 @@ bool Attempt::propose(std::vector<wire::Command> commands) {
     --live_->outstanding;
     const Code code = proposed.error().code;
     if (code == Code::fenced || code == Code::cancelled) {
+      PROBE("invoker.proposal_fenced");
       lost_leadership_ = true;
       return false;
     }
@@ -346,6 +349,7 @@ bool Attempt::propose(std::vector<wire::Command> commands) {
 
 void Attempt::stored(std::uint32_t index, std::string_view frames) {
   if (!call_) {
+    PROBE("invoker.stored_before_connected");
     early_.push_back({.index = index, .frames = std::string(frames)});
     return;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/match.h"
+#include "engine/base/probe.h"
 #include "engine/invoker/revision.h"
 #include "engine/invoker/versions.h"
 #include "engine/io/clock.h"
@@ -271,6 +272,7 @@ void Invoker::was_read() {
 void Invoker::run(const wire::InvocationId& id, std::uint64_t token) {
   Live* live = find_live(id);
   if (!live || live->phase != Phase::running || live->token != token) {
+    PROBE("invoker.stopped_before_attempt_began");
     shared_.bytes_held -= options_.attempt_bytes;
     return was_read();
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/probe.h"
 #include "engine/wire/json.h"
 
 namespace perdure::jobs {
@@ -29,6 +30,7 @@ Result<admin::Job> add(JobList& list, StoredJob added) {
   CHECK(added.is_running() && added.step == 0);
   const auto earlier = std::ranges::find(list.jobs, added.key_hash, &StoredJob::key_hash);
   if (added.key_hash != 0 && earlier != list.jobs.end()) {
+    PROBE("jobs.job_requested_again");
     if (earlier->job.action == added.job.action && earlier->job.filter == added.job.filter) {
       return earlier->job;
     }

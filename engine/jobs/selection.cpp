@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "engine/base/probe.h"
 #include "engine/io/clock.h"
 #include "engine/wire/json.h"
 #include "engine/wire/time_text.h"
@@ -81,6 +82,7 @@ Result<std::vector<Match>> Selection::list(WallTime newest, const std::optional<
   std::string sql = "SELECT id, CAST(created_at AS BIGINT) AS created, restarted_from" +
                     from_where_ + " AND created_at <= " + time_literal(newest);
   if (after) {
+    PROBE("jobs.listing_continued");
     const std::string time = time_literal(after->created_at);
     sql += " AND created_at >= " + time + " AND (created_at > " + time + " OR id > '" +
            after->id.text() + "')";

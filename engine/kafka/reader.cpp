@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/probe.h"
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
 #include "engine/kafka/invocation.h"
@@ -99,10 +100,12 @@ Result<void> Reader::begin() {
   const auto low = static_cast<std::uint64_t>(watermarks.low);
   const Feed::Range range = feed.check(watermarks);
   if (range == Feed::Range::replaced) {
+    PROBE("kafka.topic_replaced");
     block_as_replaced(*high_watermark_);
     return {};
   }
   if (range == Feed::Range::deleted) {
+    PROBE("kafka.records_deleted");
     const std::string why = "Kafka deleted offsets " + std::to_string(feed.position()) + " to " +
                             std::to_string(low - 1) + " before they were delivered";
     if (!may_skip(low - 1)) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/check.h"
+#include "engine/base/probe.h"
 
 namespace perdure::log {
 namespace {
@@ -46,6 +47,7 @@ Log::Log(Parts parts, const Options& options, VersionedChain chain)
   store_.watch(open().id, {.node = node_, .incarnation = options.incarnation}, *this);
   // Sealed, or even replaced, since the chain was extended and before we knew that it was.
   const Copy copy = store_.copy(open().id);
+  PROBE_IF(copy.sealed || copy.replaced, "log.sealed_before_opened");
   if (copy.sealed || copy.replaced) sealed(open().id);
   if (open().nodeset.size() == 1 && copies_here_) return;
   CHECK(parts.cluster != nullptr);
@@ -233,6 +235,7 @@ Result<std::vector<Log::Record>> Log::read(Lsn from, std::size_t bytes_max) {
           {.loglet = loglet.id, .first = spot->offset, .last = last_offset, .bytes_max = bytes_max},
           fibers_.now() + std::chrono::seconds(5)));
   if (fetched.records.empty()) {
+    PROBE("log.trimmed_on_another_node");
     trim_point_ = std::max(trim_point_, std::min(lsn_of(loglet, fetched.trim_point), committed_));
     return std::unexpected(trimmed_away(from));
   }
@@ -319,6 +322,7 @@ Result<void> Log::drop_whole_loglets() {
       chains_.swap({{.partition = partition_, .expected_version = chain_.version, .chain = after}});
   trimming_chain_ = false;
   if (!versions) {
+    PROBE("log.chain_trim_failed");
     // Whatever became of it, the next trim starts from what the store says.
     auto now = chains_.read({partition_});
     const bool still_ours = now && !now->empty() && !now->front().chain.loglets.empty() &&

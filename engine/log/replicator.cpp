@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/check.h"
+#include "engine/base/probe.h"
 
 namespace perdure::log {
 namespace {
@@ -98,6 +99,7 @@ void Replicator::keep_time(Instant now) {
   committed_before_ = sequencer.committed();
   for (Link& link : links_) keep_time(link, now);
   if (in_flight && now - progress_at_ >= parts_.stall_timeout) {
+    PROBE("log.stalled");
     parts_.log.end({Code::failed, "no write quorum of loglet " +
                                       std::to_string(parts_.loglet.id.raw()) +
                                       " responded in time"});

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/match.h"
+#include "engine/base/probe.h"
 
 namespace perdure::log {
 namespace {
@@ -101,6 +102,7 @@ class Journey {
 
   Result<void> pause(Duration span) {
     if (reach_.fibers.now() >= deadline_) {
+      PROBE("log.seal_timed_out");
       return fail(Code::timed_out, "loglet " + std::to_string(loglet_.id.raw()) +
                                        ": too few nodes of its nodeset responded in time");
     }
@@ -206,6 +208,7 @@ class Journey {
       // The only node that had these records may have gone since.  Then asking for tails again
       // decides without them, so this does not wait for it long.
       if (range.aim == Aim::tail && std::holds_alternative<Stuck>(decision)) {
+        PROBE("log.tail_on_no_node");
         until = std::min(until, reach_.fibers.now() + digest_patience_);
       }
     }

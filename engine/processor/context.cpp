@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/match.h"
+#include "engine/base/probe.h"
 #include "engine/processor/fan_out.h"
 #include "engine/processor/flow_rows.h"
 #include "engine/processor/future.h"
@@ -256,6 +257,7 @@ void Context::take_journal(Live& live, const std::string& frames) {
     }
     row.journal.commands++;
     if (frame->header.type == wire::MessageType::output_command) {
+      PROBE("processor.output_inherited");
       set_output(*this, live, row_of<wire::OutputCommand>(std::string(frame->payload)).result,
                  frame->payload.size());
     }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/probe.h"
 #include "engine/io/clock.h"
 #include "engine/tables/payloads.h"
 #include "engine/tables/scan.h"
@@ -80,6 +81,7 @@ Result<void> Expiry::purge_payloads(tables::Bucket bucket) {
       const std::uint64_t number = tables::payload_number_in(key);
       const bool is_full = next.payloads.intervals().size() >= bounds_.purged;
       if (is_full && !next.payloads.contains(number - 1)) {
+        PROBE("processor.payload_purge_split");
         TRY_VOID(purge(std::exchange(next, {.payload_hour = bucket})));
       }
       next.payloads.insert(number);

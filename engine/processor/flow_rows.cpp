@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/bytes.h"
+#include "engine/base/probe.h"
 #include "engine/processor/commands.h"
 #include "engine/processor/gather.h"
 
@@ -231,6 +232,7 @@ void on(Context& context, const wire::Dispatch& dispatch) {
   if (live == nullptr || flow_state(context, *live).stage != FlowStage::waiting) return;
   leave_flow(context, *live);
   if (dispatch.action == wire::DispatchAction::set_aside) {
+    PROBE("processor.set_aside");
     return join_lane(context, *live, dispatch.paused_queue);
   }
   tables::FlowState& flow = flow_state(context, *live);

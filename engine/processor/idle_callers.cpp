@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/probe.h"
 #include "engine/flow/policy.h"
 
 namespace perdure::processor {
@@ -61,6 +62,7 @@ Result<std::size_t> IdleCallers::look_at_recent(Instant now) {
       TRY(may_block, may_block_callee(id));
       if (!may_block) continue;
       if (handlers_.suspend_if_idle(id, now - short_silence)) {
+        PROBE("processor.idle_caller_suspended");
         ++asked;
         continue;
       }

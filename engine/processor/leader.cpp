@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/match.h"
+#include "engine/base/probe.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
 #include "engine/tables/lock.h"
@@ -142,6 +143,7 @@ Result<void> Leader::start_running(const tables::Scan::Rows& rows) {
   std::vector<wire::InvocationId> again;
   for (const auto& [id, lock] : candidates) {
     if (touched_->contains(id)) {
+      PROBE("processor.changed_during_derive");
       again.push_back(id);
       continue;
     }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/probe.h"
 #include "engine/io/trace.h"
 #include "engine/tables/scan.h"
 
@@ -81,6 +82,7 @@ Result<void> Outbox::read_left_of(PartitionId to, std::uint64_t& from) {
     auto rows = scan->next(bounds_.scan_bytes);
     if (!rows) return std::unexpected(rows.error());
     if (rows->empty()) {
+      PROBE("processor.evicted_messages_exhausted");
       from = loaded_;
       return {};
     }

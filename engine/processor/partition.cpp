@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "engine/base/probe.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
 #include "engine/processor/leader.h"
@@ -72,6 +73,7 @@ Result<void> Partition::open(log::Log& log) {
   if (broken_) return std::unexpected(*broken_);
   TRY_VOID(open_tables());
   if (applied_ < log.trim_point()) {
+    PROBE("processor.tables_behind_trim_point");
     return fail(Code::not_found,
                 "the log starts at LSN " + std::to_string(log.trim_point().raw() + 1) +
                     ", but the tables end at LSN " + std::to_string(applied_.raw()));
@@ -132,6 +134,7 @@ void Partition::close() {
   if (!log_) return;
   log_->observe(nullptr);
   step_down(elsewhere());
+  PROBE_IF(applied_ < committed_, "processor.closed_before_applied");
   while (applied_ < committed_ && !broken_) {
     if (!applied_grew_.wait(io::never, io::Heed::deadline_only)) break;
   }
@@ -231,6 +234,7 @@ tables::Dirt Partition::dirt() const {
 // Apply never parks, so wherever this runs is the border of a record.
 Result<Lsn> Partition::checkpoint() {
   if (checkpointing_) return fail(Code::retry_later, "a checkpoint is already in progress");
+  PROBE_IF(store_.frozen(), "processor.checkpoint_repeated");
   if (!store_.frozen()) {
     frozen_at_ = applied_;
     store_.freeze();

@@ -1,4 +1,5 @@
 // What a Partition answers from its rows.
+#include "engine/base/probe.h"
 #include "engine/io/clock.h"
 #include "engine/processor/leader.h"
 #include "engine/processor/partition.h"
@@ -72,6 +73,7 @@ Result<Replay> Partition::replay(const wire::InvocationId& id, const wire::Selec
       Result<Replay> replay = reader_.replay(id, select, admit);
       reader_.release_excess();
       // The attempt must not choose its deployment by another schema than the one that admitted it.
+      PROBE_IF(replay && version != schema_version(), "processor.schema_changed_during_replay");
       if (replay && version != schema_version()) continue;
       if (replay || replay.error().code != Code::conflict) return replay;
       std::vector<wire::Command> commands;

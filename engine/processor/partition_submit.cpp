@@ -1,6 +1,7 @@
 // How a Partition appends records: those that others submit, and those that its leader proposes.
 #include <algorithm>
 
+#include "engine/base/probe.h"
 #include "engine/io/admission.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
@@ -93,6 +94,7 @@ Result<Submitted> Partition::wait_for(Ticket<Submitted>& ticket, Lsn lsn, Instan
   auto submitted = ticket.wait(deadline);
   --waiting_;
   if (!pending_.empty() && pending_.front().lsn <= lsn && lsn <= pending_.back().lsn) {
+    PROBE("processor.submitter_gave_up");
     pending_[lsn - pending_.front().lsn].ticket = nullptr;  // we gave up; it goes on
   }
   if (!submitted) return submitted;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "engine/base/probe.h"
 #include "engine/processor/commands.h"
 #include "engine/processor/gather.h"
 #include "engine/tables/state_ttl.h"
@@ -55,8 +56,10 @@ bool expire_object(Context& context, std::string_view service, std::string_view 
   CHECK(idle->queued_at <= idle->last_used);
   context.store.erase(tables::due_key(service, idle->queued_at, object));
   context.store.erase(key);
+  PROBE_IF(context.store.get(object) != nullptr, "processor.expiry_met_a_lock");
   if (context.store.get(object) != nullptr) return false;
   if (idle->last_used > cutoff) {
+    PROBE("processor.expiry_met_a_use");
     queue_object(context, service, object, idle->last_used);
     return false;
   }

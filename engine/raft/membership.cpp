@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/probe.h"
 #include "engine/raft/state.h"
 
 namespace perdure::raft {
@@ -159,6 +160,7 @@ void Raft::State::on(const Envelope& e, const SnapshotPart& message) {
   if (!sensible) return void(++nonsense);
   if (!hear_leader(e.from)) return;
   if (part.last <= commit || log.term_of(part.last) == part.term) {
+    PROBE("raft.snapshot_not_needed");
     incoming.reset();  // we have what it stands for
     matched = std::max({matched, part.last, std::min(commit, log.last())});
     commit_to(part.last);
@@ -170,6 +172,7 @@ void Raft::State::on(const Envelope& e, const SnapshotPart& message) {
     incoming = message;
     incoming->part.bytes.clear();
   }
+  PROBE_IF(message.at != incoming->part.bytes.size(), "raft.snapshot_part_out_of_order");
   if (message.at == incoming->part.bytes.size()) incoming->part.bytes += part.bytes;
   send(e.from, SnapshotReply{.last = part.last, .bytes = incoming->part.bytes.size()});
   if (incoming->part.bytes.size() == message.size) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/probe.h"
 #include "engine/raft/state.h"
 
 namespace perdure::raft {
@@ -62,6 +63,7 @@ bool Raft::State::take_in(const Append& append) {
     const std::optional<Term> ours = log.term_of(entry.index);
     if (ours && *ours == entry.term) continue;
     if (ours) {
+      PROBE("raft.conflicting_entry");
       if (entry.index <= commit) return false;
       cut_from(entry.index);
     }
@@ -155,6 +157,8 @@ void Raft::State::advance_commit() {
   if (held.size() < quorum) return;
   std::ranges::sort(held, std::greater());
   const Index on_quorum = held[quorum - 1];
+  PROBE_IF(on_quorum > commit && log.term_of(on_quorum) != ballot.term,
+           "raft.older_term_on_quorum");
   if (on_quorum > commit && log.term_of(on_quorum) == ballot.term) commit_to(on_quorum);
 }
 
@@ -167,6 +171,7 @@ void Raft::State::commit_to(Index index) {
   }
   commit = index;
   const bool is_out = !log.configuration().is_voter(options.self);
+  PROBE_IF(role == Role::leader && is_out, "raft.leader_removed");
   if (role == Role::leader && is_out && log.configured_at() <= commit) retire();
 }
 

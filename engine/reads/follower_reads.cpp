@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "engine/base/probe.h"
 #include "engine/flow/policy.h"
 #include "engine/io/peers.h"
 #include "engine/io/random.h"
@@ -222,6 +223,7 @@ Result<Lsn> FollowerReads::ask_leader(PartitionId partition) {
 Result<Lsn> FollowerReads::confirm(PartitionId partition) {
   const std::shared_ptr<processor::Partition> leader = parts_.partitions.find(partition);
   if (!leader || !leader->leads()) {
+    PROBE("reads.index_asked_of_former_leader");
     return fail(Code::retry_elsewhere, "this node is not the partition's leader");
   }
   const routing::ReadCheck check(routing::Read::current, parts_.state.is_alone());

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/base/probe.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
 #include "engine/log/nodeset.h"
@@ -45,6 +46,7 @@ Result<Epoch> Replica::mint_epoch() {
     proposal.writes.push_back({.key = key, .expected = found.version, .value = wire::encode(ours)});
     const Result<void> written = needs_.metadata.compare_and_set(std::move(proposal), deadline);
     if (written) return Epoch(ours.restored.raw() + found.version + 1);
+    PROBE_IF(written.error().code == Code::conflict, "replica.epoch_conflict");
     if (written.error().code != Code::conflict) return std::unexpected(written.error());
   }
 }
@@ -128,6 +130,7 @@ Result<void> Replica::lead_while_planned() {
       restoring = true;
       watching.start("node.replica.restores_copies", [this, &restoring] {
         if (!restore_copies()) {
+          PROBE("replica.copies_not_restored");
           (void)needs_.world.fibers.sleep_until(needs_.world.fibers.now() + copies_pause);
         }
         restoring = false;

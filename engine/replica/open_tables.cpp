@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/base/probe.h"
 #include "engine/io/trace.h"
 #include "engine/replica/family.h"
 #include "engine/replica/table_recovery.h"
@@ -18,6 +19,7 @@ constexpr std::size_t look_bytes = 1 << 20;  // of suspected tables, at a time
 Result<void> look_over(io::Family& family, bool in_full) {
   TRY_VOID(family.get(tables::partition_row_key().str()));
   if (!in_full) return {};
+  PROBE("replica.damage_suspected");
   TRY(files, family.files());  // a scan does not read blocks that are cached
   for (const std::string& file : files) TRY_VOID(family.verify_file(file));
   TRY(cursor, family.scan("", tables::key_end));

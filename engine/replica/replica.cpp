@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/base/probe.h"
 #include "engine/io/clock.h"
 #include "engine/io/peers.h"
 #include "engine/io/trace.h"
@@ -149,6 +150,7 @@ Result<void> Replica::replace_stale_tables() {
     Result<void> fetched =
         fetch_snapshot(needs_, id_, snapshot_sources(), applied, standing_->snapshots);
     if (!fetched && fetched.error().code != Code::cancelled && needs_.archive != nullptr) {
+      PROBE("replica.no_snapshot_on_other_nodes");
       Result<void> restored = needs_.archive->restore(id_, applied.next(), standing_->snapshots);
       if (restored || restored.error().code != Code::not_found) fetched = std::move(restored);
     }

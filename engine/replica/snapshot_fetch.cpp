@@ -5,6 +5,7 @@
 #include <span>
 
 #include "engine/base/bytes.h"
+#include "engine/base/probe.h"
 #include "engine/cluster/progress.h"
 #include "engine/io/clock.h"
 #include "engine/io/disk.h"
@@ -63,6 +64,7 @@ Result<void> fetch_from(const ReplicaNeeds& needs, PartitionId partition, NodeId
       ask(needs, from, rpc::Verb::snapshot, {.partition = partition, .file = {}}, piece_patience));
   TRY(manifest, wire::decode<tables::SnapshotManifest>(bytes));
   if (manifest.partition != partition || manifest.applied <= applied) {
+    PROBE("replica.offered_snapshot_too_old");
     return fail(Code::not_found, "node N" + std::to_string(from.raw()) +
                                      " has no snapshot beyond LSN " +
                                      std::to_string(applied.raw()));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/probe.h"
 #include "engine/log/chain.h"
 #include "engine/wal/storage_marker.h"
 #include "engine/wire/features.h"
@@ -112,6 +113,7 @@ Step Change::opened(Inventory source, std::uint64_t live_bytes, std::uint64_t fr
   if (std::string why = misplacement(source_, named_); !why.empty()) return abandon(std::move(why));
   const std::uint64_t needed = live_bytes + options_.wanted * options_.reserve_bytes;
   if (free_bytes < needed) {
+    PROBE("reshard.no_space");
     return abandon("copying the log needs " + std::to_string(needed) + " bytes, but the disk has " +
                    std::to_string(free_bytes) + " free; free some space and restart");
   }

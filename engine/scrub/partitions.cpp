@@ -4,6 +4,7 @@
 // therefore looks the replica up again after each file, and holds nothing of it while it sleeps.
 #include <algorithm>
 
+#include "engine/base/probe.h"
 #include "engine/cluster/progress.h"
 #include "engine/scrub/scrubber.h"
 
@@ -111,6 +112,7 @@ Result<void> Scrubber::repair_tables(PartitionId partition, Lsn applied) {
                 "applied LSN " +
                     std::to_string(applied.raw()));
   }
+  PROBE("scrub.tables_rebuilt");
   if (replica::Replica* const replica = open_replica(partition)) replica->report_damage();
   return fail(Code::failed,
               "the tables are corrupt; they are rebuilt if a snapshot, another node or the bucket "

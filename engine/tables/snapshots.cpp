@@ -6,6 +6,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/check.h"
 #include "engine/base/number.h"
+#include "engine/base/probe.h"
 
 namespace perdure::tables {
 
@@ -88,6 +89,7 @@ Result<void> Snapshots::load(const Unverified& candidate) {
     leftovers_.push_back(candidate.folder);
     return {};
   }
+  PROBE("tables.snapshot_unreadable");
   unverified_.push_back(candidate);
   return fail(found.error().code,
               "cannot verify snapshot " + candidate.folder + ": " + found.error().detail);
@@ -352,6 +354,7 @@ Result<SnapshotManifest> Snapshots::restore(io::Tables& tables, std::string_view
     skip(folder, why);
     last_reason = why.detail;
     if (proves_damage(why)) {
+      PROBE("tables.damaged_snapshot_passed_over");
       distrust(kept_[at]);
     } else {
       certain = fail(why.code, "cannot restore snapshot " + folder + ": " + why.detail);

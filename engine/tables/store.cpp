@@ -7,6 +7,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/check.h"
+#include "engine/base/probe.h"
 #include "engine/tables/merge.h"
 #include "engine/tables/payloads.h"
 #include "engine/tables/scan.h"
@@ -147,6 +148,7 @@ void Store::erase_range(std::string_view from, std::string_view to) {
   settle();
   if (written_) written_->erased.push_back({std::string(from), std::string(to)});
   if (!scans_.empty()) {
+    PROBE("tables.range_erased_during_scan");
     LayerSource rows(active_.get(), from, to);
     for (; rows.row(); rows.advance()) tell_scans(rows.row()->key(), rows.row());
   }
@@ -373,6 +375,7 @@ void Store::let_frozen_go() {
     return scan->live_ == gone.get() || scan->frozen_ == gone.get();
   });
   if (held) {
+    PROBE("tables.layer_held_by_scan");
     retired_.push_back(std::move(gone));
     return;
   }

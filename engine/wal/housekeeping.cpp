@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/check.h"
+#include "engine/base/probe.h"
 #include "engine/wal/wal.h"
 
 namespace perdure::wal {
@@ -173,6 +174,7 @@ bool Wal::oldest_are_nearly_dead() const {
 
 // On a full disk all that is left of a file must find a place, or moving a part only takes room.
 Result<void> Wal::move_survivors() {
+  PROBE("wal.survivors_moved");
   const std::uint32_t oldest = segments_.at(0).number;
   if (is_full()) {
     const std::uint32_t wanted = bytes_to_move(oldest);

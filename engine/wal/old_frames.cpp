@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/check.h"
+#include "engine/base/probe.h"
 
 namespace perdure::wal {
 
@@ -29,6 +30,7 @@ Result<OldFrames::Frame> OldFrames::read(Segment& segment, Place place, std::uin
   const std::uint64_t seed = seed_at(stream_id_, position_of(segment.number, place.byte));
   const auto header = header_at(frame, seed);
   if (!header || header->length != place.length || !frame_verifies(frame, seed)) {
+    PROBE("wal.old_frame_corrupt");
     window->segment = 0;  // the disk may answer better when asked again
     return fail(Code::corrupt, "segment " + std::to_string(segment.number) + ", byte " +
                                    std::to_string(place.byte) +

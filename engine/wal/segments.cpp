@@ -7,6 +7,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/check.h"
+#include "engine/base/probe.h"
 
 namespace perdure::wal {
 namespace {
@@ -48,6 +49,7 @@ Result<void> Segments::load() {
       spares_.push_back({.number = spare, .capacity = capacity, .written = capacity});
       next_number_ = std::max(next_number_, spare + 1);
     } else if (const std::uint32_t half = number_in(name, ".new"); half != 0) {
+      PROBE("wal.unfinished_segment_found");
       TRY_VOID(disk_.remove(options_.folder + "/" + name));
       next_number_ = std::max(next_number_, half + 1);
     }
@@ -142,6 +144,7 @@ Result<void> Segments::prepare(std::uint32_t capacity) {
 
 Result<void> Segments::check_space(std::uint64_t capacity) {
   if (bytes() + capacity > options_.bytes_max) {
+    PROBE("wal.size_limit_reached");
     return fail(Code::full, options_.folder + " holds " + std::to_string(bytes()) +
                                 " bytes; another segment would exceed its limit of " +
                                 std::to_string(options_.bytes_max));
