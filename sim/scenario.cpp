@@ -8,6 +8,7 @@
 
 #include "engine/base/check.h"
 #include "sim/old_names.h"
+#include "sim/world/knobs.h"
 #include "sim/world/random.h"
 
 namespace perdure::sim {
@@ -118,7 +119,7 @@ bool Experiment::explores() const { return is_built_in(config_.plan); }
 void Experiment::explore_races(Trigger::Where servers) {
   Dice drawn = dice("races");
   universe_->narrow_connections = extra("limit.narrow_connections", drawn.below(3)) != 0;
-  universe_->small_knobs_percent = extra("limit.small_knobs_percent", 30 * dice("knobs").below(3));
+  draw_knobs(config_.seed, extra("limit.small_knobs_percent", 30 * dice("knobs").below(3)));
   universe_->held_fibers_percent = extra("limit.held_fibers_percent", 25 * dice("fibers").below(2));
   if (!explores()) return;
   triggers_ = servers;

@@ -5,6 +5,7 @@
 
 #include "engine/backup/bucket_source.h"
 #include "engine/backup/rebuild.h"
+#include "engine/base/knob.h"
 #include "engine/io/clock.h"
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
@@ -172,8 +173,7 @@ Result<Timeline> Archiver::close_window(std::uint64_t id, PartitionState& here,
 // --- the log -------------------------------------------------------------------------------------
 
 void Archiver::start_log_uploads() {
-  for (; log_uploads_ < parts_.world.trace.knob("backup.log_uploads_max", log_uploads_max) &&
-         !log_queue_.empty();
+  for (; log_uploads_ < knob("backup.log_uploads_max", log_uploads_max) && !log_queue_.empty();
        log_queue_.pop_front()) {
     ++log_uploads_;
     const auto upload = [this, id = log_queue_.front()] {
@@ -205,9 +205,8 @@ Result<void> Archiver::upload_segment(PartitionId id, PartitionState& here) {
   std::size_t bytes = 0;
   Lsn next = first;
   while (next <= target && bytes < parts_.options.segment_bytes) {
-    auto records =
-        log->read(next, std::min(parts_.world.trace.knob("backup.log_read_bytes", log_read_bytes),
-                                 parts_.options.segment_bytes));
+    auto records = log->read(next, std::min(knob("backup.log_read_bytes", log_read_bytes),
+                                            parts_.options.segment_bytes));
     if (!records && records.error().code == Code::not_found) return skip_trimmed(id, here);
     if (!records) return std::unexpected(records.error());
     if (records->empty()) return not_the_leader();  // a successor committed the target

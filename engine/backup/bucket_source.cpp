@@ -5,6 +5,7 @@
 
 #include "engine/backup/parallel.h"
 #include "engine/base/bytes.h"
+#include "engine/base/knob.h"
 
 namespace perdure::backup {
 namespace {
@@ -127,8 +128,8 @@ Result<Source::Records> BucketSource::read_ahead(Lsn from) {
     largest = std::max(largest, bytes - before);
   }
   count(bytes);
-  parallel_ =
-      std::clamp<std::size_t>(read_ahead_bytes / largest, 1, std::min(parallel_ * 2, parallel_max));
+  parallel_ = std::clamp<std::size_t>(knob("backup.read_ahead_bytes", read_ahead_bytes) / largest,
+                                      1, std::min(parallel_ * 2, parallel_max));
   return records;
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "engine/backup/parallel.h"
+#include "engine/base/knob.h"
 #include "engine/base/number.h"
 
 namespace perdure::backup {
@@ -44,7 +45,8 @@ class Cleanup {
   Result<void> sweep(const std::string& prefix, IsGarbage is_garbage) {
     TRY(names, repository_.list(prefix));
     std::erase_if(names, [&](const std::string& name) { return !is_garbage(name); });
-    return for_each_index(repository_.fibers(), "backup.delete", names.size(), deletes_at_a_time,
+    return for_each_index(repository_.fibers(), "backup.delete", names.size(),
+                          knob("backup.deletes_at_a_time", deletes_at_a_time),
                           [&, &garbage = names](std::size_t i) {
                             ++deleted_;
                             return repository_.remove(prefix + garbage[i]);

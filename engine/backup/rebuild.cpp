@@ -4,6 +4,7 @@
 
 #include "engine/backup/message_recorder.h"
 #include "engine/base/bytes.h"
+#include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/io/disk.h"
 #include "engine/io/trace.h"
@@ -87,15 +88,13 @@ Result<void> replay(io::World& world, processor::Partition& partition, Source& s
     for (std::span<const Source::Records::value_type> rest = records; !rest.empty();) {
       std::size_t count = 0;
       for (std::size_t bytes = 0;
-           count < rest.size() &&
-           bytes < world.trace.knob("backup.rebuild_batch_bytes", batch_bytes);
+           count < rest.size() && bytes < knob("backup.rebuild_batch_bytes", batch_bytes);
            ++count) {
         bytes += rest[count].second.size();
       }
       TRY_VOID(partition.follow(rest.first(count)));
       rest = rest.subspan(count);
-      if (partition.dirt().dirty_bytes >=
-          world.trace.knob("backup.rebuild_dirty_bytes", dirty_bytes_max))
+      if (partition.dirt().dirty_bytes >= knob("backup.rebuild_dirty_bytes", dirty_bytes_max))
         TRY_VOID(partition.checkpoint());
       TRY_VOID(world.fibers.sleep_until(world.fibers.now()));
     }

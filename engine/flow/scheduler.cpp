@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/check.h"
+#include "engine/base/knob.h"
 #include "engine/base/probe.h"
 #include "engine/flow/policy.h"
 #include "engine/wire/queue_id.h"
@@ -357,7 +358,8 @@ bool Scheduler::has_rate(const std::string& counter, const Round& round) {
 bool Scheduler::may_request(const wire::PermitGroup& group, const GroupLimits& limits) const {
   const std::size_t useful =
       std::min(limits.concurrency.value_or(UINT32_MAX), limits.burst.value_or(UINT32_MAX));
-  return usage(requests_of(group)) < std::min(useful, open_requests_max);
+  return usage(requests_of(group)) <
+         std::min(useful, knob("flow.open_requests_max", open_requests_max));
 }
 
 // Beyond its guaranteed part, a scope leaves one attempt free for every eight slots that it has.

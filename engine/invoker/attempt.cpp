@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/base/match.h"
 #include "engine/base/probe.h"
 #include "engine/invoker/revision.h"
@@ -259,7 +260,7 @@ ConversationEnd Attempt::converse() {
   constexpr Duration memory_wait_max = std::chrono::seconds(2);  // for one message
   Instant memory_wait_ends = io::never;
   while (true) {
-    if (incoming_bytes_ > small_message_bytes) {
+    if (incoming_bytes_ > knob("invoker.small_message_bytes", small_message_bytes)) {
       memory_wait_ends = std::min(memory_wait_ends, now() + memory_wait_max);
       wait_while_memory_is_short(shared_.options.memory, shared_.world.fibers, memory_wait_ends);
     } else {
@@ -558,7 +559,7 @@ void Attempt::hold_incoming(std::uint64_t bytes) {
 
 // Its own bytes do not count, so one attempt always gets through.
 bool Attempt::lacks_memory_for_incoming() const {
-  return incoming_bytes_ > small_message_bytes &&
+  return incoming_bytes_ > knob("invoker.small_message_bytes", small_message_bytes) &&
          shared_.incoming_bytes - incoming_bytes_ > shared_.options.incoming_bytes_max;
 }
 

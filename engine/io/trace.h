@@ -50,16 +50,6 @@ class Trace {
   // Adds to a histogram, "wal.sync"; the same.
   virtual void took(std::string_view /*name*/, Duration) {}
   virtual bool rarely(std::string_view /*site*/) { return false; }
-  // A size of a batch, page or buffer. A server gets `usual`, and a simulation anything from
-  // `least` to that, so the caller must be correct with all of them.
-  template <class Int>
-  Int knob(std::string_view name, Int usual, std::uint64_t least = 1) {
-    return static_cast<Int>(knob_value(name, usual, least));
-  }
-  virtual std::uint64_t knob_value(std::string_view /*name*/, std::uint64_t usual,
-                                   std::uint64_t /*least*/) {
-    return usual;
-  }
 };
 
 }  // namespace perdure::io

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/knob.h"
 #include "engine/base/match.h"
 #include "engine/io/peers.h"
 #include "engine/io/trace.h"
@@ -61,8 +62,8 @@ Result<void> Consumer::poll() {
   committing_->start("kafka.committer", [this] {
     while (world_.fibers.sleep_until(world_.fibers.now() + commit_interval)) commit(commit_timeout);
   });
-  const std::size_t bytes_max = std::min(world_.trace.knob("kafka.poll_bytes_max", poll_bytes_max),
-                                         needs_.options.buffer_bytes);
+  const std::size_t bytes_max =
+      std::min(knob("kafka.poll_bytes_max", poll_bytes_max), needs_.options.buffer_bytes);
   while (!polling_.cancelled()) {
     TRY(events, client_->poll(bytes_max, world_.fibers.now() + poll_interval));
     // Nothing parks in this loop. A reader could otherwise seek, and take the remaining records for

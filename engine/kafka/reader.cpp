@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/base/probe.h"
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
@@ -262,7 +263,7 @@ void Reader::send_to(PartitionId destination) {
   const Options& options = parts_.needs.options;
   const Feed::Limits limits{
       .records = world_.trace.rarely("kafka.small_batches") ? 1 : options.batch_records,
-      .bytes = world_.trace.knob("kafka.batch_bytes", options.batch_bytes)};
+      .bytes = knob("kafka.batch_bytes", options.batch_bytes)};
   while (feed_->has_batch(destination)) {
     if (!submit(destination, feed_->take(destination, limits))) return;
     feed_->applied(destination);

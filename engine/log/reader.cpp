@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "engine/base/check.h"
+#include "engine/base/knob.h"
 #include "engine/log/loglet_store.h"
 #include "engine/log/sealing.h"
 
@@ -232,8 +233,7 @@ bool Reader::gone_by_now() {
 
 Result<void> Reader::pump_once() {
   const Chain& chain = chain_.chain;
-  if (ahead_bytes_ >= parts_.trace.knob("log.ahead_bytes", options_.ahead_bytes) ||
-      chain.loglets.empty())
+  if (ahead_bytes_ >= knob("log.ahead_bytes", options_.ahead_bytes) || chain.loglets.empty())
     return changed_.wait();
   if (fetched_ <= chain.trim_point || fetched_ < chain.loglets.front().base) {
     put_gap(std::max(chain.trim_point, chain.loglets.front().base.prev()));
@@ -251,13 +251,12 @@ Result<void> Reader::pump_once() {
 }
 
 Result<void> Reader::fetch(const Loglet& loglet, Offset first, Offset last) {
-  TRY(fetched,
-      reach().fetch(loglet.nodeset,
-                    {.loglet = loglet.id,
-                     .first = first,
-                     .last = last,
-                     .bytes_max = parts_.trace.knob("log.read_bytes", options_.read_bytes)},
-                    parts_.fibers.now() + one_read));
+  TRY(fetched, reach().fetch(loglet.nodeset,
+                             {.loglet = loglet.id,
+                              .first = first,
+                              .last = last,
+                              .bytes_max = knob("log.read_bytes", options_.read_bytes)},
+                             parts_.fibers.now() + one_read));
   if (fetched.records.empty()) {
     put_gap(lsn_of(loglet, std::min(fetched.trim_point, last)));
     return {};

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/check.h"
+#include "engine/base/knob.h"
 #include "engine/base/probe.h"
 
 namespace perdure::log {
@@ -195,7 +196,7 @@ Result<void> Replicator::send_frames(Link& link, const Store& store) {
   StoreFrame frame(head(link, store.first));
   const bool split_early = store.first < store.last && parts_.trace.rarely("log.small_frames");
   const std::size_t bytes_max =
-      split_early ? small_frame_bytes : parts_.trace.knob("log.frame_bytes", frame_bytes);
+      split_early ? small_frame_bytes : knob("log.frame_bytes", frame_bytes);
   bool empty = true;
   for (Offset at = store.first; at <= store.last; at = at.next()) {
     const std::string_view record = parts_.sequencer.record(at);

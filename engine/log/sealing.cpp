@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/knob.h"
 #include "engine/base/match.h"
 #include "engine/base/probe.h"
 
@@ -83,8 +84,7 @@ class Journey {
   Result<Scrubbed> scrub(Offset first, Offset last) {
     Scrubbed scrubbed;
     while (first <= last) {
-      const Offset end =
-          std::min(last, first + (trace_.knob("log.scrubbed_offsets", window_offsets) - 1));
+      const Offset end = std::min(last, first + (knob("log.scrubbed_offsets", window_offsets) - 1));
       TRY(plan, plan_of({.first = first, .last = end, .aim = Aim::copies}));
       scrubbed.records += end - first + 1;
       for (const CopyOrder& order : plan.orders) {
@@ -254,7 +254,7 @@ class Journey {
                                {.loglet = loglet_.id,
                                 .first = first,
                                 .last = order.last,
-                                .bytes_max = trace_.knob("log.copy_bytes", copy_bytes)},
+                                .bytes_max = knob("log.copy_bytes", copy_bytes)},
                                soon());
       if (reply && !reply->records.empty()) return std::move(reply->records);
       if (!reply) why = reply.error();

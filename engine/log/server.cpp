@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/knob.h"
 #include "engine/base/match.h"
 
 namespace perdure::log {
@@ -107,7 +108,7 @@ Result<std::string> answer_question(LogletStore& store, io::Fibers& fibers,
         if (!is_an_offset(ask.first) || ask.last < ask.first) {
           return fail(Code::invalid, "read request with an invalid offset range");
         }
-        ask.bytes_max = std::min(ask.bytes_max, read_bytes_max);
+        ask.bytes_max = std::min(ask.bytes_max, knob("log.served_bytes", read_bytes_max));
         return encoded(store.read(ask));
       },
       [&](const RepairAsk& ask) { return repair(store, ask, deadline); },

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/base/match.h"
 #include "engine/io/delay_point.h"
 
@@ -25,11 +26,10 @@ MetadataState state_of(const raft::Saved& saved) {
   return state;
 }
 
-raft::Options with_knobs(io::Trace& trace, raft::Options options) {
-  options.batch_bytes = trace.knob("raft.batch_bytes", options.batch_bytes);
-  options.window_bytes = trace.knob("raft.window_bytes", options.window_bytes);
-  options.snapshot_part_bytes =
-      trace.knob("raft.snapshot_part_bytes", options.snapshot_part_bytes, 64);
+raft::Options with_knobs(raft::Options options) {
+  options.batch_bytes = knob("raft.batch_bytes", options.batch_bytes);
+  options.window_bytes = knob("raft.window_bytes", options.window_bytes);
+  options.snapshot_part_bytes = knob("raft.snapshot_part_bytes", options.snapshot_part_bytes, 64);
   return options;
 }
 
@@ -67,7 +67,7 @@ RaftMetadata::RaftMetadata(const Needs& needs, RaftMetadataOptions options, raft
     : needs_(needs),
       options_(std::move(options)),
       storage_(std::move(storage)),
-      raft_(with_knobs(needs.trace, raft_options(options_, needs.random)), saved),
+      raft_(with_knobs(raft_options(options_, needs.random)), saved),
       state_(state_of(saved)),
       applied_(saved.snapshot ? saved.snapshot->last : Index(0)),
       everybody_(*this),

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/wire/codec.h"
 
 namespace perdure::metadata {
@@ -52,7 +53,8 @@ Result<raft::Ballot> RaftStorage::load_ballot() {
   const auto found = wal_.find(loglets_.ballots);
   if (!found || found->last == found->trim_point) return raft::Ballot();
   last_ballot_ = found->last;
-  TRY(records, wal_.read(loglets_.ballots, found->last, found->last, read_bytes));
+  TRY(records, wal_.read(loglets_.ballots, found->last, found->last,
+                         knob("metadata.read_bytes", read_bytes)));
   return wire::decode<raft::Ballot>(records.at(0).bytes);
 }
 
@@ -64,7 +66,8 @@ Result<std::optional<raft::Snapshot>> RaftStorage::load_snapshot() {
   if (!found) return whole;
   last_part_ = found->last;
   for (Offset at = found->trim_point; at < found->last;) {
-    TRY(records, wal_.read(loglets_.snapshots, at.next(), found->last, read_bytes));
+    TRY(records, wal_.read(loglets_.snapshots, at.next(), found->last,
+                           knob("metadata.read_bytes", read_bytes)));
     for (const wal::Record& record : records) {
       TRY(row, wire::decode<PartRow>(record.bytes));
       at = record.offset;
@@ -87,7 +90,8 @@ Result<std::vector<raft::Entry>> RaftStorage::load_entries(Index after, Term ter
   if (!found) return entries;
   last_entry_ = Index(found->last.raw());
   for (Offset at(after.raw()); at < found->last;) {
-    TRY(records, wal_.read(loglets_.entries, at.next(), found->last, read_bytes));
+    TRY(records, wal_.read(loglets_.entries, at.next(), found->last,
+                           knob("metadata.read_bytes", read_bytes)));
     for (const wal::Record& record : records) {
       TRY(row, wire::decode<EntryRow>(record.bytes));
       if (row.entry.index.raw() != record.offset.raw()) {
@@ -138,7 +142,8 @@ Result<wal::Position> RaftStorage::append(Term after, const std::vector<raft::En
 }
 
 Result<wal::Position> RaftStorage::keep(const raft::Snapshot& snapshot) {
-  const std::size_t part_bytes = std::min<std::size_t>(part_bytes_max, wal_.record_bytes_max() / 2);
+  const std::size_t part_bytes = std::min<std::size_t>(
+      knob("metadata.part_bytes_max", part_bytes_max, 256), wal_.record_bytes_max() / 2);
   const std::uint64_t parts =
       std::max<std::uint64_t>(1, (snapshot.bytes.size() + part_bytes - 1) / part_bytes);
   if (!keeping_ || keeping_->last != snapshot.last || keeping_->term != snapshot.term) {

@@ -1,30 +1,28 @@
-// Applies io::Trace::knob to the sizes in the options of modules. On a server, nothing changes.
+// Applies knob() to the sizes in the options of modules. On a server, nothing changes.
 #pragma once
 
+#include "engine/base/knob.h"
 #include "engine/invoker/options.h"
-#include "engine/io/trace.h"
 #include "engine/wal/wal.h"
 
 namespace perdure::node {
 
-inline wal::Options with_knobs(io::Trace& trace, wal::Options options) {
+inline wal::Options with_knobs(wal::Options options) {
   options.first_segment_bytes =
-      trace.knob("wal.first_segment_bytes", options.first_segment_bytes, 16 << 10);
-  options.batch_bytes_max =
-      trace.knob("wal.batch_bytes", options.batch_bytes_max, wal::sector_bytes);
-  options.memory_bytes = trace.knob("wal.memory_bytes", options.memory_bytes);
+      knob("wal.first_segment_bytes", options.first_segment_bytes, 16 << 10);
+  options.batch_bytes_max = knob("wal.batch_bytes", options.batch_bytes_max, wal::sector_bytes);
+  options.memory_bytes = knob("wal.memory_bytes", options.memory_bytes);
   options.read_window_bytes =
-      trace.knob("wal.read_window_bytes", options.read_window_bytes, wal::sector_bytes);
-  options.read_windows = trace.knob("wal.read_windows", options.read_windows);
-  options.unsynced_bytes_max =
-      trace.knob("wal.unsynced_bytes", options.unsynced_bytes_max, 4 << 10);
+      knob("wal.read_window_bytes", options.read_window_bytes, wal::sector_bytes);
+  options.read_windows = knob("wal.read_windows", options.read_windows);
+  options.unsynced_bytes_max = knob("wal.unsynced_bytes", options.unsynced_bytes_max, 4 << 10);
   return options;
 }
 
-inline invoker::Options with_knobs(io::Trace& trace, invoker::Options options) {
-  options.bytes_max = trace.knob("invoker.bytes", options.bytes_max, 4 * options.attempt_bytes);
-  options.state_bytes_max = trace.knob("invoker.state_bytes", options.state_bytes_max);
-  options.readers_max = trace.knob("invoker.readers", options.readers_max);
+inline invoker::Options with_knobs(invoker::Options options) {
+  options.bytes_max = knob("invoker.bytes", options.bytes_max, 4 * options.attempt_bytes);
+  options.state_bytes_max = knob("invoker.state_bytes", options.state_bytes_max);
+  options.readers_max = knob("invoker.readers", options.readers_max);
   return options;
 }
 

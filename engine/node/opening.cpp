@@ -56,7 +56,7 @@ wal::Options wal_options(Rooms& r, std::uint32_t number) {
                           .became_full = [&r] {
                             if (r.checkpointer) r.checkpointer->look();
                           }};
-  return with_knobs(r.world.trace, std::move(options));
+  return with_knobs(std::move(options));
 }
 
 bool is_known_to_be_alone(const Rooms& r) {

@@ -80,7 +80,7 @@ void open_partitions(Shard::Rooms& r) {
   r.state->on_change([&r] { r.partitions.follow_plan(); });
   r.partitions.serve();
   r.journal = std::make_unique<PartitionJournal>(r.partitions);
-  invoker::Options observed = with_knobs(r.world.trace, invoker_options(r.options));
+  invoker::Options observed = with_knobs(invoker_options(r.options));
   observed.telemetry = r.telemetry.get();
   r.invoker =
       std::make_unique<invoker::Invoker>(r.world, std::move(observed), *r.journal, *r.schema);

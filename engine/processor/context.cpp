@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/knob.h"
 #include "engine/base/match.h"
 #include "engine/base/probe.h"
 #include "engine/processor/fan_out.h"
@@ -203,7 +204,7 @@ void Context::append_frame(Live& live, wire::MessageType type, std::string_view 
   }
   journal.entries++;
   record_entry_time(*this, live);
-  if (tail.size() < chunk_bytes) return;
+  if (tail.size() < knob("processor.chunk_bytes", chunk_bytes)) return;
   std::string chunk = std::move(tail);
   tail.clear();
   store.put(tables::journal_chunk_key(live.id, journal.chunks++), std::move(chunk));
@@ -262,7 +263,7 @@ void Context::take_journal(Live& live, const std::string& frames) {
                  frame->payload.size());
     }
   }
-  const bool is_long = stored.size() >= chunk_bytes;
+  const bool is_long = stored.size() >= knob("processor.chunk_bytes", chunk_bytes);
   if (is_long) store.put(tables::journal_chunk_key(live.id, row.journal.chunks++), stored);
   store.put(tables::journal_tail_key(live.id), is_long ? std::string() : stored);
   if (is_long) move_times_to_chunk(*this, live);

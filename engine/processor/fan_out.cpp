@@ -1,5 +1,6 @@
 #include "engine/processor/fan_out.h"
 
+#include "engine/base/knob.h"
 #include "engine/wire/features.h"
 
 namespace perdure::processor {
@@ -10,14 +11,15 @@ constexpr std::uint64_t open_calls_field = 13;  // of tables::InvocationRow
 bool has_many_open_calls(std::string_view row) {
   std::size_t calls = 0;
   wire::detail::Reader in{.rest = row};
-  while (!in.rest.empty() && calls < open_calls_batched_min) {
+  const std::size_t enough = knob("processor.open_calls_batched_min", open_calls_batched_min);
+  while (!in.rest.empty() && calls < enough) {
     const std::uint64_t tag = in.varint();
     if (tag >> 3 > open_calls_field) break;  // Fields are encoded in the order of their numbers.
     if (tag >> 3 == open_calls_field) ++calls;
     in.skip(static_cast<wire::detail::WireType>(tag & 7));
     CHECK(in.wrong == nullptr);
   }
-  return calls == open_calls_batched_min;
+  return calls == enough;
 }
 
 }  // namespace

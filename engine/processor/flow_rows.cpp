@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/bytes.h"
+#include "engine/base/knob.h"
 #include "engine/base/probe.h"
 #include "engine/processor/commands.h"
 #include "engine/processor/gather.h"
@@ -60,7 +61,7 @@ void note_callee(Context& context, Live& live, const wire::Target& callee) {
   };
   tables::FlowState& flow = flow_state(context, live);
   if (std::ranges::any_of(flow.callees, is_same)) return;
-  if (flow.callees.size() >= callees_max) {
+  if (flow.callees.size() >= knob("processor.callees_max", callees_max)) {
     flow.has_unknown_callee = true;
     return;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "engine/base/knob.h"
 #include "engine/io/trace.h"
 #include "engine/tables/scan.h"
 #include "engine/wire/features.h"
@@ -100,7 +101,7 @@ Result<Indexer::Batch> Indexer::read_batch() {
   std::size_t bytes = 0;
   for (const auto& [bucket, at, id, size] : found) {
     if (batch.records.empty() || batch.records.back().older.size() >= bounds_.index_fill_batch ||
-        bytes >= world_.trace.knob("processor.index_fill_bytes", index_fill_bytes)) {
+        bytes >= knob("processor.index_fill_bytes", index_fill_bytes)) {
       batch.records.emplace_back();
       bytes = 0;
     }

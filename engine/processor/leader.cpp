@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/base/match.h"
 #include "engine/base/probe.h"
 #include "engine/io/clock.h"
@@ -80,7 +81,7 @@ Result<void> Leader::derive() {
   const tables::KeyRange all = tables::all_of(tables::Kind::live);
   std::string from = all.from;
   const std::size_t pause_at =
-      world_.trace.knob("processor.scanned_before_pause_bytes", scanned_before_pause_bytes);
+      knob("processor.scanned_before_pause_bytes", scanned_before_pause_bytes);
   std::size_t scanned = 0;
   bool paused = false;
   while (true) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/knob.h"
 #include "engine/base/probe.h"
 #include "engine/io/trace.h"
 #include "engine/tables/scan.h"
@@ -158,7 +159,7 @@ std::string Outbox::record_of(const Lane& lane, std::size_t& count) const {
     const Message& message = window_.at(seq);
     bytes += message.bytes;
     if (count > 0 && (count == bounds_.outbox_batch ||
-                      bytes > world_.trace.knob("processor.outbox_batch_bytes", batch_bytes)))
+                      bytes > knob("processor.outbox_batch_bytes", batch_bytes)))
       break;
     record.commands.push_back(message.command);
     source.seqs.push_back(seq);

@@ -1,6 +1,7 @@
 // A Partition's loop: it fetches the rows that committed records need, and applies the records.
 #include <algorithm>
 
+#include "engine/base/knob.h"
 #include "engine/io/admission.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
@@ -120,7 +121,7 @@ Result<void> Partition::apply_read() {
 Result<void> Partition::apply_bytes(std::span<const std::pair<Lsn, std::string>> records) {
   // A slice at a time: its records stay in the CPU's cache from decoding to applying.
   std::vector<wire::Record> decoded;
-  const std::size_t per_turn = world_.trace.knob("processor.replayed_per_turn", replayed_per_turn);
+  const std::size_t per_turn = knob("processor.replayed_per_turn", replayed_per_turn);
   decoded.reserve(std::min(records.size(), per_turn));
   while (!records.empty()) {
     const auto slice = records.first(std::min(records.size(), per_turn));
@@ -248,8 +249,7 @@ void Partition::follow_changes() {
   if (leader_) return leader_->follow(changes_);
   for (const Change& change : changes_.list) {
     const auto* run = std::get_if<Run>(&change);
-    if (run && likely_running_.size() <
-                   world_.trace.knob("processor.likely_running_max", likely_running_max))
+    if (run && likely_running_.size() < knob("processor.likely_running_max", likely_running_max))
       likely_running_.insert(run->id);
     if (const auto* stopped = std::get_if<Stopped>(&change)) likely_running_.erase(stopped->id);
   }

@@ -1,6 +1,7 @@
 // How a Partition appends records: those that others submit, and those that its leader proposes.
 #include <algorithm>
 
+#include "engine/base/knob.h"
 #include "engine/base/probe.h"
 #include "engine/io/admission.h"
 #include "engine/io/clock.h"
@@ -21,8 +22,7 @@ Result<void> Partition::admit(const wire::Record& record, std::size_t bytes) con
   const std::size_t counts_as = std::min(bytes, options_.pending_bytes_max / 2);
   const bool too_many_bytes = pending_bytes_ + counts_as > options_.pending_bytes_max;
   if (!admits_new_work_ ||
-      pending_.size() >=
-          world_.trace.knob("processor.pending_records_max", options_.pending_records_max) ||
+      pending_.size() >= knob("processor.pending_records_max", options_.pending_records_max) ||
       too_many_bytes) {
     return fail(Code::retry_later, "the partition is busy");
   }

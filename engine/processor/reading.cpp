@@ -4,6 +4,7 @@
 #include <array>
 #include <functional>
 
+#include "engine/base/knob.h"
 #include "engine/base/match.h"
 #include "engine/io/admission.h"
 #include "engine/processor/flow_rows.h"
@@ -184,7 +185,7 @@ Result<std::string> Reader::chunks(const wire::InvocationId& id) {
   std::string frames;
   TRY(scan, store_.scan(range.from, range.to));
   while (true) {
-    auto rows = scan->next(scan_bytes);
+    auto rows = scan->next(knob("processor.read_piece_bytes", scan_bytes));
     if (!rows) return std::unexpected(rows.error());
     if (rows->empty()) return frames;
     for (const auto& [key, chunk] : *rows) frames += chunk;
@@ -265,7 +266,7 @@ Result<void> Reader::add_all_state(const tables::ObjectName& object,
   }
   TRY(scan, store_.scan(range.from, range.to));
   while (true) {
-    auto rows = scan->next(scan_bytes);
+    auto rows = scan->next(knob("processor.read_piece_bytes", scan_bytes));
     if (!rows) return std::unexpected(rows.error());
     if (rows->empty()) return {};
     for (const auto& [key, value] : *rows) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/knob.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
 #include "engine/schedule/callee.h"
@@ -61,8 +62,7 @@ Result<void> Schedules::load() {
   const tables::KeyRange all = tables::all_of(tables::schedule_kind);
   TRY(scan, store_.scan(all.from, all.to));
   while (true) {
-    TRY(rows,
-        scan->next(world_.trace.knob("processor.schedules_scan_bytes", schedules_scan_bytes)));
+    TRY(rows, scan->next(knob("processor.schedules_scan_bytes", schedules_scan_bytes)));
     if (rows.empty()) break;
     for (const auto& [key, value] : rows) {
       if (!changed_while_loading_->contains(key)) remember(key, value);
@@ -149,7 +149,7 @@ Result<void> Schedules::advance_due() {
   std::size_t work = 0;
   std::uint64_t bytes = 0;
   while (!wakes_.empty() && wakes_.begin()->first <= now && !needs_schema_ &&
-         work < world_.trace.knob("processor.advanced_per_record", advanced_per_record) &&
+         work < knob("processor.advanced_per_record", advanced_per_record) &&
          bytes < started_bytes_max) {
     const std::string key = wakes_.begin()->second;
     wake(key, std::nullopt);

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/knob.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
 #include "engine/tables/scan.h"
@@ -131,11 +132,10 @@ Result<void> StateSweeper::track_older_objects(const std::string& service,
     if (rows.empty()) command.resume_at.clear();
     for (const auto& [key, value] : rows) {
       read_bytes += key.size() + value.size();
-      goes_on =
-          command.objects.size() < bounds_.purged &&
-          record_bytes < world_.trace.knob("processor.sweep_record_bytes", sweep_record_bytes) &&
-          (read_bytes < world_.trace.knob("processor.search_step_bytes", search_step_bytes) ||
-           command.resume_at.empty());
+      goes_on = command.objects.size() < bounds_.purged &&
+                record_bytes < knob("processor.sweep_record_bytes", sweep_record_bytes) &&
+                (read_bytes < knob("processor.search_step_bytes", search_step_bytes) ||
+                 command.resume_at.empty());
       if (!goes_on) break;
       if (key < command.resume_at) continue;
       const tables::ObjectName object = tables::object_in(key);
@@ -170,8 +170,7 @@ Result<Duration> StateSweeper::expire_due(const std::string& service,
       if (left.count() > 0) {
         until_next = std::min(left, row.ttl.duration);
       } else if (command.objects.size() >= bounds_.purged ||
-                 record_bytes >=
-                     world_.trace.knob("processor.sweep_record_bytes", sweep_record_bytes)) {
+                 record_bytes >= knob("processor.sweep_record_bytes", sweep_record_bytes)) {
         until_next = milliseconds(0);
       }
       if (until_next) break;

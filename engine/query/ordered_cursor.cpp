@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "engine/base/knob.h"
 #include "engine/query/index_reader.h"
 #include "engine/query/parallel.h"
 #include "engine/query/planned_cursors.h"
@@ -25,7 +26,8 @@ class OrderedCursor final : public Cursor {
       : reading_(reading),
         plan_(plan),
         index_(reading, plan),
-        batch_size_(std::clamp<std::size_t>(plan.rows_wanted, 1, ordered_batch_max)) {}
+        batch_size_(std::clamp<std::size_t>(plan.rows_wanted, 1,
+                                            knob("query.ordered_batch_max", ordered_batch_max))) {}
 
   Result<bool> next() override {
     if (!std::exchange(is_open_, true)) TRY_VOID(open());
@@ -126,7 +128,7 @@ class OrderedCursor final : public Cursor {
     if (!batch.empty() && rows_read_ > plan_.rows_wanted + rejected_max)
       return scan_instead(reading_);
     rows_read_ += batch.size();
-    batch_size_ = std::min(2 * batch_size_, ordered_batch_max);
+    batch_size_ = std::min(2 * batch_size_, knob("query.ordered_batch_max", ordered_batch_max));
     return batch;
   }
 

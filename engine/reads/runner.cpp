@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/base/match.h"
 #include "engine/tables/scan.h"
 
@@ -26,7 +27,7 @@ Result<wire::NotificationResult> state_keys(tables::Store& store, const tables::
   TRY(scan, store.scan(range.from, range.to));
   wire::StateKeys found;
   for (std::size_t bytes = 0; bytes <= bytes_max;) {
-    TRY(rows, scan->next(key_scan_bytes));
+    TRY(rows, scan->next(knob("reads.key_scan_bytes", key_scan_bytes)));
     if (rows.empty()) return found;
     for (const auto& row : rows) {
       bytes += found.keys.emplace_back(tables::state_key_in(row.first, object)).size() + 1;
@@ -153,7 +154,8 @@ Result<void> Runner::propose(const wire::InvocationId& id, std::vector<wire::Com
   const auto found = running_.find(id);
   if (found == running_.end()) return fail(Code::fenced, "the read is over");
   Running& running = *found->second;
-  if (running.proposed.size() >= proposals_max) return fail(Code::retry_later, "the read is busy");
+  if (running.proposed.size() >= knob("reads.proposals_max", proposals_max))
+    return fail(Code::retry_later, "the read is busy");
   running.proposed.push_back(std::move(commands));
   running.changed.notify_all();
   return {};

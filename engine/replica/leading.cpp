@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/base/probe.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
@@ -63,19 +64,18 @@ log::NodesetWish Replica::wish() const {
 Result<void> Replica::open_log() {
   const membership::NodeEntry* const self = needs_.state.nodes().find(needs_.layout.node);
   log::NodesetWish wished = wish();
-  TRY(logs, log::open_logs({{.partition = id_, .store = needs_.loglets_of(id_)}}, needs_.chains,
-                           needs_.world.fibers, needs_.world.trace,
-                           {.node = wished.sequencer,
-                            .incarnation = log::Incarnation(needs_.layout.incarnation),
-                            .zone = self ? self->zone : std::string(),
-                            .replication = wished.replication,
-                            .nodeset_size = wished.size,
-                            .readers = std::move(wished.readers),
-                            .window_records = needs_.world.trace.knob(
-                                "log.window_records", log::Options().window_records),
-                            .window_bytes = needs_.world.trace.knob(
-                                "log.window_bytes", needs_.options.bounds.append_bytes)},
-                           &needs_.cluster));
+  TRY(logs,
+      log::open_logs({{.partition = id_, .store = needs_.loglets_of(id_)}}, needs_.chains,
+                     needs_.world.fibers, needs_.world.trace,
+                     {.node = wished.sequencer,
+                      .incarnation = log::Incarnation(needs_.layout.incarnation),
+                      .zone = self ? self->zone : std::string(),
+                      .replication = wished.replication,
+                      .nodeset_size = wished.size,
+                      .readers = std::move(wished.readers),
+                      .window_records = knob("log.window_records", log::Options().window_records),
+                      .window_bytes = knob("log.window_bytes", needs_.options.bounds.append_bytes)},
+                     &needs_.cluster));
   standing_->log = std::move(logs.front());
   return {};
 }

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/base/probe.h"
 #include "engine/io/trace.h"
 #include "engine/replica/family.h"
@@ -24,7 +25,7 @@ Result<void> look_over(io::Family& family, bool in_full) {
   for (const std::string& file : files) TRY_VOID(family.verify_file(file));
   TRY(cursor, family.scan("", tables::key_end));
   while (true) {
-    TRY(rows, cursor->next(look_bytes));
+    TRY(rows, cursor->next(knob("replica.look_bytes", look_bytes)));
     if (rows.empty()) return {};
   }
 }

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/bytes.h"
-#include "engine/io/trace.h"
+#include "engine/base/knob.h"
 
 namespace perdure::routing {
 namespace {
@@ -64,8 +64,7 @@ Result<std::string> QueryShard::run_for(const rpc::Asker& asker, std::string_vie
   TRY(result, queries_.run(wanted.sql, wanted.is_json ? query::Format::json : query::Format::arrow,
                            deadline));
   std::string_view rest = result;
-  const std::size_t piece_bytes =
-      world_.trace.knob("query.result_piece_bytes", result_piece_bytes, 256);
+  const std::size_t piece_bytes = knob("query.result_piece_bytes", result_piece_bytes, 256);
   for (; rest.size() > piece_bytes; rest.remove_prefix(piece_bytes)) {
     std::string piece;
     put_be(piece, wanted.number);

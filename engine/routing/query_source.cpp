@@ -1,6 +1,6 @@
 #include "engine/routing/query_source.h"
 
-#include "engine/io/trace.h"
+#include "engine/base/knob.h"
 #include "engine/routing/read_check.h"
 #include "engine/tables/scan.h"
 #include "engine/wire/features.h"
@@ -8,7 +8,7 @@
 namespace perdure::routing {
 namespace {
 
-constexpr std::size_t scan_piece_bytes = 512 << 10;
+std::size_t scan_piece_bytes() { return knob("routing.scan_piece_bytes", std::size_t{512} << 10); }
 constexpr std::size_t keys_of_a_request = 1024;
 constexpr std::size_t keys_of_a_read = 16;        // each value may have many MiB
 constexpr std::size_t attempts_of_a_piece = 200;  // each may have a long stack trace
@@ -75,12 +75,11 @@ query::Attempt attempt_of(invoker::InvocationState state) {
   return attempt;
 }
 
-Result<RowsAnswer> read_range(tables::Store& store, const RowsQuestion& question,
-                              std::size_t piece_bytes) {
+Result<RowsAnswer> read_range(tables::Store& store, const RowsQuestion& question) {
   TRY(scan, store.scan(question.from, question.to));
   RowsAnswer answer;
-  for (std::size_t bytes = 0; bytes < piece_bytes && !answer.is_last;) {
-    TRY(found, scan->next(piece_bytes - bytes));
+  for (std::size_t bytes = 0; bytes < scan_piece_bytes() && !answer.is_last;) {
+    TRY(found, scan->next(scan_piece_bytes() - bytes));
     answer.is_last = found.empty();
     for (auto& [key, value] : found) {
       bytes += key.size() + value.size();
@@ -90,13 +89,13 @@ Result<RowsAnswer> read_range(tables::Store& store, const RowsQuestion& question
   return answer;
 }
 
-Result<RowsAnswer> read_keys(tables::Store& store, std::span<const std::string> keys,
-                             std::size_t piece_bytes) {
+Result<RowsAnswer> read_keys(tables::Store& store, std::span<const std::string> keys) {
   RowsAnswer answer;
   std::size_t bytes = 0;
   while (answer.keys_read < keys.size()) {
     const auto rest = keys.subspan(answer.keys_read);
-    const auto some = rest.first(std::min(rest.size(), keys_of_a_read));
+    const auto some =
+        rest.first(std::min(rest.size(), knob("routing.keys_of_a_read", keys_of_a_read)));
     tables::Pins pins(store);
     TRY_VOID(store.prepare({.keys = {some.begin(), some.end()}, .ranges = {}}, pins));
     for (const std::string& key : some) {
@@ -105,7 +104,7 @@ Result<RowsAnswer> read_keys(tables::Store& store, std::span<const std::string> 
       if (!value) continue;
       bytes += value->size();
       answer.rows.push_back({.key = key, .value = std::move(*value)});
-      if (bytes >= piece_bytes) return answer;
+      if (bytes >= scan_piece_bytes()) return answer;
     }
   }
   return answer;
@@ -178,7 +177,8 @@ Result<std::vector<query::Attempt>> QuerySource::attempts(PartitionId partition,
     TRY(bytes, ask(partition, rpc::Verb::attempts, wire::encode(question), deadline));
     TRY(answer, wire::decode<AttemptsAnswer>(bytes));
     if (!answer.attempts.empty()) question.after = answer.attempts.back().id;
-    const bool more = !only && answer.attempts.size() >= attempts_of_a_piece;
+    const bool more =
+        !only && answer.attempts.size() >= knob("routing.attempts_of_a_piece", attempts_of_a_piece);
     for (query::Attempt& attempt : answer.attempts) all.push_back(std::move(attempt));
     if (!more) return all;
   }
@@ -227,10 +227,8 @@ Result<std::string> QuerySource::rows_here(std::string_view bytes) {
     return fail(Code::retry_later, "this node is not the partition's leader");
   }
   tables::Store& store = partition->store();
-  const std::size_t piece_bytes =
-      parts_.world.trace.knob("query.scan_piece_bytes", scan_piece_bytes);
-  TRY(answer, question.keys.empty() ? read_range(store, question, piece_bytes)
-                                    : read_keys(store, question.keys, piece_bytes));
+  TRY(answer,
+      question.keys.empty() ? read_range(store, question) : read_keys(store, question.keys));
   return wire::encode(answer);
 }
 
@@ -242,7 +240,9 @@ Result<std::string> QuerySource::attempts_here(std::string_view bytes) {
     if (found) answer.attempts.push_back(attempt_of(std::move(*found)));
     return wire::encode(answer);
   }
-  for (auto& state : parts_.invoker.list(question.partition, question.after, attempts_of_a_piece)) {
+  for (auto& state :
+       parts_.invoker.list(question.partition, question.after,
+                           knob("routing.attempts_of_a_piece", attempts_of_a_piece))) {
     answer.attempts.push_back(attempt_of(std::move(state)));
   }
   return wire::encode(answer);

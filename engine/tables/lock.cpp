@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "engine/base/bytes.h"
+#include "engine/base/knob.h"
 
 namespace perdure::tables {
 namespace {
@@ -93,7 +94,7 @@ void LockEdit::pop() {
   set_number(row_, head_at, head);
   const auto front = static_cast<std::size_t>(head - base);
   const std::size_t items = row_.size() - header_bytes;
-  if (front < cut_from || front < items / 2) return;
+  if (front < knob("tables.lock_cut_bytes", cut_from) || front < items / 2) return;
   row_.erase(header_bytes, front);
   set_number(row_, base_at, head);
 }

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "engine/base/check.h"
+#include "engine/base/knob.h"
 #include "engine/base/probe.h"
 #include "engine/tables/merge.h"
 #include "engine/tables/store.h"
@@ -109,7 +110,7 @@ void Scan::save(std::string_view key, const Row* row) {
   if (row && row->present) saved.value = row->value;
   saved_bytes_ += key.size() + (saved.value ? saved.value->size() : 0) + 128;
   saved_.emplace(std::string(key), std::move(saved));
-  if (saved_bytes_ > saved_bytes_max) {
+  if (saved_bytes_ > knob("tables.saved_bytes_max", saved_bytes_max)) {
     PROBE("tables.scan_outrun");
     outrun_ = true;
     saved_.clear();

@@ -7,6 +7,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/check.h"
+#include "engine/base/knob.h"
 #include "engine/base/probe.h"
 #include "engine/tables/merge.h"
 #include "engine/tables/payloads.h"
@@ -262,7 +263,7 @@ Result<void> Store::fetch_range(Pins& pins, const KeyRange& range, std::size_t b
     std::vector<std::pair<std::string, std::string>> rows;
     std::size_t bytes = 0;
     while (true) {
-      TRY(piece, cursor->next(range_piece_bytes));
+      TRY(piece, cursor->next(knob("tables.range_piece_bytes", range_piece_bytes)));
       if (piece.empty()) break;
       for (const auto& [key, value] : piece) bytes += key.size() + value.size();
       if (bytes > bytes_max)
@@ -306,7 +307,7 @@ Result<std::uint64_t> Store::digest() {
   TRY(rows, scan("", key_end));
   std::uint64_t digest = 0;
   while (true) {
-    TRY(piece, rows->next(range_piece_bytes));
+    TRY(piece, rows->next(knob("tables.range_piece_bytes", range_piece_bytes)));
     if (piece.empty()) return digest;
     for (const auto& [key, value] : piece) digest = hash64(value, hash64(key, digest));
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/knob.h"
 
 namespace perdure::wal {
 
@@ -29,13 +30,14 @@ Place Places::put(Offset offset, Place place) {
   if (next > 0) {
     Stretch& before = stretches_[next - 1];
     if (offset < before.end()) return std::exchange(before.places[offset - before.first], place);
-    if (offset - before.end() <= hole_max) {
+    if (offset - before.end() <= knob("wal.hole_max", hole_max)) {
       while (before.end() < offset) before.places.push_back({});
       before.places.push_back(place);
       return {};
     }
   }
-  if (next < stretches_.size() && stretches_[next].first - offset <= hole_max) {
+  if (next < stretches_.size() &&
+      stretches_[next].first - offset <= knob("wal.hole_max", hole_max)) {
     Stretch& after = stretches_[next];
     for (; after.first > offset.next(); after.first = after.first.prev())
       after.places.push_front({});

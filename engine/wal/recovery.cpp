@@ -9,6 +9,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/check.h"
+#include "engine/base/knob.h"
 
 namespace perdure::wal {
 namespace {
@@ -38,7 +39,9 @@ class Reader {
 
  private:
   Result<void> fill(std::uint32_t from, std::uint32_t length) {
-    bytes_.resize(std::min(std::max(length, window_bytes), segment_.capacity - from));
+    bytes_.resize(
+        std::min(std::max(length, knob("wal.recovery_window_bytes", window_bytes, page_bytes)),
+                 segment_.capacity - from));
     first_ = from;
     TRY(size, segment_.file->read(from, std::as_writable_bytes(std::span(bytes_))));
     // A file that is shorter than its head says: what is not there reads as zeros.

@@ -27,10 +27,6 @@ class CloseTrace final : public io::Trace {
   void count(std::string_view name, std::uint64_t by) override { below_.count(name, by); }
   void took(std::string_view name, Duration span) override { below_.took(name, span); }
   bool rarely(std::string_view site) override { return below_.rarely(site); }
-  std::uint64_t knob_value(std::string_view name, std::uint64_t usual,
-                           std::uint64_t least) override {
-    return below_.knob_value(name, usual, least);
-  }
 
  private:
   Universe& universe_;

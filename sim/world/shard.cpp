@@ -73,13 +73,6 @@ class SimTrace final : public io::Trace {
     universe.recorder.count("mishap.code_sites", 1);
     return true;
   }
-  std::uint64_t knob_value(std::string_view name, std::uint64_t usual,
-                           std::uint64_t least) override {
-    const Universe& universe = shard_.universe();
-    if (universe.small_knobs_percent == 0 || usual <= least) return usual;
-    Dice dice(universe.seed(), "knob", hash64(name));
-    return dice.below(100) < universe.small_knobs_percent ? dice.log_between(least, usual) : usual;
-  }
 
  private:
   bool delays(std::string_view site) {

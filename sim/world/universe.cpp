@@ -6,6 +6,7 @@
 #include "sim/bucket/bucket.h"
 #include "sim/network/network.h"
 #include "sim/old_names.h"
+#include "sim/world/knobs.h"
 
 namespace perdure::sim {
 
@@ -33,6 +34,7 @@ Universe::Universe(UniverseOptions options)
 
 Universe::~Universe() {
   while (!hosts_.empty()) hosts_.pop_back();
+  draw_knobs(0, 0);
 }
 
 Host& Universe::add_host(HostOptions options) {

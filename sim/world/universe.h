@@ -88,7 +88,6 @@ class Universe {
   faults::Weather weather;
   host::StackPool stacks;
   bool narrow_connections = false;  // HTTP/2 clients with small stream windows have small ones here
-  std::uint64_t small_knobs_percent = 0;  // of the names given to io::Trace::knob
   std::uint64_t held_fibers_percent = 0;  // of the names of fibers; see held_fibers.h
 
   Network& network() { return *network_; }

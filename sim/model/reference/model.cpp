@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "engine/base/knob.h"
+
 namespace perdure::sim::reference {
 namespace {
 
@@ -123,7 +125,8 @@ void Model::respond(const wire::Waiter& waiter, wire::NotificationResult result)
   find(waiter.invocation);
   const bool is_batched = feature_level_ >= wire::release_5 &&
                           waiter.notification == wire::MessageType::call_completion &&
-                          open_calls_before_.at(waiter.invocation) >= many_calls;
+                          open_calls_before_.at(waiter.invocation) >=
+                              knob("processor.open_calls_batched_min", many_calls);
   wire::Respond response{.to = waiter, .result = std::move(result)};
   if (is_batched) return send_by_outbox(waiter.invocation, std::move(response));
   send(waiter.invocation, std::move(response));
