@@ -126,7 +126,13 @@ bool LatentCorruption::is_repaired(Host& host, const std::vector<Host*>& all) {
     if (!byte.path.ends_with(".segment")) corrupt_contents.insert(*disk.durable(byte.path));
     universe.recorder.count("check.scrub.corrupted", 1);
   }
+  std::string family;  // Unlike those of RocksDB, tables in memory share no file with a snapshot.
+  if (const auto partitions = replicated_on(host); !partitions.empty() && dice.chance(0.5)) {
+    family = fmt::format("partition-{}", partitions[dice.below(partitions.size())].raw());
+    host.tables().make_unreadable(family);
+  }
   const auto remaining = [&]() -> std::string {
+    if (host.tables().unreadable.contains(family)) return family;
     for (const ByteOfFile& byte : chosen) {
       if (byte.path.ends_with(".segment") && disk.durable(byte.path) != nullptr) return byte.path;
     }

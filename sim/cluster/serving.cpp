@@ -221,6 +221,15 @@ void let_tables_rot(Experiment& experiment, const std::vector<Host*>& nodes, boo
   const bool drawn = experiment.dice("tables.rots").below(2) == 0;
   if (experiment.setting("limit.tables_rot", may && drawn ? 1 : 0) == 0) return;
   Universe& universe = experiment.universe();
+  Dice live = experiment.dice("tables.unreadable");
+  if (const std::uint64_t at_ms =
+          experiment.extra("limit.corrupt_tables_at_ms", live.below(20'000))) {
+    Host* const node = nodes[live.below(nodes.size())];
+    universe.loop.after(at_ms * millisecond, Life(), Kind::nemesis, 0, [node] {
+      for (const PartitionId id : replicated_on(*node))
+        node->tables().make_unreadable(fmt::format("partition-{}", id.raw()));
+    });
+  }
   for (Host* const node : nodes) {
     node->on_death([&universe, node](Death) {
       Dice dice =

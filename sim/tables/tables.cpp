@@ -104,6 +104,11 @@ void TableStore::rot() {
   for (const auto& [family, rows] : families) rotten.insert(family);
 }
 
+void TableStore::make_unreadable(std::string family) {
+  ++rots;
+  if (families.contains(family)) unreadable.insert(std::move(family));
+}
+
 void TableStore::ingest(std::string_view family, const io::Run& run) {
   std::shared_ptr<Rows>& rows = families.find(family)->second;
   if (rows.use_count() > 1) rows = std::make_shared<Rows>(*rows);
@@ -178,6 +183,10 @@ class MemFamily final : public io::Family {
     const std::size_t slash = folder.rfind('/');
     return tables_.disk_.sync_folder(slash == folder.npos ? "" : folder.substr(0, slash));
   }
+  Result<std::vector<std::string>> files() override { return std::vector{name_}; }
+  Result<std::uint64_t> verify_file(std::string_view /*name*/) override {
+    return on_its_way_back<std::uint64_t>(0);
+  }
 
  private:
   TableStore& store() { return tables_.shard_.host().tables(); }
@@ -193,6 +202,8 @@ class MemFamily final : public io::Family {
   template <class T>
   Result<T> on_its_way_back(Result<T> read) {
     TRY_VOID(perform<void>(0, read_latency(), []() -> Result<void> { return {}; }));
+    if (store().unreadable.contains(name_))
+      return fail(Code::corrupt, name_ + " has a corrupt block");
     return read;
   }
   // Of the many that an ingest takes.
@@ -232,6 +243,7 @@ Result<void> MemTables::drop(std::string_view family) {
   if (const auto found = families.find(family); found != families.end()) families.erase(found);
   auto& rotten = shard_.host().tables().rotten;
   if (const auto found = rotten.find(family); found != rotten.end()) rotten.erase(found);
+  shard_.host().tables().unreadable.erase(std::string(family));
   return {};
 }
 

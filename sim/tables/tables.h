@@ -27,8 +27,11 @@ class TableStore {
   std::map<std::string, std::shared_ptr<Rows>, std::less<>> families;
   // Families that have rotted: whoever opens one hears so, until it is dropped.
   std::set<std::string, std::less<>> rotten;
-  void rot();              // all of them
-  std::uint64_t rots = 0;  // how often that happened
+  // Families that open, but whose reads report corruption until they are dropped.
+  std::set<std::string, std::less<>> unreadable;
+  void make_unreadable(std::string family);  // counts in `rots`
+  void rot();                                // all of them
+  std::uint64_t rots = 0;                    // how often that happened
 
   void ingest(std::string_view family, const io::Run& run);
 };
