@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/base/bytes.h"
+#include "engine/base/knob.h"
 
 namespace perdure::backup {
 namespace {
@@ -162,7 +163,8 @@ Result<void> Repository::read_file(const Keys& keys, PartitionId partition,
   const std::string key = keys.file(partition, stored);
   FileChecksum checksum;
   for (std::uint64_t at = 0; at < stored.file.size;) {
-    const std::size_t size = std::min<std::uint64_t>(range_bytes, stored.file.size - at);
+    const std::size_t size = std::min<std::uint64_t>(
+        knob("backup.range_bytes", range_bytes, 4 << 10), stored.file.size - at);
     const Result<std::string> piece = with_retries(
         size, [&](Instant deadline) { return objects_.get_range(key, at, size, deadline); });
     if (!piece) return std::unexpected(missing_is_corrupt(piece.error(), key));

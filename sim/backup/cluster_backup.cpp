@@ -2,10 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <memory>
 
+#include "engine/backup/verify.h"
 #include "engine/node/rooms.h"
 #include "sim/cluster/node_guest.h"
+#include "sim/world/guests.h"
 
 namespace perdure::sim {
 
@@ -90,6 +93,25 @@ std::string ClusterBackup::unarchived() {
                        archived.raw(), last.raw());
   }
   return cut.empty() ? "there is no restore point with a schema" : "";
+}
+
+void ClusterBackup::start_verifying() {
+  universe_.add_host({.name = "verifier", .helper = true})
+      .start(on_shard_0([this](io::World& world) {
+        backup::Repository repository(world.objects, world.fibers, std::chrono::seconds(10));
+        const backup::Catalog catalog = *bucket_.catalog(bucket_.original());
+        const auto verified = backup::verify(repository, catalog, backup::points_of(catalog),
+                                             [](std::size_t, std::uint64_t) {});
+        universe_.recorder.count("check.backup.verified", 1);
+        if (verified && verified->problems.empty() &&
+            std::ranges::count(verified->restorable, false) == 0)
+          return;
+        universe_.loop.report({.check = "backup-verifies",
+                               .subject = "bucket",
+                               .detail = verified ? fmt::format("an intact backup is rejected: {}",
+                                                                fmt::join(verified->problems, "; "))
+                                                  : verified.error().detail});
+      }));
 }
 
 void ClusterBackup::check_claims(Host& host) {

@@ -2,6 +2,7 @@
 // checks of bucket_checker.h, and these:
 //
 //     backup-claim       an archiver lets the log be trimmed only by what the bucket's catalog has
+//     backup-verifies    `perdure backup verify` accepts every restore point
 //     restore-isolated   a restored cluster never changes an object of the original
 #pragma once
 
@@ -31,6 +32,8 @@ class ClusterBackup {
   std::map<PartitionId, Lsn> latest_cut() const;
   // Names a partition that had records at the first call which no restore point has yet.
   std::string unarchived();
+  // Starts to verify the backup of the original, which must have stopped writing.
+  void start_verifying();
 
  private:
   void check_claims(Host& host);

@@ -337,6 +337,7 @@ class ClusterRun {
 
   bool restored_cluster_recovers() {
     lose_original();
+    backup_->start_verifying();
     FleetShape shape = original_.shape;
     shape.prefix = "r";
     shape.upgraded_in.clear();

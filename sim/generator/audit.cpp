@@ -170,7 +170,10 @@ void Audit::check_start(const DeclaredHandler& declared, const wire::StartMessag
   }
   const bool is_one_too_many =
       options.has_max_attempts() && start.retry_count_since_last_stored_entry >= attempts_max;
-  if (is_one_too_many || (options.lazy_state() && !start.state_map.empty())) {
+  const auto is_lazy = [&](const wire::KeyValue& entry) {
+    return options.lazy_state() && entry.key != options.eager_key();
+  };
+  if (is_one_too_many || std::ranges::any_of(start.state_map, is_lazy)) {
     return report("handler-options", "attempt",
                   fmt::format("a handler that declares {{ {} }} was started with {}",
                               options.ShortDebugString(), wire::show(start)));

@@ -135,11 +135,12 @@ void Client::produce(const Operation& operation) {
 // --- operating ---
 
 // The request may find its subject gone or in another state, but must be understood.
-void Client::configure(const std::string& request, const std::string& body) {
+std::optional<std::string> Client::configure(const std::string& request, const std::string& body) {
   const auto response = admin(request, body);
-  if (!response || response->status == 404 || response->status == 409) return;
-  if (response->status / 100 == 2 || needs_upgrade(*response)) return;
-  report("admin", unexpected(request + " " + body, *response));
+  if (!response || response->status == 404 || response->status == 409) return std::nullopt;
+  if (response->status / 100 == 2) return response->body;
+  if (!needs_upgrade(*response)) report("admin", unexpected(request + " " + body, *response));
+  return std::nullopt;
 }
 
 void Client::administer(const Operation& operation) {
@@ -159,8 +160,25 @@ void Client::administer(const Operation& operation) {
 void Client::start_job(const Operation& operation) {
   jobs_.push_back(&operation);
   if (operation.request() == "pause") audit_.add_pause(operation.target().service());
-  configure("POST /jobs", fmt::format(R"({{"action":"{}","filter":"target_service_name = '{}'"}})",
-                                      operation.request(), operation.target().service()));
+  const std::string& service = operation.target().service();
+  nlohmann::json request = {{"action", operation.request()},
+                            {"filter", "target_service_name = '" + service + "'"},
+                            {"dry_run", true}};
+  if (operation.delay_ms() > 0) configure("POST /jobs", request.dump());
+  request.erase("dry_run");
+  const auto created = configure("POST /jobs", request.dump());
+  if (!created || operation.delay_ms() == 0 ||
+      !sleep(std::chrono::milliseconds(operation.delay_ms())))
+    return;
+  const std::string path = "/jobs/" + nlohmann::json::parse(*created).at("id").get<std::string>();
+  const auto stopped = configure("DELETE " + path) ? configure("GET " + path) : std::nullopt;
+  if (!stopped) return;
+  const auto job = nlohmann::json::parse(*stopped);
+  const auto is_of_service = [&](const Id& id) { return audit_.target_of(id).service == service; };
+  if (job.at("state") == "running" ||
+      job.at("succeeded") > std::ranges::count_if(audit_.created(), is_of_service)) {
+    report("job", "after it was stopped, a job is " + *stopped);
+  }
 }
 
 std::optional<Client::Id> Client::pick(const Operation& operation) const {

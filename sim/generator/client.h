@@ -40,7 +40,8 @@ class Client {
   std::string check_invoke(const Operation& operation, const std::string& input,
                            ApiModel::Window window, const Answered& response);
   void produce(const Operation& operation);
-  void configure(const std::string& request, const std::string& body = {});
+  // Returns the body of the response, if the request succeeded.
+  std::optional<std::string> configure(const std::string& request, const std::string& body = {});
   void administer(const Operation& operation);
   void start_job(const Operation& operation);
   std::optional<Id> pick(const Operation& operation) const;

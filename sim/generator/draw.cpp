@@ -90,6 +90,7 @@ class Generator {
     if (one_in(5)) options.set_max_attempts(1 + below(4));
     if (one_in(3)) options.set_kill_at_max_attempts(!one_in(3));
     if (one_in(4)) options.set_lazy_state(!one_in(3));
+    if (options.lazy_state() && one_in(2)) options.set_eager_key("x");
   }
 
   void draw_program(int service, text::Handler& handler, const std::vector<Step::Kind>& kinds) {
@@ -266,6 +267,7 @@ class Generator {
 
   void start_job() {
     Operation& operation = add(Operation::JOB);
+    if (one_in(2)) operation.set_delay_ms(scaled(1, 2000));
     operation.set_request(one_of({"cancel", "kill", "pause", "resume", "purge", "purge-journal"}));
     operation.mutable_target()->set_service(target_.service());
   }

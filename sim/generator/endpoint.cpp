@@ -19,6 +19,8 @@ nlohmann::json declaration(const std::string& name, const text::HandlerOptions& 
   put("retryPolicyMaxAttempts", options.has_max_attempts(), options.max_attempts());
   put("retryPolicyOnMaxAttempts", options.has_kill_at_max_attempts(),
       options.kill_at_max_attempts() ? "KILL" : "PAUSE");
+  put("eagerStateKeysWhitelist", options.has_eager_key(),
+      nlohmann::json::array({options.eager_key()}));
   put("enableLazyState", options.has_lazy_state(), options.lazy_state());
   return json;
 }

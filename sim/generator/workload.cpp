@@ -24,15 +24,24 @@ constexpr std::chrono::milliseconds inactivity_timeout_max(5000);
 // A restored cluster gets the first operations again, which meet the results that it has inherited.
 constexpr std::ptrdiff_t operations_after_restore = 25;
 
+// An old release refuses to register them.
+void remove_eager_keys(Application& application) {
+  for (text::Service& service : *application.mutable_service()) {
+    service.mutable_options()->clear_eager_key();
+    for (text::Handler& handler : *service.mutable_handler())
+      handler.mutable_options()->clear_eager_key();
+  }
+}
+
 class GeneratedWorkload final : public ClusterWorkload {
  public:
   // Hundreds of invocations may be queued for one object when the faults end.
   Duration heal_timeout() const override { return std::chrono::minutes(15); }
 
-  void configure(Experiment& experiment, const FleetShape& /*shape*/,
-                 node::Options& options) override {
+  void configure(Experiment& experiment, const FleetShape& shape, node::Options& options) override {
     const Duration span = experiment.setting_ms("time.chaos_ms", chaos_of_servers(experiment));
-    const Application drawn = draw_application(experiment.dice("generator"), span);
+    Application drawn = draw_application(experiment.dice("generator"), span);
+    if (!shape.upgraded_in.empty()) remove_eager_keys(drawn);
     CHECK(application_.ParseFromString(experiment.application(drawn.SerializeAsString())));
     CHECK(validate(application_).has_value());
     Dice dice = experiment.dice("generator.options");

@@ -48,6 +48,7 @@ Result<void> Dialogue::await_tree(const wire::Future& tree, const std::function<
     take_frames();
     if (settled()) return {};
     if (is_cancelled()) return fail(Code::conflict, "cancelled");
+    if (version_ >= 7) TRY_VOID(emit(MessageType::awaiting_on, wire::AwaitingOnMessage{tree}));
     TRY_VOID(flush());
     if (input_ended_ || suspends) TRY_VOID(suspend_on(tree));
     if (const auto more = receive(); !more) return over(more.error().detail);
