@@ -133,12 +133,12 @@ Result<void> Partition::lead(Epoch epoch, std::uint32_t features) {
 void Partition::close() {
   if (!log_) return;
   log_->observe(nullptr);
+  announcing_.reset();  // It may be committed, and then applied while this function parks.
   step_down(elsewhere());
   PROBE_IF(applied_ < committed_, "processor.closed_before_applied");
   while (applied_ < committed_ && !broken_) {
     if (!applied_grew_.wait(io::never, io::Heed::deadline_only)) break;
   }
-  announcing_.reset();
   forget_pending({.code = Code::failed, .detail = "this node is no longer the partition's leader"});
   log_ = nullptr;
   log_end_.reset();
@@ -151,6 +151,7 @@ Result<void> Partition::wait_until_it_leads_no_longer() {
 
 void Partition::stop() {
   if (log_) log_->observe(nullptr);
+  announcing_.reset();  // It may be committed, and then applied while this function parks.
   step_down(elsewhere());
   fibers_.stop();
   running_ = false;

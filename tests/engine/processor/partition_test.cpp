@@ -416,6 +416,25 @@ TEST(Partition, ALogThatEndedMayBeClosedWhileItsLeadershipEnds) {
   node.stop();
 }
 
+TEST(Partition, AnAnnouncementThatIsAppliedWhileItClosesMakesNoLeader) {
+  for (const auto end : {&Partition::close, &Partition::stop}) {
+    PartitionNode node;
+    node.start();
+    ASSERT_TRUE(node.run([&] {
+      Partition& partition = *node.all[0];
+      log::Log& log = *node.node.logs[0];
+      io::Group leading(node.node.loop->fibers);
+      leading.start("leading", [&] { (void)partition.lead(partition.epoch().next()); });
+      EXPECT_TRUE(log.wait_committed(log.committed().next(), io::never));
+      EXPECT_LT(partition.applied(), log.committed());
+      (partition.*end)();
+      leading.stop();
+      EXPECT_FALSE(partition.leads());
+    }));
+    node.stop();
+  }
+}
+
 TEST(Partition, WhatHasExpiredIsSweptByTheHour) {
   PartitionNode node;
   node.start();
