@@ -12,8 +12,7 @@ include(cmake/librdkafka.cmake)
 # libraries of others that its .cpp files may.  Down only, never sideways.
 
 # Where files of one folder use the same names for what differs (cmake/compile_time.cmake).
-set(COMPILED_ALONE engine/admin/views.cpp net/verbs/talk.cpp sim/program.cpp sim/cluster/harness.cpp
-                   sim/cluster/single_node.cpp
+set(COMPILED_ALONE engine/admin/views.cpp net/verbs/talk.cpp sim/program.cpp sim/scripts/single_node.cpp
                    tests/engine/http/h2_server_test.cpp tests/sim/disk_memory_test.cpp)
 
 # Folders in which neither an invocation nor a simulated step spends its time. They are optimised less.
@@ -21,9 +20,9 @@ set(COLD_CODE
   compat/query engine/admin engine/backup engine/console engine/jobs engine/metadata engine/ops engine/query/sql
   engine/registry engine/s3 engine/schedule engine/scrub engine/serverless faults
   net net/config net/orchestration net/serverless net/tools net/verbs
-  sim sim/backup sim/bucket sim/cli sim/cluster sim/exam sim/flow sim/generator sim/kafka
-  sim/orchestration sim/races sim/rehearsal sim/s3 sim/selftest sim/serverless sim/service_test sim/shrink sim/trace
-  sim/workload tests/support)
+  sim sim/backup sim/bucket sim/cli sim/cluster sim/components sim/exam sim/flow sim/generator sim/kafka
+  sim/orchestration sim/races sim/rehearsal sim/s3 sim/scripts sim/selftest sim/serverless sim/service_test sim/shrink
+  sim/trace sim/workload tests/support)
 
 # floor 0
 room(engine/base       USES xxhash)

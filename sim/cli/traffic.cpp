@@ -1,5 +1,5 @@
 // perdure-sim traffic: messages and bytes between nodes, for clusters of several sizes.
-#include "sim/cluster/traffic.h"
+#include "sim/scripts/traffic.h"
 
 #include <CLI/CLI.hpp>
 #include <functional>

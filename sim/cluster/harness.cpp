@@ -7,14 +7,14 @@
 
 #include "faults/catalogue.h"
 #include "sim/backup/cluster_backup.h"
+#include "sim/check/at_rest.h"
+#include "sim/check/failover_probe.h"
+#include "sim/check/latent_corruption.h"
 #include "sim/check/replicas.h"
-#include "sim/cluster/at_rest.h"
-#include "sim/cluster/failover_probe.h"
+#include "sim/check/trims.h"
 #include "sim/cluster/fleet.h"
-#include "sim/cluster/latent_corruption.h"
 #include "sim/cluster/node_guest.h"
 #include "sim/cluster/serving.h"
-#include "sim/cluster/trims.h"
 #include "sim/network/network.h"
 #include "sim/workload/operator.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sim/cluster/reshard_rules.h"
+#include "sim/check/reshard_rules.h"
 
 namespace perdure::sim {
 

@@ -8,8 +8,8 @@
 
 #include "engine/io/fibers.h"
 #include "engine/io/random.h"
+#include "sim/check/final_checks.h"
 #include "sim/check/spec_check.h"
-#include "sim/cluster/final_checks.h"
 #include "sim/cluster/node_guest.h"
 #include "sim/handlers/deployment.h"
 #include "sim/handlers/plain.h"

@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "engine/node/rooms.h"
-#include "sim/cluster/at_rest.h"
+#include "sim/check/at_rest.h"
 #include "sim/cluster/fleet.h"
 #include "sim/cluster/node_guest.h"
 #include "sim/cluster/serving.h"

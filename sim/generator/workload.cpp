@@ -7,7 +7,7 @@
 #include <ranges>
 
 #include "engine/io/fibers.h"
-#include "sim/cluster/final_checks.h"
+#include "sim/check/final_checks.h"
 #include "sim/cluster/serving.h"
 #include "sim/flow/flow_checker.h"
 #include "sim/generator/client.h"

@@ -9,7 +9,7 @@
 #include "engine/io/random.h"
 #include "engine/node/rooms.h"
 #include "sim/cluster/node_guest.h"
-#include "sim/cluster/sdk_workload.h"
+#include "sim/scripts/sdk_workload.h"
 #include "sim/serverless/cloud.h"
 
 namespace perdure::sim {

@@ -9,7 +9,7 @@
 #include "engine/io/fibers.h"
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
-#include "sim/cluster/removed_copies.h"
+#include "sim/check/removed_copies.h"
 #include "sim/workload/requests.h"
 #include "sim/world/guests.h"
 

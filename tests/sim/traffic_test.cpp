@@ -1,4 +1,4 @@
-#include "sim/cluster/traffic.h"
+#include "sim/scripts/traffic.h"
 
 #include <gtest/gtest.h>
 

@@ -1,0 +1,56 @@
+#include "sim/check/failover_probe.h"
+
+#include <fmt/format.h>
+
+#include "engine/io/fibers.h"
+#include "sim/workload/requests.h"
+#include "sim/world/guests.h"
+
+namespace perdure::sim {
+namespace {
+
+constexpr std::uint32_t probe_requests = 20;  // enough to reach each partition through each node
+constexpr Duration probe_spacing = std::chrono::microseconds(500);
+
+void probe_once(Universe& universe, io::World& world, const std::string& node, std::uint32_t number,
+                Duration within) {
+  if (!world.fibers.sleep_until(world.fibers.now() + number * probe_spacing)) return;
+  const std::string key = fmt::format("failover{}", number);
+  const auto response = ask(world,
+                            {.authority = node + ":8080",
+                             .method = "POST",
+                             .target = "/Echo/echo/send",
+                             .headers = {{"content-type", "text/plain"}, {"idempotency-key", key}},
+                             .body = key},
+                            world.fibers.now() + within);
+  if (response && response->status == 202) return;
+  universe.loop.report(
+      {.check = "liveness.failover",
+       .subject = "request",
+       .detail = fmt::format(
+           "another node went away, and {} did not accept a request within {}: {}", node,
+           faults::show(within), response ? response->body : response.error().detail)});
+}
+
+}  // namespace
+
+std::shared_ptr<const std::uint32_t> start_failover_probe(Universe& universe,
+                                                          std::vector<std::string> nodes,
+                                                          Duration within) {
+  const auto waiting = std::make_shared<std::uint32_t>(probe_requests);
+  const auto client = [&universe, nodes = std::move(nodes), within, waiting](io::World& world) {
+    io::Group requests(world.fibers);
+    for (std::uint32_t number = 0; number < probe_requests; ++number) {
+      const auto request = [&, number] {
+        probe_once(universe, world, nodes[number % nodes.size()], number, within);
+        --*waiting;
+      };
+      requests.start("failover.probe", request, io::Stack::large);
+    }
+    requests.join();
+  };
+  universe.add_host({.name = "failover_probe", .helper = true}).start(on_shard_0(client));
+  return waiting;
+}
+
+}  // namespace perdure::sim

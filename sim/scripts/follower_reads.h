@@ -1,0 +1,14 @@
+// sim/scripts/follower_reads.h
+//
+// A cluster under faults whose clients increment counters and read them through shared handlers
+// that run on followers.  sim/check/read_history.h checks every response.  One of the handlers also
+// sends a message, which must arrive exactly once although its first attempt may be abandoned.
+#pragma once
+
+#include "sim/scenario.h"
+
+namespace perdure::sim {
+
+Verdict follower_reads(const Config& config);
+
+}  // namespace perdure::sim
