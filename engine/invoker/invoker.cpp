@@ -429,6 +429,9 @@ void Invoker::check_invariants() const {
   const auto slots =
       std::ranges::count_if(running_, [](const Live* live) { return !!live->share; });
   shared_.shares.check_invariants(static_cast<std::size_t>(slots), shared_.bytes_held);
+  const bool could_begin =
+      has_slot() && reading_ < options_.readers_max && options_.memory == nullptr;
+  IMPLIES(could_begin && !fibers_.cancelled(), queued() == 0 || queue_.empty());
   CHECK(reading_ <= fibers_.size() || fibers_.cancelled());
   CHECK(shared_.bytes_held == 0 || fibers_.size() > 0 || fibers_.cancelled());
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/probe.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
 
@@ -39,6 +40,7 @@ void Checkpointer::remove(PartitionId partition) {
   failures_.erase(partition);
   asked_.erase(partition);
   while (running_.contains(partition)) {
+    PROBE("replica.closed_during_checkpoint");
     if (!ran_.wait(io::never, io::Heed::deadline_only)) return;
   }
 }

@@ -9,6 +9,7 @@
 #include "sim/backup/cluster_backup.h"
 #include "sim/check/at_rest.h"
 #include "sim/check/failover_probe.h"
+#include "sim/check/idle_cluster.h"
 #include "sim/check/latent_corruption.h"
 #include "sim/check/replicas.h"
 #include "sim/check/trims.h"
@@ -211,6 +212,8 @@ class ClusterRun {
       if (can_restore ? restored_cluster_recovers() : original_recovers()) {
         corruption_.stop_watching();
         workload_.check_end();
+        const Fleet& last = restored_ ? *restored_->fleet : fleet();
+        if (comes_to_rest(*experiment_, last)) check_idle_cluster(*experiment_, last.hosts());
       }
     }
     Verdict verdict = experiment_->verdict();

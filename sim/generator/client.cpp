@@ -20,7 +20,8 @@ constexpr std::uint16_t ingress_port = 8080, admin_port = 9070;
 constexpr Duration request_timeout = std::chrono::seconds(8);
 constexpr Duration retry_pause = std::chrono::milliseconds(300);
 constexpr int idempotent_tries = 3;
-constexpr std::size_t results_read_back = 8;
+constexpr std::size_t results_read_back = 8, jobs_listed = 20;
+constexpr int follower_read_tries = 100;
 
 Asked request_of(const Operation& operation, std::string input) {
   const text::Target& target = operation.target();
@@ -116,6 +117,7 @@ std::string Client::check_invoke(const Operation& operation, const std::string& 
       !target.scope().empty() || audit_.has_arrived(input)) {
     return api_.check(ApiCall::attach, *id, window, response);
   }
+  ++follower_reads_;
   universe_.recorder.count("generated.follower_reads", 1);
   return wrong_unless(response.status == terminal_error_status
                           ? response.body.contains(id->text())
@@ -167,10 +169,10 @@ void Client::start_job(const Operation& operation) {
   if (operation.delay_ms() > 0) configure("POST /jobs", request.dump());
   request.erase("dry_run");
   const auto created = configure("POST /jobs", request.dump());
-  if (!created || operation.delay_ms() == 0 ||
-      !sleep(std::chrono::milliseconds(operation.delay_ms())))
-    return;
-  const std::string path = "/jobs/" + nlohmann::json::parse(*created).at("id").get<std::string>();
+  if (!created) return;
+  const std::string path =
+      "/jobs/" + job_ids_.emplace_back(nlohmann::json::parse(*created).at("id").get<std::string>());
+  if (operation.delay_ms() == 0 || !sleep(std::chrono::milliseconds(operation.delay_ms()))) return;
   const auto stopped = configure("DELETE " + path) ? configure("GET " + path) : std::nullopt;
   if (!stopped) return;
   const auto job = nlohmann::json::parse(*stopped);
@@ -179,6 +181,18 @@ void Client::start_job(const Operation& operation) {
       job.at("succeeded") > std::ranges::count_if(audit_.created(), is_of_service)) {
     report("job", "after it was stopped, a job is " + *stopped);
   }
+}
+
+bool Client::are_jobs_done() {
+  if (job_ids_.empty()) return true;
+  const auto list = configure("GET /jobs");
+  if (!list) return false;
+  for (const std::string& id : job_ids_) {
+    if (jobs_.size() <= jobs_listed && !list->contains(id))
+      report("job", id + " is not in " + *list);
+  }
+  if (list->contains(R"("state":"failed")")) report("job", "one has failed: " + *list);
+  return !list->contains(R"("state":"running")");
 }
 
 std::optional<Client::Id> Client::pick(const Operation& operation) const {
@@ -282,12 +296,41 @@ bool Client::query_state(const std::string& service) {
   return true;
 }
 
-void Client::read_back(const std::string& service) {
-  while (!query_invocations(service) || !query_state(service)) {
+void Client::read_back(const text::Service& service) {
+  while (!query_invocations(service.name()) || !query_state(service.name())) {
     if (!sleep(retry_pause)) return;
   }
-  const std::vector<Id> ids = cluster_.timeline.all_of(service);
+  const std::vector<Id> ids = cluster_.timeline.all_of(service.name());
   for (const Id& id : std::views::take(ids, results_read_back)) call_api(ApiCall::output, id);
+  for (const text::Handler& handler : service.handler()) read_on_follower({service, handler});
+}
+
+// A read that fails on a follower runs on the leader, so clients would not notice if all of them
+// did.
+void Client::read_on_follower(const DeclaredHandler& declared) {
+  const std::string& service = declared.service.name();
+  const auto reads = [](const Step& step) {
+    return step.kind() == Step::GET || step.kind() == Step::KEYS;
+  };
+  const auto holds_back = [&](const wire::ClusterLimit& limit) {
+    return limit.subject.starts_with(service);
+  };
+  if (declared.handler.reads().empty() || !std::ranges::all_of(declared.handler.step(), reads) ||
+      std::ranges::any_of(schema().flow.cluster_limits, holds_back)) {
+    return;
+  }
+  Operation& call = own_operations_.emplace_back();
+  call.mutable_target()->set_service(service);
+  call.mutable_target()->set_handler(declared.handler.name());
+  call.mutable_target()->set_key("k0");
+  const std::uint64_t before = follower_reads_;
+  for (int tries = 0; tries < follower_read_tries; ++tries) {
+    invoke(call);
+    resume_all();
+    if (follower_reads_ > before || !sleep(retry_pause)) return;
+  }
+  report("follower-read",
+         "a healthy cluster ran every read on the leader: " + call.ShortDebugString());
 }
 
 // --- requests ---

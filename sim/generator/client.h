@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -26,7 +27,8 @@ class Client {
   void perform(const Operation& operation);
   void resume_all();
   // Queries the service's invocations and state until both are answered, then reads some results.
-  void read_back(const std::string& service);
+  void read_back(const text::Service& service);
+  bool are_jobs_done();
 
   // One try at any node. `request` is a method and a path. Absent if the outcome is unknown.
   std::optional<Answered> admin(std::string_view request, std::string body = {});
@@ -50,6 +52,7 @@ class Client {
   bool call_api(ApiCall call, const Id& id);
   bool query_invocations(const std::string& service);
   bool query_state(const std::string& service);
+  void read_on_follower(const DeclaredHandler& declared);
   bool needs_upgrade(const Answered& response) const;
   void report(std::string_view subject, std::string wrong);  // does nothing if that is empty
 
@@ -60,7 +63,10 @@ class Client {
   const LimitHistory& schemas_;
   Broker& broker_;
   ApiModel api_;
+  std::deque<Operation> own_operations_;  // `audit_` points to them
+  std::uint64_t follower_reads_ = 0;
   std::vector<const Operation*> jobs_;
+  std::vector<std::string> job_ids_;                            // of those that were acknowledged
   std::map<std::pair<const Operation*, Id>, int> job_actions_;  // that `api_` allows for
 };
 

@@ -91,6 +91,10 @@ void answer(io::World& world, io::Exchange& exchange, Endpoint& endpoint) {
   Dialogue dialogue(world, exchange, endpoint.options.mischief,
                     may_run_on_follower ? only_mismatches : endpoint.watch, release);
   if (!dialogue.begin()) return;
+  if (release.empty() != (io::find_header(exchange.request().headers, "x-first") != nullptr)) {
+    endpoint.watch.mismatched(dialogue.start().debug_id,
+                              "the attempt lacks the headers of its deployment");
+  }
   if (declared) {
     endpoint.audit.check_start(*declared, dialogue.start(), dialogue.version());
     run_program(world, dialogue, *declared, endpoint.audit, endpoint.errors);

@@ -54,6 +54,7 @@ class GeneratedWorkload final : public ClusterWorkload {
     options.kafka = &broker_.emplace(
         experiment.universe(), static_cast<std::int32_t>(std::max<std::uint64_t>(partitions, 1)),
         [this](const std::string& /*group*/, const io::KafkaCommit& commit) { check(commit); });
+    committed_.resize(broker_->partitions().size());
   }
 
   void deploy(const SimulatedCluster& cluster) override {
@@ -131,8 +132,9 @@ class GeneratedWorkload final : public ClusterWorkload {
   enum class Phase { deploying, deployed, running, stopping, finished, reading, read };
 
   bool set_up(Client& client, bool uses_http1) {
-    const std::string body =
-        fmt::format(R"({{"uri":"http://handlers:9080","use_http_11":{}}})", uses_http1);
+    const std::string body = fmt::format(R"({{"uri":"http://handlers:9080","use_http_11":{},)"
+                                         R"("additional_headers":{{"x-first":"yes"}}}})",
+                                         uses_http1);
     std::optional<Answered> response;
     while (!(response = client.admin("POST /deployments", body)) || response->status == 409) {
       if (!client.sleep(poll_interval)) return false;
@@ -156,14 +158,16 @@ class GeneratedWorkload final : public ClusterWorkload {
     // This goes on until the run ends, because a request that timed out may take effect much later.
     do {
       const bool has_sent_all = phase_ > Phase::running && operations.size() == 0;
-      const bool is_delivered = has_sent_all && audit_->have_all_records_arrived();
+      const bool is_delivered =
+          has_sent_all && audit_->have_all_records_arrived() && is_all_committed();
       set_subscription(client, application_.has_kafka_sink() && !is_delivered);
       if (phase_ == Phase::running) continue;
       delete_schedules(client);
       client.resume_all();
-      if (phase_ == Phase::stopping && is_delivered && is_idle()) phase_ = Phase::finished;
+      if (phase_ == Phase::stopping && is_delivered && is_idle() && client.are_jobs_done())
+        phase_ = Phase::finished;
       if (phase_ != Phase::reading) continue;
-      for (const text::Service& service : application_.service()) client.read_back(service.name());
+      for (const text::Service& service : application_.service()) client.read_back(service);
       phase_ = Phase::read;
     } while (client.sleep(poll_interval));
     operations.join();
@@ -219,8 +223,16 @@ class GeneratedWorkload final : public ClusterWorkload {
     });
   }
 
+  bool is_all_committed() const {
+    return std::ranges::equal(
+        broker_->partitions(), committed_, [](const auto& partition, std::int64_t offset) {
+          return partition.records.empty() || offset > partition.records.back().offset;
+        });
+  }
+
   void check(const io::KafkaCommit& commit) {
     const auto partition = static_cast<std::size_t>(commit.partition);
+    committed_.at(partition) = std::max(committed_.at(partition), commit.offset);
     for (const io::KafkaRecord& record : broker_->partitions().at(partition).records) {
       if (record.offset >= commit.offset || audit_->has_arrived(record.value)) continue;
       cluster_->experiment.report(
@@ -237,6 +249,7 @@ class GeneratedWorkload final : public ClusterWorkload {
   Phase phase_ = Phase::deploying;
   std::optional<SimulatedCluster> cluster_;
   std::optional<Broker> broker_;
+  std::vector<std::int64_t> committed_;  // offsets, by partition of the topic
   std::optional<Audit> audit_;
   std::optional<LimitHistory> schemas_;
   std::optional<FlowChecker> flow_;
