@@ -40,6 +40,12 @@ inline Duration redial_pause(std::uint32_t failures, std::uint64_t draw) {
                          draw % static_cast<std::uint64_t>(pause.count() / 2 + 1)));
 }
 
+// A node may come back with fewer shards. A link that was refused for that reason is not dialled
+// again by itself after its pause, but only by the next frame.
+inline bool is_missing_shard(const std::string& refusal) {
+  return refusal.contains("so there is no shard ");
+}
+
 // --- who ---
 struct Introduction {
   io::Identity identity;

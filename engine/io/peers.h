@@ -28,7 +28,7 @@
 //            process nothing is lost, and there are no links.
 // Not here   requests and answers: engine/node has them, over this (rpc.h).
 //
-// A link that was used once is kept up for as long as the address of the node is known.
+// A link that was used once is kept up while the address of the node is known and the shard exists.
 // While it pauses, send() answers retry_later at once: nobody waits for nothing.
 #pragma once
 

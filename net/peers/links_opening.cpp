@@ -34,6 +34,7 @@ void Links::connect(io::ShardAddress peer, std::uint64_t attempt) {
       if (!parts_.loop.scheduler.sleep_until(now() + pause)) return;
       link = current(peer, attempt);
       if (!link) return;
+      if (host::is_missing_shard(link->last_why)) return void(links_.erase(peer));
       link->state = State::opening;
       link->number = next_number_++;
     }

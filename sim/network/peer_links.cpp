@@ -223,6 +223,7 @@ void PeerLinks::answer_no(WireId wire, const Place& to, const Host& from, io::Sh
 
 void PeerLinks::attempt_failed(End& end, io::ShardAddress peer, const std::string& why) {
   ++end.failures;
+  end.shard_is_missing = host::is_missing_shard(why);
   const bool dropped = !end.waiting.empty();
   end.waiting.clear();
   end.waiting_bytes = 0;
@@ -242,7 +243,9 @@ void PeerLinks::pause(End& end, io::ShardAddress peer) {
                           alive(at)->post([this, name, at, peer] {
                             End* const paused = find(at, peer);
                             if (!paused || paused->pause != name) return;
-                            if (paused->state == State::pausing) open(*paused, peer);
+                            if (paused->state != State::pausing) return;
+                            if (!paused->shard_is_missing) return open(*paused, peer);
+                            ends_.erase({at.host->number(), at.shard, peer});
                           });
                         });
 }
@@ -297,6 +300,7 @@ void PeerLinks::come_up(End& end, io::ShardAddress peer, WireId wire, std::uint6
   end.connection = next_++;
   end.incarnation = incarnation;
   end.failures = 0;
+  end.shard_is_missing = false;
   auto waiting = std::exchange(end.waiting, {});
   end.waiting_bytes = 0;
   for (std::string& frame : waiting) (void)transmit(end, peer, std::move(frame));

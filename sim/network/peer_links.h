@@ -80,9 +80,10 @@ class PeerLinks {
     std::uint64_t incarnation = 0;
     std::deque<std::string> waiting;  // for the connection
     std::size_t waiting_bytes = 0;
-    std::uint32_t failures = 0;  // in a row
-    std::uint64_t pause = 0;     // names the pause it is in
-    bool connected = false;      // while opening: the dial has reached a machine with power
+    std::uint32_t failures = 0;     // in a row
+    bool shard_is_missing = false;  // at the last dial
+    std::uint64_t pause = 0;        // names the pause it is in
+    bool connected = false;         // while opening: the dial has reached a machine with power
   };
   struct Wire {
     Place ends[2];  // who dialed, who accepted

@@ -238,6 +238,19 @@ TEST_P(PeersTwins, WhoIsNotTheNodeThatWasAskedForRefuses) {
   });
 }
 
+TEST_P(PeersTwins, AMissingShardIsDialledOnlyForAFrame) {
+  run([&] {
+    meet();
+    for (std::size_t refusals = 1; refusals <= 3; ++refusals) {
+      // A link that kept dialling would be pausing, and refuse the frame.
+      EXPECT_TRUE(peers(1).send({.node = NodeId(2), .shard = 5}, "a"));
+      ASSERT_TRUE(eventually([&] { return one.links.size() == refusals; }));
+      EXPECT_TRUE(one.links.back().why.contains("no shard 5")) << one.links.back().why;
+      pause(200ms);
+    }
+  });
+}
+
 TEST_P(PeersTwins, ANewProcessOfANodeTakesOver) {
   run([&] {
     meet();

@@ -161,7 +161,10 @@ class House {
  public:
   explicit House(std::shared_ptr<const Credentials> credentials = nullptr)
       : credentials_(std::move(credentials)) {}
-  ~House() { pool_.stop(); }
+  ~House() {
+    pool_.stop();
+    loop_.scheduler.kill_all();  // A fiber that accepts connections may still hold a port.
+  }
   void run(std::move_only_function<void()> body) {
     mesh_.shards = {&peers_};
     peers_.on_frame([this](const io::Origin&, std::string frame) { frames.push_back(frame); });
