@@ -30,6 +30,8 @@ constexpr Duration rest_at_most = seconds(60);
 constexpr Duration connected_at_most = seconds(10);
 constexpr Duration unled_at_most = seconds(60);
 constexpr Duration failover_at_most = seconds(9);  // less than the timeout of one submission
+// One retry. Later, the leader has trimmed what the lost node had, which hides missing copies.
+constexpr Duration copied_at_most = seconds(12);
 constexpr Duration look_again = milliseconds(100);
 
 // Where a crash is worth more than at any other moment.
@@ -158,7 +160,7 @@ bool lose_a_disk(Experiment& experiment, const Fleet& fleet) {
 bool restores_copies(Experiment& experiment, const Fleet& fleet) {
   if (!lose_a_disk(experiment, fleet)) return true;
   return comes_to_rest(experiment, fleet) &&
-         comes_to_be(experiment, rest_at_most, "work-remains",
+         comes_to_be(experiment, copied_at_most, "work-remains",
                      [&fleet] { return missing_copies(fleet.hosts()); });
 }
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <nlohmann/json.hpp>
 #include <ranges>
 
@@ -265,11 +266,15 @@ void Client::resume_all() {
 // --- reading ---
 
 bool Client::query_invocations(const std::string& service) {
+  // A query with an order and a limit reads the index instead of all rows.
+  constexpr std::array orders = {"", " ORDER BY created_at LIMIT 100000",
+                                 " ORDER BY modified_at DESC, id LIMIT 100000"};
+  const char* const order = orders.at(world_.random.below("generated.order", orders.size()));
   const ApiModel::Window window = api_.open();
   const auto response =
       admin("POST /query", query_body("SELECT id, status, journal_size FROM sys_invocation_status "
                                       "WHERE target_service_name = '" +
-                                      service + "'"));
+                                      service + "'" + order));
   if (!response) return false;
   report("query", api_.check_rows(cluster_.timeline.all_of(service), window, *response));
   return true;

@@ -7,6 +7,7 @@
 #include <array>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/node/rooms.h"
@@ -23,6 +24,7 @@ constexpr Duration outage = milliseconds(3500);
 // The load is full until the failure is detected, and light afterwards to keep a run cheap.
 constexpr Duration full_load_after_failure = milliseconds(600);
 constexpr Duration light_think_time = milliseconds(600);
+constexpr Duration election_after_suspicion_max = milliseconds(300);
 
 enum class Failure : std::uint8_t { freeze, power_loss, crash };
 constexpr std::array failure_names = {"froze", "lost power", "crashed"};
@@ -92,6 +94,7 @@ class FailoverRun {
     }
 
     forbid_takeovers_by(victim);
+    if (led_metadata && failure != Failure::crash) require_prompt_election();
     if (failure == Failure::freeze) {
       victim.pause(nanos(outage));
     } else {
@@ -136,6 +139,25 @@ class FailoverRun {
                                "group held an election",
                                host.name(), faults::show(stall_))});
     return false;
+  }
+
+  // The clients' bound is above the election timeout, so it cannot show that gossip cuts that
+  // short.
+  void require_prompt_election() {
+    Universe& universe = cluster_.universe();
+    universe.recorder.observe([&universe, suspected_at = Nanos{0},
+                               is_elected = false](const TraceEvent& event) mutable {
+      if (event.name == "node.health" && event.text("is") == "suspect") suspected_at = event.at;
+      if (event.name != "raft.leads" || std::exchange(is_elected, true)) return;
+      if (suspected_at == 0 || event.at - suspected_at <= nanos(election_after_suspicion_max))
+        return;
+      universe.loop.report(
+          {.check = "liveness.failover",
+           .subject = "election",
+           .detail = fmt::format(
+               "a metadata leader was elected {} ms after the last node had suspected the old one",
+               (event.at - suspected_at) / millisecond)});
+    });
   }
 
   // The victim loses its partitions, and is given none in the first second after its return.
