@@ -51,6 +51,10 @@ Result<void> Scrubber::scrub_partition(Target target) {
     return fail(Code::retry_later, "a corrupt snapshot is kept until two newer ones exist");
   }
   if (snapshots.error) return std::unexpected(*snapshots.error);
+  // A replica sets a damaged snapshot aside when it opens, and an idle one would take no other.
+  if (applied > Lsn(0) && replica->snapshots()->kept().size() < tables::Snapshots::kept_max) {
+    needs_.checkpointer.ask(partition);
+  }
   return {};
 }
 
