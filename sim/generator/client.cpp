@@ -211,8 +211,10 @@ void Client::act_on(const Id& id, const Operation& operation) {
   if (operation.kind() == Operation::INVOCATION) {
     call_api(api_call_named(operation.request()).value(), id);
   } else if (operation.kind() == Operation::RESTART) {
-    const auto response = admin(
-        fmt::format("PATCH /invocations/{}/restart-as-new?from={}", id.text(), operation.from()));
+    // The default is the latest deployment, which cannot replay the steps of another.
+    const auto response =
+        admin(fmt::format("PATCH /invocations/{}/restart-as-new?from={}{}", id.text(),
+                          operation.from(), operation.from() > 0 ? "&deployment=keep" : ""));
     if (response && response->status == 200) universe_.recorder.count("generated.restarts", 1);
   } else if (operation.kind() == Operation::RESOLVE) {
     const std::string path =

@@ -44,8 +44,10 @@ void LeaderRules::check(Host& host) {
         if (!state.may_have_attempt() || rooms->invoker->find(id)) continue;
         if (may_be_deriving(host.shard(rooms->world.peers.self().shard).scheduler())) continue;
         Suspicion& suspicion = suspicions_[{id, partition->epoch(), state.entered}];
-        if (now < suspicion.seen_at + second || applied == suspicion.applied) continue;
-        suspicion = {.seen_at = now, .applied = applied, .times = suspicion.times + 1};
+        if (now < suspicion.seen_at + second || applied <= suspicion.applied) continue;
+        // The invoker may have given it up for a record that is still in flight, such as Enqueue.
+        const std::size_t in_flight = suspicion.times == 0 ? partition->pending() : 0;
+        suspicion = {.seen_at = now, .applied = applied + in_flight, .times = suspicion.times + 1};
         if (suspicion.times < sightings_max) continue;
         report(host, id, "should run, but the invoker has not known of it for seconds");
       }
