@@ -52,9 +52,7 @@ Result<void> Scrubber::scrub_partition(Target target) {
   }
   if (snapshots.error) return std::unexpected(*snapshots.error);
   // A replica sets a damaged snapshot aside when it opens, and an idle one would take no other.
-  if (applied > Lsn(0) && replica->snapshots()->kept().size() < tables::Snapshots::kept_max) {
-    needs_.checkpointer.ask(partition);
-  }
+  if (replica->snapshots()->has_leftovers()) replica->checkpoint_soon();
   return {};
 }
 

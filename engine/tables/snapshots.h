@@ -100,6 +100,8 @@ class Snapshots {
   // Up to here the log is no longer needed.  Absent until two are kept.
   std::optional<Lsn> trim_point() const;
   const std::vector<SnapshotManifest>& kept() const { return kept_; }  // oldest first
+  // Old, damaged or unfinished folders, which the next snapshot removes.
+  bool has_leftovers() const { return !leftovers_.empty(); }
 
   // Reads every file.  Errors: corrupt, with the file's name; the disk's.
   Result<void> verify(const SnapshotManifest& snapshot);
