@@ -9,7 +9,7 @@ from run import ROOT, Run
 
 SEEDS = 1000         # those of CI
 PROBE_SEEDS = 3000
-EVENT = re.compile(r'\bevent\(\s*[^";]*"([a-z_.]+)"')
+EVENT = re.compile(r'\bevent\(\s*[^";]*"([a-z_]+\.[a-z_.]+)"')
 
 Counts = dict[str, dict[int, int]]  # executions, by file and line
 
