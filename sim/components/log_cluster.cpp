@@ -198,6 +198,22 @@ void rest(Experiment& experiment, LogArena& arena, std::uint64_t hosts, Duration
        .detail = fmt::format("the idle cluster ran {} events, expected at most {}", events, most)});
 }
 
+// The time that the slowest reader chooses to sleep does not count against the log.
+bool all_arrive(Experiment& experiment, LogArena& arena, const std::vector<Host*>& hosts,
+                Duration within) {
+  Universe& universe = experiment.universe();
+  const auto arrived = [&] { return all_arrived(arena, hosts); };
+  if (!experiment.heal(within, [] { return true; })) return false;
+  arena.slept.clear();
+  const Nanos began = universe.loop.now();
+  for (Duration slept = {}; !universe.run_until(began + nanos(within + slept), arrived);) {
+    const Duration granted = slept;
+    for (const auto& [reader, total] : arena.slept) slept = std::max(slept, total);
+    if (slept == granted) break;
+  }
+  return experiment.heal(Duration(), arrived);
+}
+
 }  // namespace
 
 Verdict log_cluster(const Config& config) {
@@ -253,7 +269,7 @@ Verdict log_cluster(const Config& config) {
     arena.heir = hosts[experiment->dice("log_cluster.heir").below(count)]->node();
     registers.lose_answers = 0;
     registers.delay_most = milliseconds(5);
-    if (experiment->heal(heal, [&] { return all_arrived(arena, hosts); })) {
+    if (all_arrive(*experiment, arena, hosts, heal)) {
       // A last start, so that nothing is only in memory; all read anew, of a writer who says no
       // more than he must.
       for (Host* host : hosts) host->crash(Death::power_loss);
@@ -261,7 +277,7 @@ Verdict log_cluster(const Config& config) {
       arena.probes.clear();
       arena.read_up_to.clear();
       for (Host* host : hosts) host->restart();
-      if (experiment->heal(heal, [&] { return all_arrived(arena, hosts); })) {
+      if (all_arrive(*experiment, arena, hosts, heal)) {
         arena.quiet = false;
         if (!arena.may_be_full) OneCopyAway(*experiment, arena).run();
         check_what_is_kept(*experiment, arena);

@@ -371,8 +371,10 @@ class LogNode final : public Guest, private wal::Listener {
         }
       }
       arena_.read_up_to[{host_.node(), partition}] = reader.cursor();
-      const bool dawdles = chance("reader.dawdles", 0.05) && !arena_.calm;
-      if (dawdles && !pause(draw("reader.pause", seconds(1)))) return false;
+      if (!chance("reader.dawdles", 0.05)) continue;
+      const Duration sleep = draw("reader.pause", seconds(1));
+      arena_.slept[number] += sleep;
+      if (!pause(sleep)) return false;
     }
     return true;
   }

@@ -57,6 +57,7 @@ struct LogArena {
   std::function<void(const log::Loglet&, Lsn last)> in_flight = {};
   std::function<void(const log::Loglet&, const Error& why)> ended = {};
   std::uint64_t next_reader = 1, next_token = 1;
+  std::map<std::uint64_t, Duration> slept = {};  // by each reader, between its batches
 };
 
 Factory log_node(Host& host, LogArena& arena);

@@ -105,8 +105,9 @@ void TableStore::rot() {
 }
 
 void TableStore::make_unreadable(std::string family) {
+  if (!families.contains(family)) return;
   ++rots;
-  if (families.contains(family)) unreadable.insert(std::move(family));
+  unreadable.insert(std::move(family));
 }
 
 void TableStore::ingest(std::string_view family, const io::Run& run) {
