@@ -42,9 +42,9 @@ inline Duration redial_pause(std::uint32_t failures, std::uint64_t draw) {
 
 // A node may come back with fewer shards. A link that was refused for that reason is not dialled
 // again by itself after its pause, but only by the next frame.
-inline bool is_missing_shard(const std::string& refusal) {
-  return refusal.contains("so there is no shard ");
-}
+// A refusal travels as text, in every release, so these words are a part of the protocol.
+constexpr const char* missing_shard = " shards, so there is no shard ";
+inline bool is_missing_shard(const std::string& refusal) { return refusal.contains(missing_shard); }
 
 // --- who ---
 struct Introduction {
@@ -68,8 +68,7 @@ inline std::optional<std::string> objection(const io::Identity& mine, std::uint3
     return "this is node " + text(mine.node.raw()) + ", not " + text(theirs.wanted.node.raw());
   }
   if (theirs.wanted.shard >= my_shards) {
-    return "this node has " + text(my_shards) + " shards, so there is no shard " +
-           text(theirs.wanted.shard);
+    return "this node has " + text(my_shards) + missing_shard + text(theirs.wanted.shard);
   }
   if (theirs.self.node == mine.node || theirs.self.node != theirs.identity.node) {
     return "node " + text(theirs.self.node.raw()) + " is not a valid ID for the connecting node";
