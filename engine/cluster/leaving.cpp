@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/base/check.h"
 #include "engine/cluster/stateless_nodes.h"
 #include "engine/io/clock.h"
 #include "engine/io/disk.h"
@@ -69,7 +70,9 @@ void remove_dead_stateless_nodes(const LeavingNeeds& r, const ClusterState& stat
     return leads() && detector.health(node) == membership::Health::dead;
   };
   while (r.world.fibers.sleep_until(r.world.clock.steady() + dead_nodes_poll)) {
-    for (const NodeId node : dead.observe(state.nodes(), is_dead, r.world.clock.steady())) {
+    const std::vector<NodeId> due = dead.observe(state.nodes(), is_dead, r.world.clock.steady());
+    for (const NodeId node : due) CHECK(state.nodes().find(node)->is_stateless());
+    for (const NodeId node : due) {
       if (!is_dead(node)) continue;  // It came back while an earlier node was removed.
       // A node that never finished joining cannot be drained, and need not be.
       (void)r.change_state(node, membership::NodeState::draining);

@@ -285,6 +285,8 @@ std::string Scheduler::try_dispatch(LaneState& state, Round& round) {
     }
     take_slot(lane, head, limits.needs_permit() ? std::optional(group) : std::nullopt, round);
     if (limits.needs_permit()) dispatch.action = wire::DispatchAction::request_permit;
+    // A scope never has more requests ahead of the others than can be granted at once.
+    if (limits.concurrency) CHECK(usage(requests_of(group)) <= *limits.concurrency);
     dispatch.deployment = group.deployment;
     dispatch.schema_version = round.schema.version;
   }

@@ -111,6 +111,7 @@ void Log::pay(const SequencerEffects& effects) {
     grew = true;
   }
   if (!grew) return;
+  CHECK(committed_ <= lsn_of(open(), sequencer_.committed()));
   record_latency("log.commit", timed_commit_, sequencer_.committed());
   trace_.event(io::Level::debug, "log.committed",
                {{"partition", partition_.raw()}, {"lsn", committed_.raw()}});

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/admin/restart.h"
+#include "engine/base/check.h"
 #include "engine/io/clock.h"
 #include "engine/routing/messages.h"
 #include "engine/routing/partitions.h"
@@ -128,14 +129,23 @@ template <class Look>
 auto Partitions::confirmed(Read read, processor::Partition& leader, Instant deadline, Look look)
     -> decltype(look()) {
   ReadCheck check(read, state_->is_alone());
+  bool is_current = state_->is_alone();
   while (true) {
     if (check.step() == ReadCheck::Step::confirm) {
       TRY_VOID(leader.confirm(std::min(deadline, world_.clock.steady() + confirm_within)));
       check.confirmed();
+      is_current = true;
     }
     auto found = look();
     check.read(found ? std::nullopt : std::optional(found.error().code), state_->is_alone());
-    if (check.step() == ReadCheck::Step::answer) return found;
+    if (check.step() != ReadCheck::Step::answer) continue;
+    // Tables that may be stale can vouch only for an outcome that they have.
+    if (!is_current && !state_->is_alone()) {
+      CHECK(read == Read::outcome);
+      CHECK(found ||
+            (found.error().code != Code::not_found && found.error().code != Code::conflict));
+    }
+    return found;
   }
 }
 
