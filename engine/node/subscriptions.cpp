@@ -31,7 +31,7 @@ class ShardSubscriptions final : public Subscriptions, private kafka::Node {
  public:
   explicit ShardSubscriptions(Shard::Rooms& r) : r_(r), options_(kafka_options(r.options)) {
     r.rpc.serve(rpc::Verb::consumers, [this](std::string_view) -> Result<std::string> {
-      return wire::encode(ConsumersAnswer{.consumers = own_status()});
+      return wire::encode(ConsumersAnswer{.consumers = consumers_of_shard()});
     });
     if (r.options.kafka == nullptr || !r.is(membership::NodeRole::worker)) return;
     const kafka::Needs needs{
@@ -69,12 +69,12 @@ class ShardSubscriptions final : public Subscriptions, private kafka::Node {
   }
 
  private:
-  std::vector<wire::ConsumerStatus> own_status() const {
+  std::vector<wire::ConsumerStatus> consumers_of_shard() const override {
     return consumers_ ? consumers_->status() : std::vector<wire::ConsumerStatus>();
   }
 
   std::vector<wire::ConsumerStatus> status_of(io::ShardAddress shard) {
-    if (shard == r_.world.peers.self()) return own_status();
+    if (shard == r_.world.peers.self()) return consumers_of_shard();
     const Instant deadline = r_.world.fibers.now() + consumer_status_timeout;
     const Result<std::string> bytes = r_.rpc.ask(shard, rpc::Verb::consumers, "", deadline);
     if (!bytes) return {};

@@ -16,6 +16,7 @@ class Subscriptions : public admin::Subscriptions {
   virtual void stop() = 0;                // parks
   virtual std::string gauges_text() = 0;  // parks: asks the other shards of this node
   virtual void check_invariants() const {}
+  virtual std::vector<wire::ConsumerStatus> consumers_of_shard() const { return {}; }
 };
 
 // Starts this shard's consumers, if the node is a worker and has a Kafka client.

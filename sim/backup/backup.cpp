@@ -203,10 +203,8 @@ class BackupRun {
     options.start_paused = starts_paused_ && !resumed_;
     options.backup.restore_from = options.backup.destination;
     options.backup.restore_to = restore_to_ ? std::to_string(*restore_to_) : "";
-    options.backup.open = bucket_opener([this](std::string_view key) {
-      if (!key.contains(backup::hex_id(bucket_.original()))) return;
-      fail("restore-isolated", fmt::format("the restored cluster changed {}", key));
-    });
+    options.backup.open =
+        bucket_opener([this](std::string_view key) { bucket_.check_isolated(key); });
     return restoring_;
   }
 

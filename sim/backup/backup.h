@@ -8,7 +8,6 @@
 // Besides those of bucket_checker.h and transfers.h, it has these checks:
 //
 //     restore-equals-point   the restored cluster begins at a recent enough point of the original
-//     restore-isolated       the restored cluster never changes an object of the original
 //     restore-paused         with --start-paused, no handler starts before the cluster is resumed
 //     backup-gap             below the backlog limit, the log is not trimmed before it is archived
 //     backup-garbage         in the end, the bucket holds nothing that no point needs

@@ -38,8 +38,8 @@ const backup::Catalog* BucketChecker::catalog(std::uint64_t cluster) const {
   return found == catalogs_.end() ? nullptr : &found->second;
 }
 
-Lsn BucketChecker::newest_snapshot(PartitionId partition) const {
-  const backup::Catalog* const found = catalog(original_);
+Lsn BucketChecker::newest_snapshot(PartitionId partition, std::uint64_t cluster) const {
+  const backup::Catalog* const found = catalog(cluster != 0 ? cluster : original_);
   const auto snapshot = found != nullptr ? found->newest_snapshot(partition) : std::nullopt;
   return snapshot ? snapshot->lsn : Lsn(0);
 }
@@ -194,6 +194,11 @@ std::vector<std::string> BucketChecker::garbage(std::uint64_t cluster) const {
     }
   }
   return found;
+}
+
+void BucketChecker::check_isolated(std::string_view key) const {
+  if (!key.contains(backup::hex_id(original_))) return;
+  fail("restore-isolated", fmt::format("the restored cluster changed {}", key));
 }
 
 }  // namespace perdure::sim

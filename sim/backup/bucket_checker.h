@@ -4,6 +4,7 @@
 //     backup-complete     every object that a listed restore point needs is in the bucket
 //     backup-monotonic    a catalog is replaced only by its successor, and no other object changes
 //     backup-log          an archived record is the one that was applied at its LSN
+//     restore-isolated    a restored cluster never changes an object of the original
 #pragma once
 
 #include <cstdint>
@@ -27,8 +28,10 @@ class BucketChecker {
   const backup::Catalog* catalog(std::uint64_t cluster) const;
   // Every point that the original has published, by number.
   const std::map<std::uint64_t, backup::Point>& published() const { return published_; }
-  Lsn newest_snapshot(
-      PartitionId partition) const;  // in the original's catalog; 0 if there is none
+  // In the catalog of that cluster, which is the original if it is 0. LSN 0 if there is none.
+  Lsn newest_snapshot(PartitionId partition, std::uint64_t cluster = 0) const;
+  // Reports `restore-isolated` if a restored cluster may not write or delete this object.
+  void check_isolated(std::string_view key) const;
 
   // Damages the newest snapshot of each partition that the original's latest point can do without.
   void damage_newest_snapshots();

@@ -67,12 +67,8 @@ void ClusterBackup::configure_original(Host& host, node::Options& options) {
 void ClusterBackup::configure_restored(node::Options& options) {
   options.backup = options_;
   options.backup.restore_from = options_.destination;
-  options.backup.open = bucket_opener([this](std::string_view key) {
-    if (!key.contains(backup::hex_id(bucket_.original()))) return;
-    universe_.loop.report({.check = "restore-isolated",
-                           .subject = "backup",
-                           .detail = fmt::format("the restored cluster changed {}", key)});
-  });
+  options.backup.open =
+      bucket_opener([this](std::string_view key) { bucket_.check_isolated(key); });
 }
 
 std::map<PartitionId, Lsn> ClusterBackup::latest_cut() const {
@@ -81,6 +77,10 @@ std::map<PartitionId, Lsn> ClusterBackup::latest_cut() const {
   if (catalog == nullptr || !catalog->latest || catalog->latest->schema_version == 0) return cut;
   for (const Lsn lsn : catalog->latest->cut) cut.emplace(PartitionId(cut.size()), lsn);
   return cut;
+}
+
+Lsn ClusterBackup::kept_for_restored(PartitionId partition) const {
+  return std::max(latest_cut().at(partition), bucket_.newest_snapshot(partition, running_));
 }
 
 std::string ClusterBackup::unarchived() {
@@ -118,6 +118,7 @@ void ClusterBackup::check_claims(Host& host) {
   for (const node::Shard::Rooms* const rooms : rooms_on(host)) {
     const backup::Catalog* const catalog = bucket_.catalog(rooms->layout.fingerprint);
     if (!rooms->archiver || catalog == nullptr) continue;
+    running_ = rooms->layout.fingerprint;
     for (PartitionId partition(0); partition.raw() < catalog->partitions();
          partition = PartitionId(partition.raw() + 1)) {
       const auto claimed = rooms->archiver->trim_limits(partition, /*log_bytes=*/0);

@@ -3,7 +3,6 @@
 //
 //     backup-claim       an archiver lets the log be trimmed only by what the bucket's catalog has
 //     backup-verifies    `perdure backup verify` accepts every restore point
-//     restore-isolated   a restored cluster never changes an object of the original
 #pragma once
 
 #include <map>
@@ -30,6 +29,8 @@ class ClusterBackup {
   const BucketChecker& bucket() const { return bucket_; }
   // The LSNs of the latest restore point. Empty until a point has a schema.
   std::map<PartitionId, Lsn> latest_cut() const;
+  // How far the bucket has a partition of the restored cluster without that cluster's log.
+  Lsn kept_for_restored(PartitionId partition) const;
   // Names a partition that had records at the first call which no restore point has yet.
   std::string unarchived();
   // Starts to verify the backup of the original, which must have stopped writing.
@@ -43,6 +44,7 @@ class ClusterBackup {
   Ledger ledger_;
   BucketChecker bucket_;
   std::map<PartitionId, Lsn> awaited_;
+  std::uint64_t running_ = 0;  // the fingerprint of the cluster that was seen last
 };
 
 }  // namespace perdure::sim

@@ -50,6 +50,22 @@ Trims::Trims(Universe& universe, History::Report report, std::uint32_t copies)
   });
 }
 
+void Trims::follow_next_cluster() {
+  stopped_ = false;
+  first_host_ = universe_.hosts().size();
+  trimmed_.clear();
+  nodes_.clear();
+  plan_ = 0;
+}
+
+std::vector<Host*> Trims::servers() const {
+  std::vector<Host*> servers;
+  for (std::size_t i = first_host_; i < universe_.hosts().size(); ++i) {
+    if (!universe_.hosts()[i]->helper()) servers.push_back(universe_.hosts()[i].get());
+  }
+  return servers;
+}
+
 // The log is trimmed by what snapshots say of themselves.
 void Trims::look_at_snapshot(Host& host, PartitionId partition, Lsn says) {
   const Lsn holds = laid_down(host, fmt::format("partition-{}", partition.raw()));
@@ -71,11 +87,7 @@ void Trims::look_at_logs(Host& leader, bool is_new) {
       trimmed_[id] = log->trim_point();
       if (is_new) continue;
       ++looked_;
-      std::vector<Host*> all;
-      for (const auto& host : universe_.hosts()) {
-        if (!host->helper()) all.push_back(host.get());
-      }
-      std::string tables = too_few(id, all);
+      std::string tables = too_few(id, servers());
       if (rooms->state->is_alone()) tables += too_few_snapshots(id, leader);
       if (!tables.empty()) report(id, leader.name() + " trimmed it", tables);
     }
@@ -85,11 +97,10 @@ void Trims::look_at_logs(Host& leader, bool is_new) {
 void Trims::look_at_plan() {
   if (stopped_) return;
   const cluster::Plan* latest = nullptr;
-  for (const auto& host : universe_.hosts()) {
-    if (host->helper()) continue;
+  for (Host* const host : servers()) {
     for (const node::Shard::Rooms* const rooms : rooms_on(*host)) {
       if (!rooms->state) continue;
-      nodes_[rooms->layout.node] = host.get();
+      nodes_[rooms->layout.node] = host;
       if (rooms->state->plan_version() <= plan_) continue;
       plan_ = rooms->state->plan_version();
       latest = &rooms->state->plan();
@@ -123,9 +134,8 @@ std::string Trims::too_few(PartitionId partition, const std::vector<Host*>& host
     tables += fmt::format("{}{} {}", tables.empty() ? "" : ", ", host->name(), there.raw());
   }
   // What was lost may have been the second.
-  const auto lost = std::ranges::count_if(universe_.hosts(), [](const auto& host) {
-    return host->lost_data() || host->tables().rots > 0;
-  });
+  const auto lost = std::ranges::count_if(
+      servers(), [](Host* host) { return host->lost_data() || host->tables().rots > 0; });
   return have + lost >= std::min(copies_, 2u) ? std::string() : tables;
 }
 

@@ -33,10 +33,13 @@ class Trims {
   // A snapshot in the bucket counts as one more machine.  `newest` gives its LSN, or 0.
   void count_bucket(std::function<Lsn(PartitionId)> newest) { in_bucket_ = std::move(newest); }
   void stop() { stopped_ = true; }  // other clusters are about to start
+  // Begins again with the hosts that are added from now on.
+  void follow_next_cluster();
 
   std::uint64_t looked() const { return looked_; }  // at trim points and plans that were new
 
  private:
+  std::vector<Host*> servers() const;
   void look_at_logs(Host& leader, bool is_new);
   void look_at_snapshot(Host&, PartitionId, Lsn says);
   void look_at_plan();
@@ -55,6 +58,7 @@ class Trims {
   std::uint64_t looked_ = 0;
   std::function<Lsn(PartitionId)> in_bucket_;
   bool stopped_ = false;
+  std::size_t first_host_ = 0;
 };
 
 }  // namespace perdure::sim

@@ -142,7 +142,8 @@ bool may_lose_disks(Experiment& experiment, const Plan& plan) {
 void set_budget(Experiment& experiment, const Fleet& fleet, const FleetShape& shape) {
   const std::uint32_t disks = std::min(shape.copies - 1, (shape.voters() - 1) / 2);
   if (disks == 0) return;
-  experiment.budget().add_set("cluster", {fleet.names().begin(), fleet.names().end()}, disks);
+  experiment.budget().add_set("the cluster of " + fleet.names().front(),
+                              {fleet.names().begin(), fleet.names().end()}, disks);
 }
 
 // Between events.  False if the run may not lose another disk.
@@ -204,7 +205,9 @@ class ClusterRun {
         universe_(experiment_->universe()),
         corruption_(*experiment_),
         original_(universe_, draw_fleet(*experiment_)),
-        trims_(universe_, original_.report, original_.shape.copies) {}
+        trims_(
+            universe_, [this](Finding finding) { universe_.loop.report(std::move(finding)); },
+            original_.shape.copies) {}
 
   Verdict run() {
     start_nodes();
@@ -323,10 +326,16 @@ class ClusterRun {
            comes_to_rest(experiment, fleet()) &&
            (!backup_ || comes_to_be(experiment, rest_at_most, "liveness.backup",
                                     [this] { return backup_->unarchived(); })) &&
-           goes_on_without_one(experiment, fleet(), probe_within_) &&
-           (!loses_disk_at_rest_ || restores_copies(experiment, fleet())) &&
+           survives_faults_at_rest(original_);
+  }
+
+  bool survives_faults_at_rest(CheckedCluster& cluster) {
+    Experiment& experiment = *experiment_;
+    const Fleet& nodes = *cluster.fleet;
+    return goes_on_without_one(experiment, nodes, probe_within_) &&
+           (!loses_disk_at_rest_ || restores_copies(experiment, nodes)) &&
            (!corrupts_ ||
-            repairs_latent_corruption(experiment, fleet(), corruption_, original_.replicas));
+            repairs_latent_corruption(experiment, nodes, corruption_, cluster.replicas));
   }
 
   void lose_original() {
@@ -347,10 +356,13 @@ class ClusterRun {
     shape.prefix = "r";
     shape.upgraded_in.clear();
     CheckedCluster& restored = restored_.emplace(universe_, std::move(shape));
+    trims_.follow_next_cluster();
+    trims_.count_bucket([this](PartitionId id) { return backup_->kept_for_restored(id); });
     restored.start(*experiment_, options_, [this](Host& /*host*/, node::Options& options) {
       backup_->configure_restored(options);
       return true;
     });
+    if (disks_go_) set_budget(*experiment_, *restored.fleet, restored.shape);
     workload_.move_to(view_of(restored));
     restored.replicas.inherit(original_.replicas, backup_->latest_cut());
     if (!comes_to_be(*experiment_, form_at_most, "liveness.restore",
@@ -358,8 +370,7 @@ class ClusterRun {
       return false;
     workload_.stop();
     return experiment_->heal(heal_, [this] { return workload_.is_finished(); }) &&
-           comes_to_rest(*experiment_, *restored.fleet) &&
-           goes_on_without_one(*experiment_, *restored.fleet, probe_within_);
+           comes_to_rest(*experiment_, *restored.fleet) && survives_faults_at_rest(restored);
   }
 
   const Plan& plan_;

@@ -7,7 +7,9 @@
 #include <ranges>
 
 #include "engine/io/fibers.h"
+#include "engine/node/rooms.h"
 #include "sim/check/final_checks.h"
+#include "sim/cluster/node_guest.h"
 #include "sim/cluster/serving.h"
 #include "sim/flow/flow_checker.h"
 #include "sim/generator/client.h"
@@ -60,17 +62,11 @@ class GeneratedWorkload final : public ClusterWorkload {
   void deploy(const SimulatedCluster& cluster) override {
     cluster_.emplace(cluster);
     Universe& universe = cluster.experiment.universe();
-    std::set<std::string> services;
-    for (const text::Service& service : application_.service()) services.insert(service.name());
     audit_.emplace(universe, application_);
-    flow_.emplace(universe, schemas_.emplace(cluster.fleet.hosts()), std::move(services));
+    follow_log();
     // In a burst of changes, a leader may decide by a version that is gone at its next record.
     universe.recorder.watch([this](std::string_view /*host*/, std::string_view mark) {
       if (mark == "node.schema.seen") schemas_->sample();
-    });
-    cluster.replicas.on_committed([this](const CommittedRecord& committed) {
-      audit_->follow(committed);
-      flow_->follow(committed);
     });
     const HandlerProtocol deployment = draw_handler_protocol(cluster.experiment);
     endpoint_.emplace(Endpoint{application_, deployment.options, *audit_, cluster.timeline});
@@ -99,11 +95,8 @@ class GeneratedWorkload final : public ClusterWorkload {
       universe.host(name).restart_after(0);
     }
     cluster_.emplace(restored);
-    flow_.reset();  // It knows limits by the schema versions of the original.
-    schemas_.emplace(restored.fleet.hosts());
     audit_->forget_log();
-    restored.replicas.on_committed(
-        [this](const CommittedRecord& committed) { audit_->follow(committed); });
+    follow_log();
     endpoint_.emplace(Endpoint{application_, endpoint_->options, *audit_, restored.timeline});
     operations_max_ = operations_after_restore;
     phase_ = Phase::deployed;
@@ -130,6 +123,18 @@ class GeneratedWorkload final : public ClusterWorkload {
 
  private:
   enum class Phase { deploying, deployed, running, stopping, finished, reading, read };
+
+  void follow_log() {
+    std::set<std::string> services;
+    for (const text::Service& service : application_.service()) services.insert(service.name());
+    flow_.emplace(cluster_->experiment.universe(), schemas_.emplace(cluster_->fleet.hosts()),
+                  std::move(services));
+    cluster_->replicas.on_committed([this](const CommittedRecord& committed) {
+      audit_->follow(committed);
+      flow_->follow(committed);
+      check_consumers();
+    });
+  }
 
   bool set_up(Client& client, bool uses_http1) {
     const std::string body = fmt::format(R"({{"uri":"http://handlers:9080","use_http_11":{},)"
@@ -233,14 +238,35 @@ class GeneratedWorkload final : public ClusterWorkload {
   void check(const io::KafkaCommit& commit) {
     const auto partition = static_cast<std::size_t>(commit.partition);
     committed_.at(partition) = std::max(committed_.at(partition), commit.offset);
+    check_delivered(partition, commit.offset, "is committed");
+  }
+
+  void check_consumers() {
+    if (!application_.has_kafka_sink()) return;
+    for (Host* node : cluster_->fleet.hosts()) {
+      for (const node::Shard::Rooms* rooms : rooms_on(*node)) {
+        if (!rooms->subscriptions) continue;
+        for (const wire::ConsumerStatus& consumer : rooms->subscriptions->consumers_of_shard())
+          check(consumer);
+      }
+    }
+  }
+
+  void check(const wire::ConsumerStatus& consumer) {
+    for (const wire::TopicPartitionStatus& each : consumer.partitions) {
+      check_delivered(each.partition, static_cast<std::int64_t>(each.delivered.value_or(0)),
+                      "counts as delivered");
+    }
+  }
+
+  void check_delivered(std::size_t partition, std::int64_t offset, std::string_view claim) {
     for (const io::KafkaRecord& record : broker_->partitions().at(partition).records) {
-      if (record.offset >= commit.offset || audit_->has_arrived(record.value)) continue;
+      if (record.offset >= offset || audit_->has_arrived(record.value)) continue;
       cluster_->experiment.report(
           {.check = "kafka-commit",
            .subject = "kafka",
-           .detail =
-               fmt::format("offset {} of partition {} is committed before offset {} is applied",
-                           commit.offset, partition, record.offset)});
+           .detail = fmt::format("offset {} of partition {} {} before offset {} is applied", offset,
+                                 partition, claim, record.offset)});
     }
   }
 
