@@ -28,6 +28,7 @@
 #include "sim/scripts/traced_calls.h"
 #include "sim/selftest/journal.h"
 #include "sim/serverless/serverless_calls.h"
+#include "sim/components/table_store.h"
 
 namespace perdure::sim {
 
@@ -43,10 +44,10 @@ struct Share {
 
 // The generated workload combines the features on a cluster, so it gets the most.
 constexpr auto shares =
-    std::to_array<Share>({{"generated", 40},        {"cluster", 10},       {"single_node", 8},
+    std::to_array<Share>({{"generated", 40},        {"cluster", 10},       {"single_node", 6},
                           {"log_cluster", 8},       {"raft_cluster", 6},   {"backup", 6},
                           {"follower_reads", 2},    {"flow_control", 3},   {"bad_deployment", 3},
-                          {"handler_features", 1},  {"s3_client", 1},      {"scoped_objects", 1},
+                          {"handler_features", 1},  {"s3_client", 1},      {"table_store", 3},
                           {"expiring_promises", 1}, {"expiring_state", 1}, {"canary", 1},
                           {"schedules", 1},         {"kafka", 2},          {"serverless", 1},
                           {"bulk_jobs", 1},         {"traced_calls", 1},   {"failover", 1},
@@ -82,6 +83,7 @@ std::vector<Scenario>& all_scenarios() {
       Scenario{"log_cluster",
                "Writers compete for a replicated log; every reader sees every acknowledged record.",
                log_cluster},
+      Scenario{"table_store", "Reads and scans of a partition's rows are right through checkpoints.", table_store},
       Scenario{"handler_features", "Every feature of the C++ SDK behaves correctly under faults.",
                handler_features},
       Scenario{"cluster",

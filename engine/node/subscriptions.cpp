@@ -23,7 +23,8 @@ kafka::Options kafka_options(const Options& options) {
   kafka::Options kafka{.record_bytes_max = options.request_bytes_max,
                        .handler_defaults = options.invocation_defaults};
   kafka.buffer_bytes = std::min(kafka.buffer_bytes, options.budgets.request_bodies_bytes / 8);
-  kafka.batch_bytes = std::min(kafka.batch_bytes, options.request_bytes_max / 2);
+  kafka.batch_bytes =
+      std::min({kafka.batch_bytes, options.request_bytes_max / 2, options.segment_bytes / 4});
   return kafka;
 }
 

@@ -177,6 +177,7 @@ Result<Outcome> FollowerReads::read_here(const wire::Invoke& invoke, bool stale)
   const Instant began = fibers.now();
   const PartitionId partition = parts_.partitions.partition_of(invoke.id.partition_key);
   if (!parts_.partitions.find(partition)) return Fallback::unavailable;
+  parts_.world.trace.event(io::Level::debug, "reads.began", {{"read", invoke.random_seed}});
 
   const std::optional<Lsn> recent =
       stale ? from_leader_.recent(partition, staleness_max) : std::nullopt;
@@ -185,6 +186,8 @@ Result<Outcome> FollowerReads::read_here(const wire::Invoke& invoke, bool stale)
   const Result<void> caught_up = catch_up(partition, *index);
   if (!caught_up) return cancelled_or(caught_up.error(), Fallback::lagging);
   parts_.world.trace.took("reads.wait", fibers.now() - began);
+  parts_.world.trace.event(io::Level::debug, "reads.caught_up",
+      {{"read", invoke.random_seed}, {"partition", partition.raw()}, {"index", index->raw()}, {"stale", stale ? 1U : 0U}});
 
   // The node of the ingress may not know of the pause yet, or it began during the wait.
   if (parts_.state.is_paused()) return Fallback::paused;
@@ -226,11 +229,14 @@ Result<Lsn> FollowerReads::confirm(PartitionId partition) {
     PROBE("reads.index_asked_of_former_leader");
     return fail(Code::retry_elsewhere, "this node is not the partition's leader");
   }
+  const Lsn before = leader->applied();
   const routing::ReadCheck check(routing::Read::current, parts_.state.is_alone());
   if (check.step() == routing::ReadCheck::Step::confirm) {
     parts_.world.trace.count("reads.leadership_checks");
     TRY_VOID(leader->confirm(parts_.world.fibers.now() + index_within));
   }
+  // Only a record that was committed meanwhile shows that no successor has sealed the log.
+  CHECK(leader->applied() > before || parts_.state.is_alone());
   // Followers learn late that the last record is committed, and empty records change no row.
   return leader->last_change();
 }

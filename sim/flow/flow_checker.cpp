@@ -88,6 +88,9 @@ void FlowChecker::follow_invocation(const CommittedRecord& committed, const Id& 
   }
   Invocation& invocation = invocations_.at(id);
   Partition& partition = partitions_[committed.partition];
+  if (live_.contains(id) && !invocation.has_run && row && row->deployment && !row->flow) {
+    check_unlimited_start(committed, id, invocation);
+  }
   count_in(partition, id, invocation, false);
   const tables::FlowState before =
       std::exchange(invocation.flow, row && row->flow ? *row->flow : tables::FlowState());
@@ -111,6 +114,17 @@ void FlowChecker::follow_invocation(const CommittedRecord& committed, const Id& 
   }
   if (holds_slot(flow) && flow.ticket != before.ticket) {
     report("flow-limit", committed, id.text() + " has a slot for which it has not waited");
+  }
+}
+
+void FlowChecker::check_unlimited_start(const CommittedRecord& committed, const Id& id, const Invocation& started) {
+  const LimitHistory::Versions versions = limits_.since(started.oldest_version);
+  if (limits_.is_always_paused(id, started.target, versions)) {
+    return report("flow-paused", committed, id.text() + " has started during a pause");
+  }
+  for (const FlowCounter& counter : started.counters) {
+    if (!limits_.highest_concurrency(counter, versions) && !limits_.constant_rate(counter, versions)) continue;
+    report("flow-limit", committed, id.text() + " has bypassed the limits of " + counter.name);
   }
 }
 

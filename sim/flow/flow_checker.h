@@ -3,8 +3,8 @@
 //     flow-limit    a slot or a permit was given beyond a concurrency limit, an invocation runs
 //                   without the permit that it needs, or a permit was freed under its holder
 //     flow-rate     more invocations were started than a rate allows
-//     flow-paused   an invocation was dispatched although its service, deployment or queue is
-//     paused flow-order    an invocation has overtaken another one of its lane
+//     flow-paused   an invocation started although its service, deployment or queue is paused
+//     flow-order    an invocation has overtaken another one of its lane
 //
 // A Dispatch names the schema version by which it was decided. For any other decision, the checker
 // allows the most that a version which the leader can have had allows.
@@ -64,6 +64,7 @@ class FlowChecker {
   };
 
   void follow_invocation(const CommittedRecord& committed, const Id& id);
+  void check_unlimited_start(const CommittedRecord& committed, const Id& id, const Invocation& started);
   void count_in(Partition& partition, const Id& id, const Invocation& invocation, bool is_added);
   void check_dispatch(const CommittedRecord& committed, const wire::Dispatch& dispatch,
                       const Invocation& before);

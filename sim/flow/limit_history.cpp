@@ -66,6 +66,7 @@ void LimitHistory::sample() {
       oldest = std::min(oldest.value_or(version), version);
       if (schema == nullptr || rules_.contains(version)) continue;
       rules_.emplace(version, schema->flow);
+      if (see_) see_(*schema);
       if (version > latest_.version) latest_ = *schema;
     }
   }

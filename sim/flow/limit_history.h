@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <vector>
+#include <functional>
 
 #include "engine/wire/schema.h"
 #include "sim/world/host.h"
@@ -32,6 +33,8 @@ class LimitHistory {
 
   // Reads the schemas of the nodes. It may be called within an event.
   void sample();
+  // `see` is called once for each version that a sample finds.
+  void on_version(std::function<void(const wire::Schema&)> see) { see_ = std::move(see); }
   const wire::Schema& latest() const { return latest_; }
   // No node decides by an older version than this one any more.
   std::uint64_t settled() const { return settled_; }
@@ -54,6 +57,7 @@ class LimitHistory {
   std::map<std::uint64_t, wire::FlowRules> rules_ = {{0, {}}};  // by version
   wire::Schema latest_;
   std::uint64_t settled_ = 0;
+  std::function<void(const wire::Schema&)> see_;
 };
 
 }  // namespace perdure::sim

@@ -10,9 +10,6 @@
 namespace perdure::sim::generator {
 namespace {
 
-// The documented 5 s, by a clock that may drift.
-constexpr Nanos staleness_max = 5500 * millisecond;
-
 std::chrono::milliseconds retention_or_default(bool is_declared, std::uint32_t ms) {
   return is_declared ? std::chrono::milliseconds(ms) : std::chrono::hours(24);
 }
@@ -23,12 +20,14 @@ void Audit::follow(const CommittedRecord& committed) {
   const reference::State& state = committed.model->state();
   const reference::Effects& effects = committed.model->effects();
   partitions_[committed.partition] = &state;
+  read_indexes_.follow(committed);
   for (const reference::Arrival& arrival : effects.arrivals) {
     const wire::Invoke& request = arrival.request;
     const auto declared =
         find_handler(application_, request.target.service, request.target.handler);
     if (!declared) continue;
     check_request(arrival, committed.model->feature_level());
+    check_id(*declared, request);
     if (!arrival.is_new) continue;
     if (!request.inherited) check_retention(*declared, request);
     check_seed(request);
@@ -57,6 +56,8 @@ void Audit::forget_log() {
   created_.clear();
   seeds_.clear();
   versions_.clear();
+  settings_.forget_cluster();
+  read_indexes_.forget_log();
 }
 
 // --- requests ---
@@ -111,6 +112,21 @@ void Audit::check_request(const reference::Arrival& arrival, std::uint32_t featu
   report("request-matches-log", "repeat",
          fmt::format("{{ {} }} started a second invocation, {}", operation.ShortDebugString(),
                      invoke.id.text()));
+}
+
+// Requests share an id exactly if they name one workflow, or one target and idempotency key.
+void Audit::check_id(const DeclaredHandler& declared, const wire::Invoke& request) {
+  const auto name_of = [&declared](const wire::Invoke& each) {
+    return fmt::format("{} in scope '{}' with key '{}'", each.target.text(), each.target.scope,
+                       declared.is_workflow_run() ? "" : each.idempotency_key.value_or(""));
+  };
+  const std::string name = name_of(request);
+  if (const auto known = generations_.find(request.id); known != generations_.end()) {
+    const std::string other = name_of(known->second.front().request);
+    if (other != name) report("request-matches-log", "id", name + " has the id of " + other);
+  }
+  if (request.inherited || (!request.idempotency_key && !declared.is_workflow_run())) return;
+  if (ids_.emplace(name, request.id).first->second != request.id) report("request-matches-log", "id", name + " has two ids");
 }
 
 // --- options ---
@@ -224,7 +240,7 @@ void Audit::check_read(const DeclaredHandler& declared, const wire::StartMessage
   if (const auto request = requests_.find(label_of(input));
       request != requests_.end() && !declared.handler.reads().empty()) {
     from = std::min(from, request->second.sent_at);
-    if (declared.handler.reads() == "stale") from -= std::min(from, staleness_max);
+    if (declared.handler.reads() == "stale") from -= std::min(from, read_staleness_max);
   }
   if (had_state(object, from, matches)) return;
   report("state-matches-log", "handler",
@@ -233,9 +249,9 @@ void Audit::check_read(const DeclaredHandler& declared, const wire::StartMessage
 }
 
 // A scan is not a snapshot, so each entry is checked by itself.
-void Audit::check_query(const std::string& service, States found, Nanos from) {
+void Audit::check_query(const std::string& service, const std::string& object_key, States found, Nanos from) {
   for (const auto& [object, versions] : versions_) {
-    if (object.service != service) continue;
+    if (object.service != service || (!object_key.empty() && object.key != object_key)) continue;
     for (const auto& [key, value] : versions.back().state) found[object].try_emplace(key);
   }
   for (const auto& [object, entries] : found) {

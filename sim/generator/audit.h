@@ -20,6 +20,8 @@
 #include "sim/generator/application.h"
 #include "sim/model/reference/state.h"
 #include "sim/world/universe.h"
+#include "sim/check/read_index_rule.h"
+#include "sim/generator/setting_rules.h"
 
 namespace perdure::sim::generator {
 
@@ -30,7 +32,9 @@ class Audit {
   using States = std::map<reference::ObjectName, reference::ObjectState>;
 
   Audit(Universe& universe, const Application& application)
-      : universe_(universe), application_(application) {}
+      : universe_(universe), application_(application), settings_(universe), read_indexes_(universe) {}
+
+  SettingRules& settings() { return settings_; }
 
   void follow(const CommittedRecord& committed);
   // The cluster was lost. The records that its successor inherits will be followed again.
@@ -48,8 +52,9 @@ class Audit {
                    std::uint32_t protocol_version);
   void check_read(const DeclaredHandler& declared, const wire::StartMessage& start,
                   std::string_view input, const StateTest& matches);
-  // `found` is what a query that began at `from` returned for the objects of `service`.
-  void check_query(const std::string& service, States found, Nanos from);
+  // `found` is what a query that began at `from` returned for the objects of `service`, or only
+  // for those with `object_key` if that is not empty.
+  void check_query(const std::string& service, const std::string& object_key, States found, Nanos from);
 
   DeclaredHandler handler_of(const text::Target& target) const {
     return find_handler(application_, target.service(), target.handler()).value();
@@ -77,6 +82,7 @@ class Audit {
   };
 
   void check_request(const reference::Arrival& arrival, std::uint32_t feature_level);
+  void check_id(const DeclaredHandler& declared, const wire::Invoke& request);
   void check_retention(const DeclaredHandler& declared, const wire::Invoke& request);
   void check_seed(const wire::Invoke& request);
   void check_giving_up(const Id& id, bool is_killed);
@@ -86,12 +92,15 @@ class Audit {
 
   Universe& universe_;
   const Application& application_;
+  SettingRules settings_;
+  ReadIndexRule read_indexes_;
   std::map<PartitionId, const reference::State*> partitions_;
   std::map<std::string, Request, std::less<>> requests_;  // by the label of their input
   std::map<Id, std::vector<Generation>> generations_;
   std::vector<Id> created_;
   std::set<std::string> pauses_;
   std::map<std::uint64_t, Id> seeds_;
+  std::map<std::string, Id> ids_;  // by target and idempotency key
   std::map<reference::ObjectName, std::vector<Version>> versions_;
 };
 

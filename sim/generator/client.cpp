@@ -6,6 +6,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 #include <ranges>
+#include <set>
 
 #include "engine/base/bytes.h"
 #include "engine/io/fibers.h"
@@ -72,7 +73,7 @@ void Client::perform(const Operation& operation) {
     case Operation::ADMIN: administer(operation); break;
     case Operation::JOB: start_job(operation); break;
     case Operation::QUERY_INVOCATIONS: query_invocations(operation.target().service()); break;
-    case Operation::QUERY_STATE: query_state(operation.target().service()); break;
+    case Operation::QUERY_STATE: query_state(operation.target().service(), operation.target().key()); break;
     case Operation::RESUME_ALL: resume_all(); break;
     default:
       if (const std::optional<Id> id = pick(operation)) act_on(*id, operation);
@@ -196,6 +197,31 @@ bool Client::are_jobs_done() {
   return !list->contains(R"("state":"running")");
 }
 
+void Client::purge_all(const std::string& service) {
+  const auto retained = [&] {
+    WallTime latest;
+    for (Host* node : cluster_.fleet.hosts()) latest = std::max(latest, node->clocks().wall(universe_.loop.now()));
+    std::set<std::pair<Id, Lsn>> found;
+    for (const reference::State* state : std::views::values(audit_.partitions())) {
+      for (const auto& [id, each] : state->retained) {
+        if (each.invocation.target().service == service && each.until > latest) found.emplace(id, each.invocation.born);
+      }
+    }
+    return found;
+  };
+  const auto before = retained();
+  Operation& job = own_operations_.emplace_back();
+  job.set_request("purge");
+  job.mutable_target()->set_service(service);
+  for (const std::size_t started = job_ids_.size(); job_ids_.size() == started || !are_jobs_done();) {
+    if (job_ids_.size() == started) start_job(job);
+    if (!sleep(retry_pause)) return;
+  }
+  for (const auto& left : retained()) {
+    if (before.contains(left)) report("job", "a job that purges all has left out " + left.first.text());
+  }
+}
+
 std::optional<Client::Id> Client::pick(const Operation& operation) const {
   std::optional<Id> picked;
   std::uint32_t newer = 0;
@@ -282,12 +308,13 @@ bool Client::query_invocations(const std::string& service) {
   return true;
 }
 
-bool Client::query_state(const std::string& service) {
+bool Client::query_state(const std::string& service, const std::string& key) {
+  const std::string by_key = key.empty() ? "" : " AND service_key = '" + key + "'";
   const Nanos from = universe_.loop.now();
   const auto response =
       admin("POST /query", query_body("SELECT coalesce(scope, '') AS scope, service_key, key, "
                                       "value_utf8 FROM state WHERE service_name = '" +
-                                      service + "'"));
+                                      service + "'" + by_key));
   if (!response) return false;
   const auto body = nlohmann::json::parse(response->body, nullptr, /*allow_exceptions=*/false);
   if (!body.contains("rows")) {
@@ -299,12 +326,12 @@ bool Client::query_state(const std::string& service) {
     found[{row.value("scope", ""), service, row.value("service_key", "")}][row.value("key", "")] =
         row.value("value_utf8", "");
   }
-  audit_.check_query(service, std::move(found), from);
+  audit_.check_query(service, key, std::move(found), from);
   return true;
 }
 
 void Client::read_back(const text::Service& service) {
-  while (!query_invocations(service.name()) || !query_state(service.name())) {
+  while (!query_invocations(service.name()) || !query_state(service.name(), "") || !query_state(service.name(), "k0")) {
     if (!sleep(retry_pause)) return;
   }
   const std::vector<Id> ids = cluster_.timeline.all_of(service.name());
@@ -353,6 +380,7 @@ std::optional<Answered> Client::send(std::uint16_t port, Asked request) {
 }
 
 std::optional<Answered> Client::admin(std::string_view request, std::string body) {
+  audit_.settings().sending(request, body);
   const std::size_t space = request.find(' ');
   return send(admin_port,
               {.method = std::string(request.substr(0, space)),

@@ -29,6 +29,8 @@ class Client {
   // Queries the service's invocations and state until both are answered, then reads some results.
   void read_back(const text::Service& service);
   bool are_jobs_done();
+  // Runs a job to its end, which must remove every result that the service has retained.
+  void purge_all(const std::string& service);
 
   // One try at any node. `request` is a method and a path. Absent if the outcome is unknown.
   std::optional<Answered> admin(std::string_view request, std::string body = {});
@@ -51,7 +53,7 @@ class Client {
   // These return whether they were answered.
   bool call_api(ApiCall call, const Id& id);
   bool query_invocations(const std::string& service);
-  bool query_state(const std::string& service);
+  bool query_state(const std::string& service, const std::string& key);  // empty: all keys
   void read_on_follower(const DeclaredHandler& declared);
   bool needs_upgrade(const Answered& response) const;
   void report(std::string_view subject, std::string wrong);  // does nothing if that is empty

@@ -180,7 +180,8 @@ class Generator {
                                         {&Generator::patch_state, 50, 1, 0},
                                         {&Generator::start_job, 35, 1, 0},
                                         {&Generator::release, 35, 1, 1},
-                                        {&Generator::query, 50, 1, 0}}) {
+                                        {&Generator::read, 70, 3, 0},
+{&Generator::query, 50, 1, 0}}) {
       if (below(100) >= percent_of_seeds) continue;
       actions.insert(actions.end(), weight, action);
       for (std::uint32_t use = 0; use < uses_in_setup; ++use) {
@@ -238,6 +239,17 @@ class Generator {
     if (operation.kind() == Operation::SEND && one_in(3)) operation.set_delay_ms(scaled(1, 5000));
   }
 
+  // Only a call without a scope or an idempotency key can run on a follower.
+  void read() {
+    for (const text::Handler& handler : handler_of(target_).service.handler()) {
+      if (handler.reads().empty()) continue;
+      text::Target& target = *add(Operation::CALL).mutable_target();
+      target.set_service(target_.service());
+      target.set_key(target_.key());
+      target.set_handler(handler.name());
+    }
+  }
+
   void produce() {
     if (!application_.has_kafka_sink()) {
       application_.mutable_kafka_sink()->set_service(target_.service());
@@ -262,7 +274,9 @@ class Generator {
 
   void query() {
     const auto kind = one_in(2) ? Operation::QUERY_INVOCATIONS : Operation::QUERY_STATE;
-    add(kind).mutable_target()->set_service(target_.service());
+    text::Target& target = *add(kind).mutable_target();
+    target.set_service(target_.service());
+    if (kind == Operation::QUERY_STATE && !target_.key().empty() && one_in(2)) target.set_key(target_.key());
   }
 
   void start_job() {
@@ -293,8 +307,12 @@ class Generator {
     if (has_scopes_ && one_in(2)) {
       nlohmann::json rule = {{"pattern", one_of({"*", "red", "red/*", "*/east", "red/east/*"})}};
       if (!removes) rule["limits"] = limits;
-      return add_admin(removes ? "POST /limits/rules/bulk-delete" : "PUT /limits/rules",
-                       nlohmann::json::array({rule}));
+      nlohmann::json rules = nlohmann::json::array({rule});
+      std::string wider = rule["pattern"];
+      if (!removes && wider.starts_with("red") && one_in(2)) {  // It must not win.
+        rules.push_back({{"pattern", wider.replace(0, 3, "*")}, {"limits", {{"concurrency", 4}}}});
+      }
+      return add_admin(removes ? "POST /limits/rules/bulk-delete" : "PUT /limits/rules", rules);
     }
     std::string path = "/limits/services/" + target_.service();
     if (one_in(3)) path += "/handlers/" + target_.handler();

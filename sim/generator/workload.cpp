@@ -56,6 +56,7 @@ class GeneratedWorkload final : public ClusterWorkload {
     options.kafka = &broker_.emplace(
         experiment.universe(), static_cast<std::int32_t>(std::max<std::uint64_t>(partitions, 1)),
         [this](const std::string& /*group*/, const io::KafkaCommit& commit) { check(commit); });
+    purges_ = experiment.extra("limit.final_purge", dice.below(3) == 0) != 0;
     committed_.resize(broker_->partitions().size());
   }
 
@@ -129,9 +130,11 @@ class GeneratedWorkload final : public ClusterWorkload {
     for (const text::Service& service : application_.service()) services.insert(service.name());
     flow_.emplace(cluster_->experiment.universe(), schemas_.emplace(cluster_->fleet.hosts()),
                   std::move(services));
+    schemas_->on_version([this](const wire::Schema& schema) { audit_->settings().see(schema); });
     cluster_->replicas.on_committed([this](const CommittedRecord& committed) {
       audit_->follow(committed);
       flow_->follow(committed);
+      audit_->settings().follow(committed, schemas_->settled());
       check_consumers();
     });
   }
@@ -173,6 +176,7 @@ class GeneratedWorkload final : public ClusterWorkload {
         phase_ = Phase::finished;
       if (phase_ != Phase::reading) continue;
       for (const text::Service& service : application_.service()) client.read_back(service);
+      if (purges_ && application_.service_size() > 0) client.purge_all(application_.service(0).name());
       phase_ = Phase::read;
     } while (client.sleep(poll_interval));
     operations.join();
@@ -222,9 +226,11 @@ class GeneratedWorkload final : public ClusterWorkload {
   }
 
   bool is_idle() const {
-    return std::ranges::all_of(audit_->partitions(), [](const auto& partition) {
+    WallTime now = WallTime::max();
+    for (Host* node : cluster_->fleet.hosts()) now = std::min(now, node->clocks().wall(cluster_->experiment.universe().loop.now()));
+    return std::ranges::all_of(audit_->partitions(), [&](const auto& partition) {
       const reference::State& state = *partition.second;
-      return state.live.empty() && state.outbox.empty() && state.schedules.empty();
+      return state.live.empty() && state.outbox.empty() && state.schedules.empty() && has_expired_all(state, schemas_->latest(), now);
     });
   }
 
@@ -272,6 +278,7 @@ class GeneratedWorkload final : public ClusterWorkload {
 
   Application application_;
   std::ptrdiff_t operations_max_ = PTRDIFF_MAX;
+  bool purges_ = false;
   Phase phase_ = Phase::deploying;
   std::optional<SimulatedCluster> cluster_;
   std::optional<Broker> broker_;
