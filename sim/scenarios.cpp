@@ -7,6 +7,7 @@
 #include "sim/backup/backup.h"
 #include "sim/components/log_cluster.h"
 #include "sim/components/raft_cluster.h"
+#include "sim/components/table_store.h"
 #include "sim/flow/flow_control.h"
 #include "sim/generator/workload.h"
 #include "sim/kafka/topic_workload.h"
@@ -28,7 +29,6 @@
 #include "sim/scripts/traced_calls.h"
 #include "sim/selftest/journal.h"
 #include "sim/serverless/serverless_calls.h"
-#include "sim/components/table_store.h"
 
 namespace perdure::sim {
 
@@ -83,7 +83,8 @@ std::vector<Scenario>& all_scenarios() {
       Scenario{"log_cluster",
                "Writers compete for a replicated log; every reader sees every acknowledged record.",
                log_cluster},
-      Scenario{"table_store", "Reads and scans of a partition's rows are right through checkpoints.", table_store},
+      Scenario{"table_store",
+               "Reads and scans of a partition's rows are right through checkpoints.", table_store},
       Scenario{"handler_features", "Every feature of the C++ SDK behaves correctly under faults.",
                handler_features},
       Scenario{"cluster",

@@ -187,7 +187,10 @@ Result<Outcome> FollowerReads::read_here(const wire::Invoke& invoke, bool stale)
   if (!caught_up) return cancelled_or(caught_up.error(), Fallback::lagging);
   parts_.world.trace.took("reads.wait", fibers.now() - began);
   parts_.world.trace.event(io::Level::debug, "reads.caught_up",
-      {{"read", invoke.random_seed}, {"partition", partition.raw()}, {"index", index->raw()}, {"stale", stale ? 1U : 0U}});
+                           {{"read", invoke.random_seed},
+                            {"partition", partition.raw()},
+                            {"index", index->raw()},
+                            {"stale", stale ? 1U : 0U}});
 
   // The node of the ingress may not know of the pause yet, or it began during the wait.
   if (parts_.state.is_paused()) return Fallback::paused;

@@ -8,10 +8,11 @@
 namespace perdure::sim {
 
 ReadIndexRule::ReadIndexRule(Universe& universe) : universe_(universe) {
-  universe.recorder.observe([this](const TraceEvent& event) {
-    if (event.name == "reads.began") reads_.emplace(event.number("read"), event.at);
-    if (event.name == "reads.caught_up") check(event);
+  universe.recorder.observe_debug("reads.began", [this](const TraceEvent& event) {
+    reads_.emplace(event.number("read"), event.at);
   });
+  universe.recorder.observe_debug("reads.caught_up",
+                                  [this](const TraceEvent& event) { check(event); });
 }
 
 void ReadIndexRule::follow(const CommittedRecord& committed) {
@@ -25,7 +26,9 @@ void ReadIndexRule::check(const TraceEvent& event) {
   const std::map<Nanos, Lsn>& changes = changes_[PartitionId(event.number("partition"))];
   const auto after = changes.lower_bound(began);
   if (after == changes.begin() || std::prev(after)->second <= Lsn(event.number("index"))) return;
-  universe_.loop.report({.check = "read-index", .subject = "reads",
+  universe_.loop.report(
+      {.check = "read-index",
+       .subject = "reads",
        .detail = fmt::format("{} runs a read that must see LSN {}: {}", event.host,
                              std::prev(after)->second.raw(), show_fields(event))});
 }

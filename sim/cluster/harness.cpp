@@ -249,6 +249,7 @@ class ClusterRun {
     experiment.explore_races(Trigger::Where::backup);
     heal_ = experiment.setting_ms("time.heal_ms", workload_.heal_timeout());
     options_ = draw_node_options(experiment);
+    options_.remove_stateless_after = seconds(1);  // All nodes have data, so none may be removed.
     workload_.configure(experiment, original_.shape, options_);
     Dice dice = experiment.dice("cluster.backups");
     if (experiment.extra("limit.backups", dice.below(3) == 0) != 0) {

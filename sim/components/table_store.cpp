@@ -36,16 +36,24 @@ tables::KeyRange only(const std::string& key) { return {key, key + '\0'}; }
 class StoreGuest final : public Guest {
  public:
   StoreGuest(const io::World& world, Universe& universe, Host& host, StoreModel& model)
-      : world_(world), universe_(universe), host_(host), model_(model),
-        dice_(universe.dice("table_store", host.incarnation())), fibers_(world.fibers) {}
+      : world_(world),
+        universe_(universe),
+        host_(host),
+        model_(model),
+        dice_(universe.dice("table_store", host.incarnation())),
+        fibers_(world.fibers) {}
 
   void run(std::uint32_t /*shard*/) override {
     if (!open()) return host_.exit_with_turn(store_restart_pause);
-    for (const auto action : {&StoreGuest::write, &StoreGuest::write, &StoreGuest::apply, &StoreGuest::apply,
-                              &StoreGuest::read, &StoreGuest::scan, &StoreGuest::scan, &StoreGuest::checkpoint}) {
-      fibers_.start("table_store", [this, action] {
-        while (pause()) (void)(this->*action)();  // Any of them may meet a disk error.
-      }, io::Stack::large);
+    for (const auto action :
+         {&StoreGuest::write, &StoreGuest::write, &StoreGuest::apply, &StoreGuest::apply,
+          &StoreGuest::read, &StoreGuest::scan, &StoreGuest::scan, &StoreGuest::checkpoint}) {
+      fibers_.start(
+          "table_store",
+          [this, action] {
+            while (pause()) (void)(this->*action)();  // Any of them may meet a disk error.
+          },
+          io::Stack::large);
     }
   }
 
@@ -72,7 +80,8 @@ class StoreGuest final : public Guest {
       TRY(rows, scan.next(dice_.log_between(1, 256)));
       if (rows.empty()) return all;
       for (auto& row : rows) {
-        if (!all.empty() && all.rbegin()->first >= row.first) report("store-scan", "its keys do not rise");
+        if (!all.empty() && all.rbegin()->first >= row.first)
+          report("store-scan", "its keys do not rise");
         all.insert(std::move(row));
       }
     }
@@ -83,7 +92,8 @@ class StoreGuest final : public Guest {
     family_ = std::move(family);
     TRY(scan, store_.emplace(world_.fibers, *family_).scan("a", "z"));
     TRY(rows, rest_of(*scan));
-    if (std::ranges::count(model_.checkpoints, rows) == 0) report("store-checkpoint", "a restart found other rows");
+    if (std::ranges::count(model_.checkpoints, rows) == 0)
+      report("store-checkpoint", "a restart found other rows");
     versions_.push_back(std::move(rows));
     return {};
   }
@@ -121,7 +131,8 @@ class StoreGuest final : public Guest {
     }
     for (const std::string& key : reads.keys) {
       const std::string* const value = store_->get(key);
-      expect("store-read", only(key), value != nullptr ? StoreRows{{key, *value}} : StoreRows(), now(), now());
+      expect("store-read", only(key), value != nullptr ? StoreRows{{key, *value}} : StoreRows(),
+             now(), now());
     }
     for (const tables::KeyRange& range : reads.ranges) {
       StoreRows found;
@@ -167,7 +178,8 @@ class StoreGuest final : public Guest {
 
   std::size_t now() const { return versions_.size() - 1; }
 
-  void expect(const char* check, const tables::KeyRange& range, const StoreRows& found, std::size_t first, std::size_t last) {
+  void expect(const char* check, const tables::KeyRange& range, const StoreRows& found,
+              std::size_t first, std::size_t last) {
     universe_.recorder.count("check.store.compared", 1);
     for (std::size_t version = first; version <= last; ++version) {
       if (rows_within(versions_[version], range) == found) return;
@@ -208,7 +220,8 @@ Verdict table_store(const Config& config) {
   host.start([&](std::span<const io::World> worlds) {
     return std::make_unique<StoreGuest>(worlds.front(), universe, host, model);
   });
-  if (experiment.chaos({.nodes = {host.name()}}, experiment.setting_ms("time.chaos_ms", std::chrono::seconds(20)))) {
+  if (experiment.chaos({.nodes = {host.name()}},
+                       experiment.setting_ms("time.chaos_ms", std::chrono::seconds(20)))) {
     const std::uint64_t goal = model.checkpoints_done + 10;
     experiment.heal(experiment.setting_ms("time.heal_ms", std::chrono::minutes(1)),
                     [&] { return model.checkpoints_done >= goal; });

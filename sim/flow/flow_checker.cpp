@@ -117,13 +117,16 @@ void FlowChecker::follow_invocation(const CommittedRecord& committed, const Id& 
   }
 }
 
-void FlowChecker::check_unlimited_start(const CommittedRecord& committed, const Id& id, const Invocation& started) {
+void FlowChecker::check_unlimited_start(const CommittedRecord& committed, const Id& id,
+                                        const Invocation& started) {
   const LimitHistory::Versions versions = limits_.since(started.oldest_version);
   if (limits_.is_always_paused(id, started.target, versions)) {
     return report("flow-paused", committed, id.text() + " has started during a pause");
   }
   for (const FlowCounter& counter : started.counters) {
-    if (!limits_.highest_concurrency(counter, versions) && !limits_.constant_rate(counter, versions)) continue;
+    if (!limits_.highest_concurrency(counter, versions) &&
+        !limits_.constant_rate(counter, versions))
+      continue;
     report("flow-limit", committed, id.text() + " has bypassed the limits of " + counter.name);
   }
 }

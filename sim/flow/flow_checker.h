@@ -64,7 +64,8 @@ class FlowChecker {
   };
 
   void follow_invocation(const CommittedRecord& committed, const Id& id);
-  void check_unlimited_start(const CommittedRecord& committed, const Id& id, const Invocation& started);
+  void check_unlimited_start(const CommittedRecord& committed, const Id& id,
+                             const Invocation& started);
   void count_in(Partition& partition, const Id& id, const Invocation& invocation, bool is_added);
   void check_dispatch(const CommittedRecord& committed, const wire::Dispatch& dispatch,
                       const Invocation& before);

@@ -4,11 +4,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
-#include <functional>
 
 #include "engine/wire/schema.h"
 #include "sim/world/host.h"

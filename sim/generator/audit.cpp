@@ -116,17 +116,15 @@ void Audit::check_request(const reference::Arrival& arrival, std::uint32_t featu
 
 // Requests share an id exactly if they name one workflow, or one target and idempotency key.
 void Audit::check_id(const DeclaredHandler& declared, const wire::Invoke& request) {
-  const auto name_of = [&declared](const wire::Invoke& each) {
-    return fmt::format("{} in scope '{}' with key '{}'", each.target.text(), each.target.scope,
-                       declared.is_workflow_run() ? "" : each.idempotency_key.value_or(""));
-  };
-  const std::string name = name_of(request);
-  if (const auto known = generations_.find(request.id); known != generations_.end()) {
-    const std::string other = name_of(known->second.front().request);
-    if (other != name) report("request-matches-log", "id", name + " has the id of " + other);
-  }
+  const std::string name =
+      fmt::format("{} in scope '{}' with key '{}'", request.target.text(), request.target.scope,
+                  declared.is_workflow_run() ? "" : request.idempotency_key.value_or(""));
+  // Some rows are found by the id without its partition key.
+  const std::string& first = names_.emplace(Id{.uuid = request.id.uuid}, name).first->second;
+  if (first != name) report("request-matches-log", "id", name + " has the id of " + first);
   if (request.inherited || (!request.idempotency_key && !declared.is_workflow_run())) return;
-  if (ids_.emplace(name, request.id).first->second != request.id) report("request-matches-log", "id", name + " has two ids");
+  if (ids_.emplace(name, request.id).first->second != request.id)
+    report("request-matches-log", "id", name + " has two ids");
 }
 
 // --- options ---
@@ -249,7 +247,8 @@ void Audit::check_read(const DeclaredHandler& declared, const wire::StartMessage
 }
 
 // A scan is not a snapshot, so each entry is checked by itself.
-void Audit::check_query(const std::string& service, const std::string& object_key, States found, Nanos from) {
+void Audit::check_query(const std::string& service, const std::string& object_key, States found,
+                        Nanos from) {
   for (const auto& [object, versions] : versions_) {
     if (object.service != service || (!object_key.empty() && object.key != object_key)) continue;
     for (const auto& [key, value] : versions.back().state) found[object].try_emplace(key);

@@ -16,12 +16,12 @@
 #include <utility>
 #include <vector>
 
+#include "sim/check/read_index_rule.h"
 #include "sim/check/replicas.h"
 #include "sim/generator/application.h"
+#include "sim/generator/setting_rules.h"
 #include "sim/model/reference/state.h"
 #include "sim/world/universe.h"
-#include "sim/check/read_index_rule.h"
-#include "sim/generator/setting_rules.h"
 
 namespace perdure::sim::generator {
 
@@ -32,7 +32,10 @@ class Audit {
   using States = std::map<reference::ObjectName, reference::ObjectState>;
 
   Audit(Universe& universe, const Application& application)
-      : universe_(universe), application_(application), settings_(universe), read_indexes_(universe) {}
+      : universe_(universe),
+        application_(application),
+        settings_(universe),
+        read_indexes_(universe) {}
 
   SettingRules& settings() { return settings_; }
 
@@ -54,7 +57,8 @@ class Audit {
                   std::string_view input, const StateTest& matches);
   // `found` is what a query that began at `from` returned for the objects of `service`, or only
   // for those with `object_key` if that is not empty.
-  void check_query(const std::string& service, const std::string& object_key, States found, Nanos from);
+  void check_query(const std::string& service, const std::string& object_key, States found,
+                   Nanos from);
 
   DeclaredHandler handler_of(const text::Target& target) const {
     return find_handler(application_, target.service(), target.handler()).value();
@@ -100,6 +104,7 @@ class Audit {
   std::vector<Id> created_;
   std::set<std::string> pauses_;
   std::map<std::uint64_t, Id> seeds_;
+  std::map<Id, std::string> names_;
   std::map<std::string, Id> ids_;  // by target and idempotency key
   std::map<reference::ObjectName, std::vector<Version>> versions_;
 };

@@ -73,7 +73,9 @@ void Client::perform(const Operation& operation) {
     case Operation::ADMIN: administer(operation); break;
     case Operation::JOB: start_job(operation); break;
     case Operation::QUERY_INVOCATIONS: query_invocations(operation.target().service()); break;
-    case Operation::QUERY_STATE: query_state(operation.target().service(), operation.target().key()); break;
+    case Operation::QUERY_STATE:
+      query_state(operation.target().service(), operation.target().key());
+      break;
     case Operation::RESUME_ALL: resume_all(); break;
     default:
       if (const std::optional<Id> id = pick(operation)) act_on(*id, operation);
@@ -200,11 +202,13 @@ bool Client::are_jobs_done() {
 void Client::purge_all(const std::string& service) {
   const auto retained = [&] {
     WallTime latest;
-    for (Host* node : cluster_.fleet.hosts()) latest = std::max(latest, node->clocks().wall(universe_.loop.now()));
+    for (Host* node : cluster_.fleet.hosts())
+      latest = std::max(latest, node->clocks().wall(universe_.loop.now()));
     std::set<std::pair<Id, Lsn>> found;
     for (const reference::State* state : std::views::values(audit_.partitions())) {
       for (const auto& [id, each] : state->retained) {
-        if (each.invocation.target().service == service && each.until > latest) found.emplace(id, each.invocation.born);
+        if (each.invocation.target().service == service && each.until > latest)
+          found.emplace(id, each.invocation.born);
       }
     }
     return found;
@@ -213,12 +217,19 @@ void Client::purge_all(const std::string& service) {
   Operation& job = own_operations_.emplace_back();
   job.set_request("purge");
   job.mutable_target()->set_service(service);
-  for (const std::size_t started = job_ids_.size(); job_ids_.size() == started || !are_jobs_done();) {
+  for (const std::size_t started = job_ids_.size();
+       job_ids_.size() == started || !are_jobs_done();) {
     if (job_ids_.size() == started) start_job(job);
     if (!sleep(retry_pause)) return;
   }
+  // A partition refuses a request time that is far from its own, and the job then says so.
+  const auto ended = configure("GET /jobs/" + job_ids_.back());
+  const bool has_failures = !ended || nlohmann::json::parse(*ended).at("failed") > 0;
+  const auto has_stepped = [](Host* node) { return node->clocks().stepped(); };
+  if (has_failures && std::ranges::any_of(cluster_.fleet.hosts(), has_stepped)) return;
   for (const auto& left : retained()) {
-    if (before.contains(left)) report("job", "a job that purges all has left out " + left.first.text());
+    if (before.contains(left))
+      report("job", "a job that purges all has left out " + left.first.text());
   }
 }
 
@@ -331,7 +342,8 @@ bool Client::query_state(const std::string& service, const std::string& key) {
 }
 
 void Client::read_back(const text::Service& service) {
-  while (!query_invocations(service.name()) || !query_state(service.name(), "") || !query_state(service.name(), "k0")) {
+  while (!query_invocations(service.name()) || !query_state(service.name(), "") ||
+         !query_state(service.name(), "k0")) {
     if (!sleep(retry_pause)) return;
   }
   const std::vector<Id> ids = cluster_.timeline.all_of(service.name());

@@ -181,7 +181,7 @@ class Generator {
                                         {&Generator::start_job, 35, 1, 0},
                                         {&Generator::release, 35, 1, 1},
                                         {&Generator::read, 70, 3, 0},
-{&Generator::query, 50, 1, 0}}) {
+                                        {&Generator::query, 50, 1, 0}}) {
       if (below(100) >= percent_of_seeds) continue;
       actions.insert(actions.end(), weight, action);
       for (std::uint32_t use = 0; use < uses_in_setup; ++use) {
@@ -235,6 +235,7 @@ class Generator {
       target.set_handler(service.handler(below(service.handler_size())).name());
       target.clear_idempotency_key();
     }
+    if (has_scopes_ && one_in(8)) target.set_scope(one_of({"red", "blue"}));  // the same names
     operation.set_bytes(size());
     if (operation.kind() == Operation::SEND && one_in(3)) operation.set_delay_ms(scaled(1, 5000));
   }
@@ -276,7 +277,8 @@ class Generator {
     const auto kind = one_in(2) ? Operation::QUERY_INVOCATIONS : Operation::QUERY_STATE;
     text::Target& target = *add(kind).mutable_target();
     target.set_service(target_.service());
-    if (kind == Operation::QUERY_STATE && !target_.key().empty() && one_in(2)) target.set_key(target_.key());
+    if (kind == Operation::QUERY_STATE && !target_.key().empty() && one_in(2))
+      target.set_key(target_.key());
   }
 
   void start_job() {

@@ -38,14 +38,16 @@ std::optional<Values> asked_by(std::string_view request, const nlohmann::json& b
   if (path.starts_with("/limits/rules")) {
     Values rules;
     for (const nlohmann::json& rule : body) {
-      rules["/limits/rules " + rule.value("pattern", "")] = limits_text(rule.value("limits", nlohmann::json::object()));
+      rules["/limits/rules " + rule.value("pattern", "")] =
+          limits_text(rule.value("limits", nlohmann::json::object()));
     }
     return rules;
   }
   if (path.ends_with("/pause")) return Values{{path, "paused"}};
   if (path.ends_with("/resume")) return Values{{path.substr(0, path.rfind('/')) + "/pause", ""}};
   if (path.ends_with("/rollback")) return Values{{share_setting, ""}};
-  if (path.ends_with("/traffic")) return Values{{share_setting, number_text(body.value("percent", 0U))}};
+  if (path.ends_with("/traffic"))
+    return Values{{share_setting, number_text(body.value("percent", 0U))}};
   if (path == share_setting) {
     if (!body.value("uri", "").starts_with(second_deployment_uri)) return Values();
     return Values{{path, number_text(body.value("traffic_percent", 100U))}};
@@ -53,19 +55,25 @@ std::optional<Values> asked_by(std::string_view request, const nlohmann::json& b
   if (path.starts_with(share_setting)) return std::nullopt;
   if (!body.contains("state_ttl")) return Values();
   const std::string ttl = body["state_ttl"].is_null() ? "" : body.value("state_ttl", "");
-  if (!ttl.empty() && ttl != ttl.substr(0, ttl.find_first_not_of("0123456789")) + "ms") return std::nullopt;
+  if (!ttl.empty() && ttl != ttl.substr(0, ttl.find_first_not_of("0123456789")) + "ms")
+    return std::nullopt;
   return Values{{path, ttl}};
 }
 
 Values settings_in(const wire::Schema& schema, std::optional<wire::DeploymentId> second) {
   Values settings;
   for (const wire::Service& service : schema.services) {
-    if (service.state_ttl) settings["/services/" + service.name] = fmt::format("{}ms", service.state_ttl->duration.count());
+    if (service.state_ttl)
+      settings["/services/" + service.name] =
+          fmt::format("{}ms", service.state_ttl->duration.count());
     if (service.deployment == second) settings[share_setting] = "100";
-    if (service.split) settings[share_setting] = number_text(service.split->share * 100 / wire::whole_share);
+    if (service.split)
+      settings[share_setting] = number_text(service.split->share * 100 / wire::whole_share);
   }
-  for (const wire::LimitRule& rule : schema.flow.rules) settings["/limits/rules " + rule.pattern] = limits_text(rule.limits);
-  for (const std::string& queue : schema.flow.paused_queues) settings["/vqueues/" + queue + "/pause"] = "paused";
+  for (const wire::LimitRule& rule : schema.flow.rules)
+    settings["/limits/rules " + rule.pattern] = limits_text(rule.limits);
+  for (const std::string& queue : schema.flow.paused_queues)
+    settings["/vqueues/" + queue + "/pause"] = "paused";
   for (const wire::ClusterLimit& limit : schema.flow.cluster_limits) {
     std::string subject = limit.subject;
     if (subject.starts_with('/')) continue;  // a deployment
@@ -80,7 +88,8 @@ Values settings_in(const wire::Schema& schema, std::optional<wire::DeploymentId>
 
 void SettingRules::sending(std::string_view request, const std::string& body) {
   try {
-    const Values values = asked_by(request, nlohmann::json::parse(body.empty() ? "{}" : body)).value();
+    const Values values =
+        asked_by(request, nlohmann::json::parse(body.empty() ? "{}" : body)).value();
     asked_.insert(values.begin(), values.end());
   } catch (const std::exception&) {
     has_unknown_request_ = true;
@@ -89,16 +98,21 @@ void SettingRules::sending(std::string_view request, const std::string& body) {
 }
 
 void SettingRules::see(const wire::Schema& schema) {
-  if (schema.deployments.size() > 1) second_ = schema.deployments[1].id;
+  for (const wire::Deployment& deployment : schema.deployments) {
+    if (deployment.uri.starts_with(second_deployment_uri)) second_ = deployment.id;
+  }
   const auto [added, is_new] = versions_.emplace(schema.version, settings_in(schema, second_));
   if (!is_new || has_unknown_request_) return;
   Settings before = added == versions_.begin() ? Settings() : std::prev(added)->second;
   for (const auto& [name, value] : before) added->second.try_emplace(name);
   for (const auto& [name, value] : added->second) {
     if (before[name] == value || asked_.contains({name, value})) continue;
-    universe_.loop.report({.check = "setting-was-asked", .subject = "schema",
-         .detail = fmt::format("version {} changes {} from '{}' to '{}', which no request has asked for",
-                               schema.version, name, before[name], value)});
+    universe_.loop.report(
+        {.check = "setting-was-asked",
+         .subject = "schema",
+         .detail =
+             fmt::format("version {} changes {} from '{}' to '{}', which no request has asked for",
+                         schema.version, name, before[name], value)});
   }
 }
 
@@ -109,7 +123,8 @@ void SettingRules::follow(const CommittedRecord& committed, std::uint64_t settle
   }
   const auto check = [this](const reference::Invocation& invocation) {
     if (!invocation.deployment) return;
-    if (const auto since = unpinned_.extract(invocation.id())) check_deployment(invocation, since.mapped());
+    if (const auto since = unpinned_.extract(invocation.id()))
+      check_deployment(invocation, since.mapped());
   };
   std::ranges::for_each(effects.completed, check);
   const auto& live = committed.model->state().live;
@@ -143,11 +158,14 @@ void SettingRules::check_deployment(const reference::Invocation& invocation, std
   bool belongs_on_second = !share->empty();
   if (belongs_on_second && share != "100") {
     if (target.service_type == wire::ServiceType::service) return;
-    belongs_on_second = sides_.try_emplace({*share, target.scope, target.key}, is_on_second).first->second;
+    belongs_on_second =
+        sides_.try_emplace({*share, target.scope, target.key}, is_on_second).first->second;
   }
   universe_.recorder.count("check.traffic.compared", 1);
   if (is_on_second == belongs_on_second) return;
-  universe_.loop.report({.check = "traffic-share", .subject = "invoker",
+  universe_.loop.report(
+      {.check = "traffic-share",
+       .subject = "invoker",
        .detail = fmt::format("{} of {} runs on the wrong deployment while the second has {:0>1} %",
                              invocation.id().text(), target.text(), *share)});
 }
@@ -164,7 +182,8 @@ bool has_expired_all(const reference::State& state, const wire::Schema& schema, 
     return ttl != state.times_to_live.end() && !object.state.empty() &&
            object.last_used.value_or(WallTime()) + ttl->second.setting.duration < now;
   };
-  return std::ranges::all_of(schema.services, is_current) && std::ranges::none_of(state.objects, is_overdue);
+  return std::ranges::all_of(schema.services, is_current) &&
+         std::ranges::none_of(state.objects, is_overdue);
 }
 
 }  // namespace perdure::sim::generator

@@ -47,7 +47,8 @@ class SettingRules {
   std::map<std::uint64_t, Settings> versions_;
   std::optional<wire::DeploymentId> second_;
   std::map<wire::InvocationId, std::uint64_t> unpinned_;  // with `settled` at their arrival
-  std::map<std::tuple<std::string, std::string, std::string>, bool> sides_;  // by share, scope and key
+  std::map<std::tuple<std::string, std::string, std::string>, bool>
+      sides_;  // by share, scope and key
 };
 
 // Whether a partition has the schema's times to live, and no idle object that has outlived one.

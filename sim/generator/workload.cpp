@@ -172,11 +172,11 @@ class GeneratedWorkload final : public ClusterWorkload {
       if (phase_ == Phase::running) continue;
       delete_schedules(client);
       client.resume_all();
-      if (phase_ == Phase::stopping && is_delivered && is_idle() && client.are_jobs_done())
-        phase_ = Phase::finished;
+      if (phase_ == Phase::stopping) finish_if_done(world, client, is_delivered);
       if (phase_ != Phase::reading) continue;
       for (const text::Service& service : application_.service()) client.read_back(service);
-      if (purges_ && application_.service_size() > 0) client.purge_all(application_.service(0).name());
+      if (purges_ && application_.service_size() > 0)
+        client.purge_all(application_.service(0).name());
       phase_ = Phase::read;
     } while (client.sleep(poll_interval));
     operations.join();
@@ -225,13 +225,24 @@ class GeneratedWorkload final : public ClusterWorkload {
     for (const std::string& name : names) client.admin("DELETE /schedules/" + name);
   }
 
-  bool is_idle() const {
+  void finish_if_done(io::World& world, Client& client, bool is_delivered) {
+    std::string awaited = is_delivered ? unfinished_work() : "requests or Kafka records";
+    if (awaited.empty() && !client.are_jobs_done()) awaited = "a job";
+    if (awaited.empty()) phase_ = Phase::finished;
+    world.trace.event(io::Level::debug, "generated.waits", {{"for", awaited}});
+  }
+
+  std::string unfinished_work() const {
     WallTime now = WallTime::max();
-    for (Host* node : cluster_->fleet.hosts()) now = std::min(now, node->clocks().wall(cluster_->experiment.universe().loop.now()));
-    return std::ranges::all_of(audit_->partitions(), [&](const auto& partition) {
-      const reference::State& state = *partition.second;
-      return state.live.empty() && state.outbox.empty() && state.schedules.empty() && has_expired_all(state, schemas_->latest(), now);
-    });
+    for (Host* node : cluster_->fleet.hosts())
+      now = std::min(now, node->clocks().wall(cluster_->experiment.universe().loop.now()));
+    for (const auto& [number, state] : audit_->partitions()) {
+      if (!state->live.empty()) return state->live.begin()->first.text();
+      if (!state->outbox.empty()) return "an outbox";
+      if (!state->schedules.empty()) return "a schedule";
+      if (!has_expired_all(*state, schemas_->latest(), now)) return "state expiry";
+    }
+    return "";
   }
 
   bool is_all_committed() const {

@@ -183,6 +183,9 @@ void Recorder::event(const TraceEvent& event) {
   }
   add(marks_, event.name, 1);
   for (const Watcher& watcher : watchers_) watcher(event.host, event.name);
+  for (const auto& [name, observer] : debug_observers_) {
+    if (name == event.name) observer(event);
+  }
   if (event.level == io::Level::debug) return;
   loop_.note(event.life, Kind::trace, hash_of(event));
   for (const Observer& observer : observers_) observer(event);

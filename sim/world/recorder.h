@@ -47,6 +47,10 @@ class Recorder final : private LoopWatch {
   explicit Recorder(Loop& loop) : loop_(loop) {}
 
   void observe(Observer observer) { observers_.push_back(std::move(observer)); }
+  // For the events of one name at the level debug, which other observers do not see.
+  void observe_debug(std::string name, Observer observer) {
+    debug_observers_.emplace_back(std::move(name), std::move(observer));
+  }
   // Called at every mark, of every level: for what is triggered by one.
   void watch(Watcher watcher) { watchers_.push_back(std::move(watcher)); }
 
@@ -85,6 +89,7 @@ class Recorder final : private LoopWatch {
 
   Loop& loop_;
   std::vector<Observer> observers_;
+  std::vector<std::pair<std::string, Observer>> debug_observers_;
   std::vector<Watcher> watchers_;
   trace::Story* story_ = nullptr;
   Nanos next_digest_at_ = 0;
