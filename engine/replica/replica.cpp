@@ -41,6 +41,7 @@ void Replica::stop() {
   rest();
   if (!settled_) settled(fail(Code::retry_elsewhere, "the replica was moved to another node"));
   unmake();
+  (void)wait_until_closed();  // rest() may have cancelled an earlier unmake().
 }
 
 void Replica::look() { changed_.notify_all(); }
@@ -83,6 +84,7 @@ void Replica::live() {
 
 Result<void> Replica::make() {
   if (partition_) return {};
+  TRY_VOID(wait_until_closed());
   auto standing = std::make_shared<Standing>(
       Standing{.snapshots = {needs_.world.disk, needs_.world.trace, id_}});
   TRY_VOID(standing->snapshots.open());
@@ -127,11 +129,15 @@ void Replica::unmake() {
   standing_->log.reset();
   partition_ = nullptr;
   if (needs_.archive != nullptr) needs_.archive->closing(id_);
-  const std::weak_ptr<Standing> used = std::exchange(standing_, nullptr);
-  while (!used.expired()) {  // they have all been told to go
-    const Instant soon = needs_.world.clock.steady() + going_pause;
-    if (!needs_.world.fibers.sleep_until(soon)) return;
+  closing_ = std::exchange(standing_, nullptr);
+  (void)wait_until_closed();
+}
+
+Result<void> Replica::wait_until_closed() {
+  while (!closing_.expired()) {  // they have all been told to go
+    TRY_VOID(needs_.world.fibers.sleep_until(needs_.world.clock.steady() + going_pause));
   }
+  return {};
 }
 
 // --- tables ----------------------------------------------------------------------------------
@@ -163,6 +169,7 @@ Result<void> Replica::replace_stale_tables() {
     CHECK(standing_->snapshots.kept().back().applied > applied);
   }
   unmake();
+  TRY_VOID(wait_until_closed());
   return needs_.world.tables.drop(family_of(id_));  // the next make() restores the newest
 }
 

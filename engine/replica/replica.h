@@ -87,7 +87,8 @@ class Replica {
   void live();
   Role role() const;
   Result<void> make();
-  void unmake();  // parks until nobody is inside any more
+  void unmake();                     // parks until nobody is inside any more
+  Result<void> wait_until_closed();  // Error: cancelled, and the tables are still open.
   Result<void> lead();
   Result<void> lead_while_planned();
   log::NodesetWish wish() const;
@@ -116,6 +117,7 @@ class Replica {
     std::unique_ptr<processor::Partition> partition;
   };
   std::shared_ptr<Standing> standing_;         // absent while it is being made
+  std::weak_ptr<Standing> closing_;            // the previous one, while requests still use it
   processor::Partition* partition_ = nullptr;  // of it
   std::set<NodeId> copies_restored_;           // of what was lost with the disks of these
   Lifecycle lifecycle_;
