@@ -183,10 +183,14 @@ std::set<NodeId> Replica::lost_copies() const {
 Result<void> Replica::restore_copies() {
   const std::set<NodeId> lost = lost_copies();
   if (!lost.empty()) {
+    const Lsn trimmed = standing_->log->trim_point();
     const Result<log::Scrubbed> done =
         standing_->log->scrub(needs_.world.clock.steady() + metadata_patience);
     if (!done) {
-      needs_.world.trace.event(io::Level::warn, "node.replica.copies_missing",
+      // A trim may have removed the records that were being copied. The next try leaves them out.
+      const bool was_overtaken = standing_->log->trim_point() > trimmed;
+      needs_.world.trace.event(was_overtaken ? io::Level::debug : io::Level::warn,
+                               "node.replica.copies_missing",
                                {{"partition", id_.raw()}, {"why", done.error().detail}});
       return std::unexpected(done.error());
     }
