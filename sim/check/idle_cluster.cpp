@@ -73,13 +73,16 @@ class IdleCluster {
 
 }  // namespace
 
-void check_idle_cluster(Experiment& experiment, const std::vector<Host*>& nodes) {
+void check_idle_cluster(Experiment& experiment, const std::vector<Host*>& nodes,
+                        const Host* corrupted) {
   Universe& universe = experiment.universe();
-  universe.recorder.observe([&universe](const TraceEvent& event) {
+  universe.recorder.observe([&universe, corrupted](const TraceEvent& event) {
     Host& host = universe.host(event.host);
     if (event.level < io::Level::warn || host.helper()) return;
     // The scrubber may still find what a fault has damaged.
     if (host.disk().damaged() || host.tables().rots > 0) return;
+    // A power loss can bring back a corrupt snapshot that a repair had just deleted.
+    if (&host == corrupted && event.name.starts_with("scrub.")) return;
     universe.loop.report(
         {.check = "idle-health",
          .subject = std::string(event.name),

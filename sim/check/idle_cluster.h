@@ -12,6 +12,8 @@
 namespace perdure::sim {
 
 // The cluster must be at rest. This trims its logs, so it comes after all other checks.
-void check_idle_cluster(Experiment& experiment, const std::vector<Host*>& nodes);
+// The run has flipped bits on the host `corrupted`, which may be null.
+void check_idle_cluster(Experiment& experiment, const std::vector<Host*>& nodes,
+                        const Host* corrupted);
 
 }  // namespace perdure::sim

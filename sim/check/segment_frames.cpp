@@ -30,12 +30,20 @@ std::optional<Frame> frame_at(const std::string& file, std::uint32_t at,
   return Frame{.header = *header, .bytes = rest.substr(wal::header_bytes, header->length)};
 }
 
+// Where the frame after the one at `at` begins; 0 if none verifies at `at`.
+std::uint32_t end_of(const std::optional<Frame>& frame, std::uint32_t at) {
+  if (!frame) return 0;
+  const std::uint32_t end = at + wal::frame_bytes(frame->header.length);
+  const bool ends_batch = (frame->header.flags & wal::last_of_batch) != 0;
+  return ends_batch ? wal::round_up(end, wal::sector_bytes) : end;
+}
+
 }  // namespace
 
 bool SegmentFrames::goes_on(const std::string& file) {
   const auto head = head_of(file);
-  const bool same =
-      head && number_ == head->number && (last_ == 0 || frame_at(file, last_, *head).has_value());
+  const bool same = head && number_ == head->number &&
+                    (last_ == 0 || end_of(frame_at(file, last_, *head), last_) == read_);
   if (same) return true;
   *this = {};
   if (!head) return false;
@@ -50,10 +58,7 @@ void SegmentFrames::read_on(const std::string& file, const See& see) {
   while (const auto frame = frame_at(file, read_, *head)) {
     see(frame->header, read_, frame->bytes);
     last_ = read_;
-    read_ += wal::frame_bytes(frame->header.length);
-    if ((frame->header.flags & wal::last_of_batch) != 0) {
-      read_ = wal::round_up(read_, wal::sector_bytes);
-    }
+    read_ = end_of(frame, last_);
   }
 }
 

@@ -108,22 +108,6 @@ bool goes_on_without_one(Experiment& experiment, const Fleet& fleet, Duration pr
   return led && comes_to_rest(experiment, fleet);
 }
 
-// Half of the time the node restarts first, so that it has no log records in memory.
-bool repairs_latent_corruption(Experiment& experiment, const Fleet& fleet, LatentCorruption& check,
-                               Replicas& replicas) {
-  Dice dice = experiment.dice("cluster.latent_corruption");
-  Host& host = *fleet.hosts()[dice.below(fleet.hosts().size())];
-  if (dice.below(2) == 0) {
-    host.crash(Death::process_crash);
-    host.restart_after(0);
-    if (!comes_to_rest(experiment, fleet)) return false;
-  }
-  replicas.set_corrupted(&host);
-  const bool repaired = check.is_repaired(host, fleet.hosts()) && comes_to_rest(experiment, fleet);
-  replicas.set_corrupted(nullptr);
-  return repaired;
-}
-
 // In half of the seeds, and where a scenario asks for it.  The others have what would be one loss
 // too many beside a disk: tables that rot, chaos before the cluster has formed.
 bool may_lose_disks(Experiment& experiment, const Plan& plan) {
@@ -218,7 +202,8 @@ class ClusterRun {
         corruption_.stop_watching();
         workload_.check_end();
         const Fleet& last = restored_ ? *restored_->fleet : fleet();
-        if (comes_to_rest(*experiment_, last)) check_idle_cluster(*experiment_, last.hosts());
+        if (comes_to_rest(*experiment_, last))
+          check_idle_cluster(*experiment_, last.hosts(), corrupted_);
       }
     }
     Verdict verdict = experiment_->verdict();
@@ -335,8 +320,23 @@ class ClusterRun {
     const Fleet& nodes = *cluster.fleet;
     return goes_on_without_one(experiment, nodes, probe_within_) &&
            (!loses_disk_at_rest_ || restores_copies(experiment, nodes)) &&
-           (!corrupts_ ||
-            repairs_latent_corruption(experiment, nodes, corruption_, cluster.replicas));
+           (!corrupts_ || repairs_latent_corruption(nodes, cluster.replicas));
+  }
+
+  // Half of the time the node restarts first, so that it has no log records in memory.
+  bool repairs_latent_corruption(const Fleet& nodes, Replicas& replicas) {
+    Dice dice = experiment_->dice("cluster.latent_corruption");
+    corrupted_ = nodes.hosts()[dice.below(nodes.hosts().size())];
+    if (dice.below(2) == 0) {
+      corrupted_->crash(Death::process_crash);
+      corrupted_->restart_after(0);
+      if (!comes_to_rest(*experiment_, nodes)) return false;
+    }
+    replicas.set_corrupted(corrupted_);
+    const bool repaired =
+        corruption_.is_repaired(*corrupted_, nodes.hosts()) && comes_to_rest(*experiment_, nodes);
+    replicas.set_corrupted(nullptr);
+    return repaired;
   }
 
   void lose_original() {
@@ -385,6 +385,7 @@ class ClusterRun {
   std::optional<ClusterBackup> backup_;
   std::optional<CheckedCluster> restored_;
   std::optional<Operator> operator_;
+  Host* corrupted_ = nullptr;
   Duration heal_ = {}, probe_within_ = {}, loses_disk_at_ = {};
   bool restores_ = false, disks_go_ = false, forms_first_ = false, loses_disk_at_rest_ = false;
   bool operated_ = false, corrupts_ = false;

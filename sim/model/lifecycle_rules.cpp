@@ -36,6 +36,15 @@ const wire::SelfProducer* leader_of(const Transition& transition) {
   return std::get_if<wire::SelfProducer>(&transition.committed.record.producer);
 }
 
+// A limit has stopped an invocation before its first step. An Enqueue that finds it paused takes
+// effect when the pause ends.
+bool is_held_back(const Transition& transition) {
+  const bool has_left_pause =
+      transition.before.stage == Stage::paused && transition.after.waits_for_slot;
+  return (has_left_pause || has_command<wire::Enqueue>(transition)) &&
+         transition.after.commands <= 1;
+}
+
 std::string change_without_cause(const Transition& transition) {
   const InvocationState& before = transition.before;
   const InvocationState& after = transition.after;
@@ -52,8 +61,7 @@ std::string change_without_cause(const Transition& transition) {
     return may_end ? "" : "ended without a command that ends it";
   }
   if (after.stage == before.stage) return "";
-  const bool is_held_back = has_command<wire::Enqueue>(transition) && after.commands <= 1;
-  if (before.has_begun() && !after.has_begun() && !is_held_back) {
+  if (before.has_begun() && !after.has_begun() && !is_held_back(transition)) {
     return "had begun, and is waiting to begin again";
   }
   if (before.stage == Stage::scheduled && transition.committed.record.at < before.due) {
@@ -121,6 +129,7 @@ std::string command_without_effect(const Transition& transition) {
   if (std::ranges::find(ids, transition.id) == ids.end()) return "";
   const std::optional<Stage> expected = stage_after(commands.front(), transition.before);
   if (!expected || *expected == transition.after.stage) return "";
+  if (expected == Stage::running && is_held_back(transition)) return "";
   return fmt::format("was {}, and after {} it is {} instead of {}",
                      name_of(transition.before.stage), name_of(commands.front()),
                      name_of(transition.after.stage), name_of(*expected));
