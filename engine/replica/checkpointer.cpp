@@ -13,6 +13,25 @@ constexpr Duration dirty_rows_pause = std::chrono::milliseconds(200);  // while 
 constexpr Duration pause_after_error = std::chrono::seconds(5);
 constexpr Duration pause_while_full = std::chrono::seconds(1);  // of one partition
 
+// Unless as many checkpoints run as may, what stays in memory and in the log is within its limits.
+void check_within_limits(const tables::CheckpointOptions& options,
+                         const std::vector<tables::Dirt>& all,
+                         const std::vector<tables::Due>& due) {
+  std::size_t running = 0;
+  std::uint64_t most_dirty = 0, log_bytes = 0;
+  for (const tables::Dirt& each : all) {
+    if (each.running || std::ranges::count(due, each.partition, &tables::Due::partition) > 0) {
+      ++running;
+    } else if (each.dirty_bytes > 0) {
+      most_dirty = std::max(most_dirty, each.dirty_bytes);
+      log_bytes += each.log_bytes;
+    }
+  }
+  if (running >= options.running_max) return;
+  CHECK(most_dirty <= options.dirty_bytes_max);
+  CHECK(log_bytes <= options.log_bytes_max);
+}
+
 }  // namespace
 
 void Checkpointer::start() {
@@ -63,7 +82,10 @@ void Checkpointer::start_due() {
   for (const auto& [partition, subject] : subjects_) {
     subject.partition.admit_new_work(admits);
   }
-  for (const tables::Due& due : tables::checkpoints_due(options_, all, world_.clock.steady())) {
+  const std::vector<tables::Due> chosen =
+      tables::checkpoints_due(options_, all, world_.clock.steady());
+  check_within_limits(options_, all, chosen);
+  for (const tables::Due& due : chosen) {
     if (resting_.contains(due.partition) || !running_.insert(due.partition).second) continue;
     world_.trace.event(io::Level::debug, "node.checkpoint.started",
                        {{"partition", due.partition.raw()}, {"why", tables::name_of(due.why)}});
