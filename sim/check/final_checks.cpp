@@ -160,7 +160,10 @@ void check_for_leaked_rows(Experiment& experiment, const std::vector<Host*>& nod
   const auto debt = [&] {
     return on_all(nodes, [&](Host& node) { return debt_on(universe, node, abandoned); });
   };
-  if (comes_to_nothing(universe, laid_down_at_most, left, debt)) return;
+  // A restored cluster inherits rows that expire by the clocks of its original.
+  Duration ahead = {};
+  for (const auto& host : universe.hosts()) ahead = std::max(ahead, host->clocks().most_ahead());
+  if (comes_to_nothing(universe, laid_down_at_most + ahead, left, debt)) return;
   experiment.report({.check = "debt-remains", .subject = "tables", .detail = left});
 }
 

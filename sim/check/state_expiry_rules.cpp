@@ -33,6 +33,12 @@ std::string StateExpiryRules::broken_after(const wire::Record& record,
       broken = check_service(track->service);
     } else if (const auto* set = std::get_if<wire::SetStateTtl>(&command.body)) {
       broken = check_service(set->service);
+      // A setting that was removed and made again counts from its own beginning.
+      if (std::ranges::count(written.erased, tables::idle_range(set->service)) > 0) {
+        std::erase_if(last_used_, [set](const auto& use) {
+          return tables::object_in(use.first).service == set->service;
+        });
+      }
     }
     if (!broken.empty()) return broken;
   }
