@@ -152,7 +152,7 @@ bool Controller::may_let_go(const PlanLine& before, const PlanLine& after,
     if (std::ranges::count(after.replicas, node) > 0) continue;
     leaving.push_back(progress_of(after.partition, node));
   }
-  if (may_remove_replicas(*leader, staying, leaving)) return true;
+  if (may_remove_replicas(*leader, staying, leaving, state_.replication().copies)) return true;
   // Otherwise the move would wait for the next periodic checkpoints.
   const Lsn needed = checkpoint_needed(*leader, staying, leaving);
   for (std::size_t i = 0; i < staying.size(); ++i) {

@@ -42,13 +42,13 @@ Lsn checkpoint_needed(const ReplicaProgress& leader, const Reports& staying,
 }
 
 bool may_remove_replicas(const ReplicaProgress& leader, const Reports& staying,
-                         const Reports& leaving) {
+                         const Reports& leaving, std::size_t copies) {
   CHECK(!staying.empty());
   const Lsn least = checkpoint_needed(leader, staying, leaving);
   CHECK(least >= leader.trimmed);
   const auto have_it = std::ranges::count_if(
       staying, [least](const auto& replica) { return replica && replica->laid_down >= least; });
-  return std::cmp_greater_equal(have_it, std::min(disks_least, staying.size()));
+  return std::cmp_greater_equal(have_it, std::min(std::max(disks_least, copies), staying.size()));
 }
 
 Result<void> check_drained(NodeId node, const membership::Nodes& nodes, const Plan& plan,

@@ -3,9 +3,9 @@
 // Whether a replica or a node may be removed without losing data.  Decisions without I/O: the
 // controller asks about replicas, and `perdure cluster remove` about nodes.
 //
-// A replica is removed only when two that stay (or the only one) have checkpointed everything that
-// is trimmed from the log.  A node is removed only when it has no replica, no open loglet, and
-// cannot hold the last copy of a record.
+// A replica is removed only when everything that is trimmed from the log is checkpointed by as many
+// that stay as there are copies, and by at least two (or the only one).  A node is removed only
+// when it has no replica, no open loglet, and cannot hold the last copy of a record.
 //
 // Fixtures: tests/engine/cluster/removal.
 #pragma once
@@ -32,7 +32,7 @@ using Reports = std::vector<std::optional<ReplicaProgress>>;
 Lsn checkpoint_needed(const ReplicaProgress& leader, const Reports& staying,
                       const Reports& leaving);
 bool may_remove_replicas(const ReplicaProgress& leader, const Reports& staying,
-                         const Reports& leaving = {});
+                         const Reports& leaving = {}, std::size_t copies = 2);
 
 // Whether a drained node has nothing left to do: no replica, and no log is written to it.  What
 // it has of logs that are sealed, others are given copies of, if another node is left that has it.

@@ -13,13 +13,17 @@ Lsn safe_trim_point(const TrimFacts& facts) {
   if (facts.copies <= 1) return wanted;
   // Replicas that are new or slow fetch a snapshot if a full log leaves them behind.
   const std::size_t staying = facts.log_is_full ? facts.checkpoints.size() + 1 : facts.copies;
-  const Lsn elsewhere = cluster::laid_down_elsewhere(facts.checkpoints, staying);
+  Lsn elsewhere = cluster::laid_down_elsewhere(facts.checkpoints, staying);
+  const bool waits_for_all = !facts.log_is_full && facts.log_bytes <= kept_for_all_replicas_bytes;
+  if (waits_for_all && !facts.checkpoints.empty()) elsewhere = std::ranges::min(facts.checkpoints);
   const Lsn safe = std::min(wanted, std::max(elsewhere, facts.in_bucket));
 
-  const bool is_on_another_disk =
-      std::ranges::any_of(facts.checkpoints, [safe](Lsn other) { return other >= safe; });
+  const auto behind = static_cast<std::size_t>(
+      std::ranges::count_if(facts.checkpoints, [safe](Lsn other) { return other < safe; }));
   CHECK(safe <= facts.unneeded);
-  IMPLIES(safe > facts.in_bucket, is_on_another_disk);
+  IMPLIES(safe > facts.in_bucket, behind < facts.checkpoints.size());
+  IMPLIES(safe > facts.in_bucket, behind + 1 < staying);  // whichever surplus replicas go
+  IMPLIES(safe > facts.in_bucket && waits_for_all, behind == 0);
   return safe;
 }
 

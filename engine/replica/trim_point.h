@@ -5,6 +5,7 @@
 //
 //     trim point <= the LSN that the leader's snapshots make unnecessary
 //     copies > 1  =>  trim point <= the checkpoint of another replica, or a snapshot in the bucket
+//     a short log =>  the same for every other replica, so that no copy is lost by a trim
 //     backups on  =>  trim point <= the archived LSN, unless the log is full
 //
 // While a replica moves there are more replicas than copies, and the second rule must hold
@@ -23,6 +24,9 @@
 
 namespace perdure::replica {
 
+// Beyond this, an absent third replica no longer holds back the log.
+inline constexpr std::uint64_t kept_for_all_replicas_bytes = 1U << 30;
+
 struct TrimFacts {
   Lsn unneeded;  // by the leader's own snapshots
   std::uint32_t copies = 1;
@@ -30,6 +34,7 @@ struct TrimFacts {
   std::vector<Lsn> checkpoints;      // of the other replicas; 0 for one that did not answer
   std::optional<Lsn> archived = {};  // absent: the log is not kept for an archive
   Lsn in_bucket = {};                // the newest verified snapshot there
+  std::uint64_t log_bytes = 0;       // live in the WAL stream
 };
 
 Lsn safe_trim_point(const TrimFacts&);

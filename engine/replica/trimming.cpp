@@ -27,8 +27,9 @@ Result<void> Replica::trim(Lsn last) {
   if (!log) return {};
   facts.copies = needs_.state.replication().copies;
   facts.log_is_full = needs_.loglets_of(id_).wal().is_full();
+  facts.log_bytes = needs_.loglets_of(id_).wal().live_bytes();
   if (needs_.archive != nullptr) {
-    const auto limits = needs_.archive->trim_limits(id_, needs_.loglets_of(id_).wal().live_bytes());
+    const auto limits = needs_.archive->trim_limits(id_, facts.log_bytes);
     facts.archived = limits.archived;
     facts.in_bucket = limits.snapshot;
   }

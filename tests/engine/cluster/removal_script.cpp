@@ -3,7 +3,8 @@
 //   node n=2 active|draining|gone
 //   progress n=1 [checkpoint=7] [trimmed=5] [inherited=8]
 //                                                what a replica answers; others do not answer
-//   replicas before=1,2,3 after=1,2 leader=1     whether that change of placement may be made
+//   replicas before=1,2,3 after=1,2 leader=1 [copies=3]
+//                                                whether that change of placement may be made
 //   place [replicas=1,2]                         the placement of the only partition
 //   loglet nodes=1,2 copies=2                    appends a loglet to its chain
 //   seal | trim                                  seals the last loglet; drops the first
@@ -56,8 +57,8 @@ class Driver {
     for (const NodeId node : before.replicas) {
       if (std::ranges::count(after.replicas, node) == 0) leaving.push_back(report_of(node));
     }
-    return tests::yes_or_no(
-        may_remove_replicas(progress_.at(NodeId(tests::number(c, "leader"))), staying, leaving));
+    return tests::yes_or_no(may_remove_replicas(progress_.at(NodeId(tests::number(c, "leader"))),
+                                                staying, leaving, tests::number(c, "copies")));
   }
 
   std::optional<ReplicaProgress> report_of(NodeId node) const {

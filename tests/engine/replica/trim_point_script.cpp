@@ -1,6 +1,6 @@
 // Drives the decisions of trim_point.h from text.
 //
-//   safe unneeded=50 copies=2 [others=40,10] [full] [archived=30] [in_bucket=20]
+//   safe unneeded=50 copies=2 [others=40,10] [full] [archived=30] [in_bucket=20] [log_bytes=9]
 //                                                        prints the trim point
 //   loglet base=1 nodes=1,2                              appends a loglet to the chain
 //   node n=2 active|draining|gone
@@ -30,7 +30,8 @@ class Driver {
                            .archived = c.fields.contains("archived")
                                            ? std::optional(Lsn(tests::number(c, "archived")))
                                            : std::nullopt,
-                           .in_bucket = Lsn(tests::number(c, "in_bucket"))}));
+                           .in_bucket = Lsn(tests::number(c, "in_bucket")),
+                           .log_bytes = tests::number(c, "log_bytes")}));
     }
     if (c.verb == "needed") {
       return tests::yes_or_no(
