@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <mutex>
+#include <ranges>
 
 #include "engine/rocks/core.h"
 #include "engine/rocks/manifest.h"
@@ -22,6 +23,22 @@ using rocksdb::Status;
 bool only_erases(const io::Run& run, const io::EraseRange& range) {
   const auto first = std::ranges::lower_bound(run.changes, range.from, {}, &io::Change::key);
   return first == run.changes.end() || first->key >= range.to;
+}
+
+// A manual compaction goes down only to the last level that has a key in its range, but drops a
+// tombstone only if no file below spans it. The bounds of such a file are keys of its level.
+void widen_to_last_level(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, std::string& first,
+                         std::string& last) {
+  rocksdb::ColumnFamilyMetaData metadata;
+  db.GetColumnFamilyMetaData(family, &metadata);
+  for (const rocksdb::LevelMetaData& level : std::views::reverse(metadata.levels)) {
+    for (const rocksdb::SstFileMetaData& file : level.files) {
+      if (file.largestkey < first || file.smallestkey > last) continue;
+      first = std::min(first, file.smallestkey);
+      last = std::max(last, file.largestkey);
+      return;
+    }
+  }
 }
 
 }  // namespace
@@ -131,7 +148,8 @@ Result<void> Core::settle_tombstones(Handle family) {
   for (int attempt = 0; attempt < 4; ++attempt) {
     TRY(spans, tombstone_spans(family));
     if (spans.empty()) return {};
-    for (const auto& [first, last] : spans) {
+    for (auto& [first, last] : spans) {
+      if (attempt > 0) widen_to_last_level(*db_, family, first, last);
       rocksdb::CompactRangeOptions options;
       options.exclusive_manual_compaction = false;
       // The first attempt spares the files that it has just written a second rewrite.
