@@ -196,6 +196,14 @@ void Invoker::begin_queued() {
   if (starved()) ensure_watch();
 }
 
+std::size_t Invoker::attempts_that_fit() const {
+  const std::uint64_t unused =
+      options_.bytes_max - std::min(shared_.bytes_held, options_.bytes_max);
+  const std::size_t by_memory =
+      in_flight() + unused / std::max<std::uint64_t>(options_.attempt_bytes, 1);
+  return std::min(attempts_max(), std::max<std::size_t>(by_memory, 1));
+}
+
 bool Invoker::waits_for_memory() const {
   return options_.memory && !running_.empty() && options_.memory->is_short();
 }

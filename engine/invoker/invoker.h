@@ -109,6 +109,8 @@ class Invoker {
   std::size_t queued() const { return queue_.size() + shared_.shares.waiting(); }
   std::size_t queued_dispatched() const { return dispatched_; }
   std::size_t attempts_max() const { return options_.attempts_max; }
+  // The same, or fewer if memory runs out first: those that run, and those that could still begin.
+  std::size_t attempts_that_fit() const;
   // Invocations are queued because slots or memory are used up.
   bool is_saturated() const { return starved(); }
   std::size_t retrying() const { return retries_.size(); }

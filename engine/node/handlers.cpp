@@ -20,7 +20,7 @@ void InvokerHandlers::drop_partition(PartitionId partition) {
 }
 
 processor::Handlers::Capacity InvokerHandlers::capacity() const {
-  std::size_t limit = invoker_.attempts_max();
+  std::size_t limit = invoker_.attempts_that_fit();
   // The invoker keeps a reserve for other deployments (invoker/shares.h). The reserve for other
   // scopes must come on top of it, or a scope of the same deployment could not use it.
   const std::size_t deployments = schemas_ ? schemas_->current().deployments.size() : 0;

@@ -148,6 +148,7 @@ bool FlowWorkload::run_probes(FlowClient& client) {
     for (Host* const node : nodes_) {
       for (const node::Shard::Rooms* const shard : rooms_on(*node)) {
         fewest = std::min<std::size_t>(fewest, shard->options.concurrent_invocations_max);
+        if (shard->invoker) fewest = std::min(fewest, shard->invoker->attempts_that_fit());
       }
     }
     // Other workloads may keep attempts for longer than a probe lasts.
