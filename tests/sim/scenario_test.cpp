@@ -78,7 +78,9 @@ TEST(Servers, OfEveryKindHaveTheirShareOfAnyPeriodOfSeeds) {
     }
     for (const Scenario& scenario : scenarios()) {
       const bool of_servers = !scenario.name.starts_with("journal");
-      EXPECT_EQ(seeds.contains(std::string(scenario.name)), of_servers) << scenario.name;
+      const bool covered_by_generator = scenario.name == "scoped_objects";
+      EXPECT_EQ(seeds.contains(std::string(scenario.name)), of_servers && !covered_by_generator)
+          << scenario.name;
     }
     EXPECT_EQ(seeds["cluster"], share_of_seeds("cluster"));
   }
