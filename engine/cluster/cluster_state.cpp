@@ -87,13 +87,52 @@ std::optional<io::ShardAddress> ClusterState::shard_of(NodeId node, PartitionId 
 
 std::vector<log::Candidate> ClusterState::log_servers() const {
   std::vector<log::Candidate> servers;
+  const bool avoids_full_disks = has_full_disks() && can_log_avoid(DiskLevel::full);
   for (const NodeEntry& node : nodes_.now().nodes) {
     if (!node.has(membership::NodeRole::log)) continue;
     servers.push_back({.member = {.node = node.id, .zone = node.zone, .region = node.region},
                        .state = storage_of(node.state),
                        .alive = node.id == layout_.node || usable_.is(node.id)});
+    if (avoids_full_disks && node.state == NodeState::active &&
+        disk_of(node.id) >= DiskLevel::full) {
+      servers.back().state = log::StorageState::read_only;
+    }
   }
   return servers;
+}
+
+void ClusterState::set_disk(const DiskSpace& disk) {
+  if (std::exchange(disk_, disk).report.level != disk.report.level) changed();
+}
+
+DiskLevel ClusterState::disk_of(NodeId node) const {
+  return node == layout_.node ? disk_.report.level : usable_.disk_of(node);
+}
+
+// Whether a write quorum needs no live log server whose disk has reached this level.
+bool ClusterState::can_log_avoid(DiskLevel level) const {
+  std::vector<log::Member> others;
+  bool is_reached = false;
+  for (const NodeEntry& node : nodes().nodes) {
+    if (!node.has(membership::NodeRole::log) || node.state != NodeState::active) continue;
+    if (disk_of(node.id) >= level) {
+      is_reached = true;
+    } else if (node.id == layout_.node || usable_.is(node.id)) {
+      others.push_back({.node = node.id, .zone = node.zone, .region = node.region});
+    }
+  }
+  return !is_reached || log::check_nodeset(others, replication()).has_value();
+}
+
+DiskLevel ClusterState::disk_level_of(PartitionId partition) const {
+  if (!has_full_disks()) return DiskLevel::ok;
+  if (!can_log_avoid(DiskLevel::critical)) return DiskLevel::critical;
+  std::vector<DiskLevel> levels;
+  if (const PlanLine* const line = line_of(partition)) {
+    for (const NodeId node : line->replicas) levels.push_back(disk_of(node));
+  }
+  return std::max(fullest_needed(std::move(levels), replication().copies),
+                  can_log_avoid(DiskLevel::full) ? DiskLevel::ok : DiskLevel::full);
 }
 
 bool ClusterState::is_alone() const {

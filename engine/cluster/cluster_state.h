@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/cluster/disk_space.h"
 #include "engine/cluster/layout.h"
 #include "engine/cluster/plan.h"
 #include "engine/io/peers.h"
@@ -57,12 +58,21 @@ class ClusterState {
   std::vector<log::Candidate> log_servers() const;
   bool is_alone() const;  // in the cluster
 
+  const DiskSpace& disk() const { return disk_; }  // of this node
+  void set_disk(const DiskSpace& disk);
+  // The level of the fullest disk that the partition cannot do without, of a replica or the log.
+  DiskLevel disk_level_of(PartitionId) const;
+
  private:
   void take_nodes();
+  DiskLevel disk_of(NodeId) const;
+  bool has_full_disks() const { return disk_.is_full() || usable_.has_full_disks(); }
+  bool can_log_avoid(DiskLevel) const;
 
   io::World& world_;
   const Layout& layout_;
   membership::Usable usable_;
+  DiskSpace disk_{.free_bytes = UINT64_MAX};
   metadata::Watched<ClusterConfig> config_;
   metadata::Watched<membership::Nodes> nodes_;
   metadata::Watched<Plan> plan_;

@@ -174,6 +174,11 @@ std::optional<ReplicaProgress> Controller::progress_of(PartitionId partition, No
 }
 
 std::vector<PlacedNode> Controller::placed_nodes(const membership::Nodes& nodes) const {
+  std::uint64_t largest_kib = 1;
+  for (const membership::NodeEntry& node : nodes.nodes) {
+    const auto disk = pulse_.detector().disk_of(node.id);
+    if (disk) largest_kib = std::max(largest_kib, disk->largest_replica_kib);
+  }
   std::vector<PlacedNode> placed;
   for (const membership::NodeEntry& node : nodes.nodes) {
     if (!node.has(membership::NodeRole::worker)) continue;
@@ -186,6 +191,10 @@ std::vector<PlacedNode> Controller::placed_nodes(const membership::Nodes& nodes)
         if (pulse_.detector().is_usable(node.id)) use = NodeUse::usable;
     }
     placed.push_back({.id = node.id, .zone = node.zone, .region = node.region, .use = use});
+    if (const auto disk = pulse_.detector().disk_of(node.id)) {
+      placed.back().is_disk_full = disk->level >= DiskLevel::full;
+      placed.back().replicas_that_fit = static_cast<std::int64_t>(disk->spare_kib / largest_kib);
+    }
   }
   return placed;
 }

@@ -23,7 +23,15 @@ class Placing {
     for (const PlanLine& line : lines_) {
       for (const NodeId replica : line.replicas) ++replicas_[replica];
       if (line.leader) ++leads_[*line.leader];
+      if (line.replicas.size() <= wish.copies) continue;
+      // Any of them may be the newcomer, whose data has yet to arrive.
+      for (const NodeId replica : line.replicas) {
+        if (nodes_.contains(replica)) --nodes_.at(replica).replicas_that_fit;
+      }
     }
+    has_space_ = std::ranges::any_of(nodes, [](const PlacedNode& node) {
+      return node.use == NodeUse::usable && !node.is_disk_full;
+    });
   }
 
   std::vector<PlanLine> run() {
@@ -41,7 +49,22 @@ class Placing {
  private:
   NodeUse use(NodeId node) const {
     const auto found = nodes_.find(node);
-    return found == nodes_.end() ? NodeUse::gone : found->second.use;
+    if (found == nodes_.end()) return NodeUse::gone;
+    return has_space_ && is_full(node) ? NodeUse::draining : found->second.use;
+  }
+
+  bool is_full(NodeId node) const {
+    const auto found = nodes_.find(node);
+    return found != nodes_.end() && found->second.use == NodeUse::usable &&
+           found->second.is_disk_full;
+  }
+
+  bool may_take(const PlanLine& line, const PlacedNode& node) const {
+    if (use(node.id) != NodeUse::usable || has(line, node.id)) return false;
+    const auto stays = [this](NodeId replica) {
+      return is_full(replica) || use(replica) == NodeUse::usable || use(replica) == NodeUse::away;
+    };
+    return node.replicas_that_fit > 0 || std::ranges::count_if(line.replicas, stays) < wish_.copies;
   }
 
   // --- replicas ---
@@ -79,7 +102,7 @@ class Placing {
   std::optional<NodeId> best_newcomer(const PlanLine& line) {
     std::optional<std::tuple<Lack, std::int64_t, NodeId>> best;
     for (const auto& [id, node] : nodes_) {
-      if (node.use != NodeUse::usable || has(line, id)) continue;
+      if (!may_take(line, node)) continue;
       const auto rank = std::tuple(lack_of(with(line, id)), replicas_[id], id);
       if (!best || rank < *best) best = rank;
     }
@@ -99,6 +122,7 @@ class Placing {
 
   void add(PlanLine& line, NodeId node) {
     line = with(line, node);
+    --nodes_.at(node).replicas_that_fit;
     ++replicas_[node];
   }
 
@@ -177,6 +201,12 @@ class Placing {
     for (const NodeId replica : line.replicas) {
       if (may_lead(line, replica) && (!best || leads_[replica] < leads_[*best])) best = replica;
     }
+    // Without a leader, nothing could be purged.
+    if (!best && (!line.leader || use(*line.leader) != NodeUse::draining)) {
+      const auto full =
+          std::ranges::find_if(line.replicas, [this](NodeId node) { return is_full(node); });
+      if (full != line.replicas.end()) best = *full;
+    }
     // Nobody who may: one that drains, or is away and may be back, leads on as it can.
     if (!best && line.leader && has(line, *line.leader)) return;
     appoint(line, best);
@@ -227,7 +257,7 @@ class Placing {
     for (const NodeId replica : line.replicas) most = std::max(most, replicas_[replica]);
     std::optional<NodeId> best;
     for (const auto& [id, node] : nodes_) {
-      if (node.use != NodeUse::usable || has(line, id) || replicas_[id] + 2 > most) continue;
+      if (!may_take(line, node) || replicas_[id] + 2 > most) continue;
       if (best && replicas_[*best] <= replicas_[id]) continue;
       if (replicas_[id] + 2 <= replicas_[least_needed(with(line, id))]) best = id;
     }
@@ -239,6 +269,7 @@ class Placing {
   std::vector<PlanLine> lines_;
   std::map<NodeId, PlacedNode> nodes_;
   std::map<NodeId, std::int64_t> replicas_, leads_;
+  bool has_space_ = false;  // If every usable disk is full, there is nowhere to hand over to.
 };
 
 }  // namespace

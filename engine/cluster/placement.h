@@ -44,6 +44,10 @@ struct PlacedNode {
   NodeId id;
   std::string zone, region;
   NodeUse use = NodeUse::usable;
+  // Of a usable node: it counts as draining, but leads where no other replica can.
+  bool is_disk_full = false;
+  // It gets more only if a partition would otherwise lack a copy, or to relieve a draining node.
+  std::int64_t replicas_that_fit = INT64_MAX;
 };
 
 // One line of the plan; the object under the key "partitions" is a list of them.

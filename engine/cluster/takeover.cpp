@@ -11,7 +11,7 @@ namespace perdure::cluster {
 Failover::Failover(const Plan& plan, const std::vector<PlacedNode>& nodes) {
   const auto is_usable = [&nodes](NodeId node) {
     const auto found = std::ranges::find(nodes, node, &PlacedNode::id);
-    return found != nodes.end() && found->use == NodeUse::usable;
+    return found != nodes.end() && found->use == NodeUse::usable && !found->is_disk_full;
   };
   for (const PlanLine& line : plan.lines) {
     if (line.frozen || !line.leader || is_usable(*line.leader)) continue;

@@ -71,6 +71,9 @@ class Family {
       const std::vector<std::string>& keys);
   virtual Result<std::unique_ptr<Cursor>> scan(std::string_view from, std::string_view to) = 0;
   virtual Result<void> ingest(Run run) = 0;
+  // Takes one step of bounded size towards dropping the erased and overwritten rows from the files.
+  // Returns false if nothing was left to do. It must not overlap an ingest().
+  virtual Result<bool> reclaim() { return false; }
   // Writes a copy of the family as it is now into a new folder (hard links where the
   // world has them), with all that import_family() needs.
   virtual Result<void> export_to(std::string_view folder) = 0;

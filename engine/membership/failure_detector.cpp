@@ -106,6 +106,7 @@ void FailureDetector::hear(const Gossip& gossip) {
     peer.age = newer ? heard.age : std::min(peer.age, heard.age);
     peer.leaving = heard.leaving || (peer.leaving && !newer);
     peer.heard = true;
+    if (heard.disk || newer) peer.disk = heard.disk;
     if (peer.lost_for && heard.age < *peer.lost_for) peer.lost_for.reset();  // it lives on
   }
 }
@@ -124,12 +125,16 @@ void FailureDetector::found(NodeId node) {
 Gossip FailureDetector::gossip() const {
   Gossip gossip{.from = self_};
   if (!is_lonely()) {
-    gossip.heard.push_back({.node = self_, .life = life_, .age = 0, .leaving = leaving_});
+    gossip.heard.push_back(
+        {.node = self_, .life = life_, .age = 0, .leaving = leaving_, .disk = disk_});
   }
   for (const auto& [node, peer] : peers_) {
     if (!peer.heard) continue;
-    gossip.heard.push_back(
-        {.node = node, .life = peer.life, .age = peer.age, .leaving = peer.leaving});
+    gossip.heard.push_back({.node = node,
+                            .life = peer.life,
+                            .age = peer.age,
+                            .leaving = peer.leaving,
+                            .disk = peer.disk});
   }
   return gossip;
 }
@@ -173,6 +178,12 @@ bool FailureDetector::is_silent(NodeId node) const {
 
 bool FailureDetector::is_lonely() const {
   return !peers_.empty() && silence_ > options_.dead_after;
+}
+
+std::optional<DiskReport> FailureDetector::disk_of(NodeId node) const {
+  if (node == self_) return disk_;
+  const auto found = peers_.find(node);
+  return found == peers_.end() ? std::nullopt : found->second.disk;
 }
 
 }  // namespace perdure::membership

@@ -38,6 +38,7 @@
 #include <vector>
 
 #include "engine/base/ids.h"
+#include "engine/membership/disk_report.h"
 #include "engine/membership/nodes.h"
 #include "engine/wire/codec.h"
 
@@ -58,11 +59,13 @@ struct DetectorOptions {
 struct HeardOf {
   NodeId node;
   NodeLife life;
-  std::uint32_t age = 0;  // ticks
-  bool leaving = false;   // shuts down: give it nothing more
-  static constexpr auto fields = wire::list(
-      wire::field(1, "node", &HeardOf::node), wire::field(2, "life", &HeardOf::life),
-      wire::field(3, "age", &HeardOf::age), wire::field(4, "leaving", &HeardOf::leaving));
+  std::uint32_t age = 0;                // ticks
+  bool leaving = false;                 // shuts down: give it nothing more
+  std::optional<DiskReport> disk = {};  // A node of release 0.1.0 neither sends nor relays it.
+  static constexpr auto fields =
+      wire::list(wire::field(1, "node", &HeardOf::node), wire::field(2, "life", &HeardOf::life),
+                 wire::field(3, "age", &HeardOf::age), wire::field(4, "leaving", &HeardOf::leaving),
+                 wire::field(5, "disk", &HeardOf::disk));
 };
 struct Gossip {
   NodeId from;
@@ -88,6 +91,7 @@ class FailureDetector {
   void lost(NodeId);   // the connection to it ended
   void found(NodeId);  // and is there again
   void leave() { leaving_ = true; }
+  void set_disk(const DiskReport& disk) { disk_ = disk; }
 
   Gossip gossip() const;
   std::vector<NodeId> take_gossip_targets();  // once after each tick
@@ -98,6 +102,7 @@ class FailureDetector {
   // Suspect or dead, and not heard again since. A lonely node cannot tell, and says false.
   bool is_silent(NodeId) const;
   bool is_lonely() const;
+  std::optional<DiskReport> disk_of(NodeId) const;  // the latest report, if there was one
   // A later life of this node exists: stop.
   bool is_superseded() const { return superseded_; }
 
@@ -111,6 +116,7 @@ class FailureDetector {
     bool misses_us = false;                 // its gossip since our last had stale news of this node
     std::optional<std::uint32_t> lost_for;  // ticks
     Health health = Health::unknown;
+    std::optional<DiskReport> disk;
   };
 
   void judge(NodeId, Peer&, std::uint32_t intervals);
@@ -125,6 +131,7 @@ class FailureDetector {
   bool skipped_judging_ = false;  // at the last tick
   bool leaving_ = false;
   bool superseded_ = false;
+  std::optional<DiskReport> disk_;
   std::vector<HealthChange> changes_;
 };
 

@@ -16,9 +16,13 @@ struct UsableWords {
   std::vector<NodeId> alive;
   std::vector<NodeId> awaited;
   std::vector<NodeId> silent;
-  static constexpr auto fields = wire::list(wire::field(1, "alive", &UsableWords::alive),
-                                            wire::field(2, "awaited", &UsableWords::awaited),
-                                            wire::field(3, "silent", &UsableWords::silent));
+  std::vector<NodeId> disk_full, disk_critical;
+  static constexpr auto fields =
+      wire::list(wire::field(1, "alive", &UsableWords::alive),
+                 wire::field(2, "awaited", &UsableWords::awaited),
+                 wire::field(3, "silent", &UsableWords::silent),
+                 wire::field(4, "disk_full", &UsableWords::disk_full),
+                 wire::field(5, "disk_critical", &UsableWords::disk_critical));
 };
 
 }  // namespace
@@ -123,10 +127,12 @@ void Pulse::look() {
 
 void Pulse::tell_shards() {
   told_at_ = world_.clock.steady();
-  const std::string words =
-      wire::encode(UsableWords{.alive = std::vector(told_.alive.begin(), told_.alive.end()),
-                               .awaited = std::vector(told_.awaited.begin(), told_.awaited.end()),
-                               .silent = std::vector(told_.silent.begin(), told_.silent.end())});
+  const std::string words = wire::encode(UsableWords{
+      .alive = std::vector(told_.alive.begin(), told_.alive.end()),
+      .awaited = std::vector(told_.awaited.begin(), told_.awaited.end()),
+      .silent = std::vector(told_.silent.begin(), told_.silent.end()),
+      .disk_full = std::vector(told_.disk_full.begin(), told_.disk_full.end()),
+      .disk_critical = std::vector(told_.disk_critical.begin(), told_.disk_critical.end())});
   for (std::uint32_t shard = 1; shard < world_.peers.shards(); ++shard) {
     (void)rpc_.tell({.node = NodeId(0), .shard = shard}, rpc::Verb::usable, words);
   }
@@ -140,6 +146,10 @@ Opinion Pulse::opinion() const {
     if (detector_.is_usable(node)) opinion.alive.insert(node);
     if (detector_.health(node) == Health::unknown) opinion.awaited.insert(node);
     if (detector_.is_silent(node)) opinion.silent.insert(node);
+    const DiskLevel disk = detector_.disk_of(node).value_or(DiskReport()).level;
+    if (disk < DiskLevel::full || !opinion.alive.contains(node)) continue;
+    opinion.disk_full.insert(node);
+    if (disk >= DiskLevel::critical) opinion.disk_critical.insert(node);
   }
   return opinion;
 }
@@ -151,7 +161,9 @@ void hear_usable(rpc::Rpc& rpc, Usable& usable, std::function<void()> changed) {
     if (from.connection != 0 || !words) return;  // of this process only
     Opinion opinion{.alive = {words->alive.begin(), words->alive.end()},
                     .awaited = {words->awaited.begin(), words->awaited.end()},
-                    .silent = {words->silent.begin(), words->silent.end()}};
+                    .silent = {words->silent.begin(), words->silent.end()},
+                    .disk_full = {words->disk_full.begin(), words->disk_full.end()},
+                    .disk_critical = {words->disk_critical.begin(), words->disk_critical.end()}};
     rpc.set_silent(opinion.silent);
     if (usable.tell(std::move(opinion))) changed();
   });

@@ -31,6 +31,8 @@ struct Opinion {
   std::set<NodeId> alive;
   std::set<NodeId> awaited;      // not heard of yet, nor for so long that they are taken for dead
   std::set<NodeId> silent = {};  // see FailureDetector::is_silent
+  // The other live nodes whose disks have reached these levels.
+  std::set<NodeId> disk_full = {}, disk_critical = {};
   friend bool operator==(const Opinion&, const Opinion&) = default;
 };
 
@@ -40,6 +42,11 @@ class Usable {
   bool is(NodeId node) const { return !told_ || told_->alive.contains(node); }
   // For what must not miss a node that has just started, or that we know of since just now.
   bool may_be(NodeId node) const { return is(node) || told_->awaited.contains(node); }
+  bool has_full_disks() const { return told_ && !told_->disk_full.empty(); }
+  DiskLevel disk_of(NodeId other) const {  // `ok` also stands for `low`.
+    if (!told_ || !told_->disk_full.contains(other)) return DiskLevel::ok;
+    return told_->disk_critical.contains(other) ? DiskLevel::critical : DiskLevel::full;
+  }
   bool tell(Opinion opinion) {  // whether that is news
     const bool news = told_ != opinion;
     told_ = std::move(opinion);
@@ -70,6 +77,7 @@ class Pulse {
   void watch(const Nodes& nodes);
   // Says to the others that this node shuts down, and is to be given nothing more.
   void leave();
+  void set_disk(const DiskReport& disk) { detector_.set_disk(disk); }
 
   const FailureDetector& detector() const { return detector_; }
   Opinion opinion() const;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/node/disk_watch.h"
+
 namespace perdure::node {
 namespace {
 
@@ -73,6 +75,20 @@ void InvokerHandlers::completed(const processor::Completed& change) {
                          .created = origin.created,
                          .due = origin.due,
                          .failure = std::get_if<wire::Failure>(&change.outcome)});
+}
+
+Result<void> InvokerHandlers::check_disks(PartitionId partition, std::size_t bytes,
+                                          bool is_new_work) const {
+  if (cluster_ == nullptr) return {};
+  if (bytes > 0) disk_watch_->note_write();
+  const cluster::DiskLevel limit =
+      is_new_work ? cluster::DiskLevel::full : cluster::DiskLevel::critical;
+  // A record is stored in the tables, and in a log segment of up to twice its size.
+  const bool is_own = cluster_->disk().report.level >= limit || !cluster_->disk().fits(3 * bytes);
+  if (!is_own && cluster_->disk_level_of(partition) < limit) return {};
+  return fail(Code::full, std::string(is_own ? "the disk of the partition's leader"
+                                             : "a disk that replicates the partition") +
+                              " is full; purge invocations, clear state, or add disk space");
 }
 
 void InvokerHandlers::set_paused(bool paused) {

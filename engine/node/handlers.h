@@ -6,6 +6,7 @@
 
 #include <map>
 
+#include "engine/cluster/cluster_state.h"
 #include "engine/invoker/invoker.h"
 #include "engine/processor/needs.h"
 #include "engine/replica/checkpointer.h"
@@ -13,6 +14,8 @@
 #include "engine/telemetry/telemetry.h"
 
 namespace perdure::node {
+
+class DiskWatch;
 
 // The processor's Handlers.
 class InvokerHandlers final : public processor::Handlers {
@@ -71,6 +74,12 @@ class InvokerHandlers final : public processor::Handlers {
   // While the cluster is paused, invocations wait here instead of starting.
   void set_paused(bool paused);
   bool is_cluster_paused() const override { return is_paused_; }
+  void watch_disks(const cluster::ClusterState& state, DiskWatch& watch) {
+    cluster_ = &state;
+    disk_watch_ = &watch;
+  }
+  Result<void> check_disks(PartitionId partition, std::size_t bytes,
+                           bool is_new_work) const override;
   // The number of invocations that run, or wait for an attempt.
   std::size_t backlog() const { return invoker_.backlog() + deferred_.size(); }
   // The lanes of flow control. Each takes about as much memory as an invocation of the backlog.
@@ -85,6 +94,8 @@ class InvokerHandlers final : public processor::Handlers {
   replica::Checkpointer& checkpointer_;
   telemetry::Telemetry* const telemetry_;
   invoker::Schemas* const schemas_;
+  const cluster::ClusterState* cluster_ = nullptr;
+  DiskWatch* disk_watch_ = nullptr;
   wire::EffectiveOptions defaults_;
   std::map<PartitionId, FlowLoad> flow_;
   std::size_t lanes_ = 0;

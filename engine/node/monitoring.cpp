@@ -4,6 +4,7 @@
 
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
+#include "engine/node/disk_watch.h"
 #include "engine/node/node_port.h"
 #include "engine/node/rooms.h"
 #include "engine/ops/gauges.h"
@@ -19,7 +20,13 @@ ops::SeriesSources series_sources(Shard::Rooms& r) {
 }
 
 ops::NodeFacts facts_of(Shard::Rooms& r) {
-  return ops::node_facts(view_sources(r), r.state.get(), r.phase);
+  ops::NodeFacts facts = ops::node_facts(view_sources(r), r.state.get(), r.phase);
+  if (r.disk_watch && r.phase == ops::NodeFacts::Phase::serving) {
+    r.disk_watch
+        ->note_write();  // It may have been another program's. A probe must not wait for a disk.
+    facts.disk = r.state->disk();
+  }
+  return facts;
 }
 
 ops::Reasons readiness_of(Shard::Rooms& r, ops::NodeFacts& facts) {

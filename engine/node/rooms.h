@@ -113,6 +113,7 @@ struct Shard::Rooms {
   std::unique_ptr<backup::Archiver> archiver;
   std::unique_ptr<replica::Replicas> replicas;
   std::unique_ptr<scrub::Scrubber> scrubber;
+  std::shared_ptr<DiskWatch> disk_watch;  // null on a node that stores no data
   std::unique_ptr<routing::QuerySource> query_source;
   std::unique_ptr<reads::FollowerReads> reads;
   std::unique_ptr<Subscriptions> subscriptions;

@@ -16,6 +16,7 @@
 #include "engine/node/admin_port.h"
 #include "engine/node/backups.h"
 #include "engine/node/budgets.h"
+#include "engine/node/disk_watch.h"
 #include "engine/node/knobs.h"
 #include "engine/node/monitoring.h"
 #include "engine/node/node_port.h"
@@ -157,6 +158,13 @@ Result<void> open_replicas(Shard::Rooms& r) {
   return {};
 }
 
+void start_disk_watch(Shard::Rooms& r) {
+  if (entry_of(r).is_stateless()) return;
+  r.disk_watch = std::make_shared<DiskWatch>(r);
+  r.handlers->watch_disks(*r.state, *r.disk_watch);
+  r.disk_watch->start();
+}
+
 void start_scrubber(Shard::Rooms& r) {
   if (r.options.scrub_every <= Duration::zero()) return;
   const std::uint64_t rate = r.options.scrub_bytes_per_second / r.layout.shards;
@@ -197,6 +205,7 @@ Result<void> open_rooms(Shard::Rooms& r) {
   TRY_VOID(open_replicas(r));
   start_scrubber(r);
   serve_log_verbs(r);
+  start_disk_watch(r);
   if (r.state->is_alone()) TRY_VOID(wait_for_our_partitions(r));
 
   r.subscriptions = open_subscriptions(r);

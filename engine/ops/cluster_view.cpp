@@ -39,6 +39,7 @@ std::string roles_text(std::uint32_t roles) {
 
 Json node_json(const StatusSources& r, const membership::NodeEntry& node) {
   const StatusSources::Bound bound = node.id == r.layout.node ? r.bound : StatusSources::Bound();
+  const std::optional<membership::DiskReport> disk = r.detector.disk_of(node.id);
   return {{"id", node.id.raw()},
           {"name", node.name},
           {"incarnation", node.life.raw()},
@@ -48,6 +49,7 @@ Json node_json(const StatusSources& r, const membership::NodeEntry& node) {
           {"feature_level", node.features},
           {"state", membership::name_of(node.state)},
           {"health", membership::name_of(r.detector.health(node.id))},
+          {"disk", disk ? Json(membership::name_of(disk->level)) : Json()},
           {"roles", roles_text(node.roles)},
           {"zone", node.zone},
           {"node", bound.node.value_or(node.address)},

@@ -122,6 +122,14 @@ std::string gauges_text(const NodeFacts& facts) {
   gauges.only("log_segments", "Segment files of the log that are in use.", segments);
   gauges.only("tables_dirty_bytes", "Changed rows that are only in memory and in the log.",
               dirty_bytes);
+  if (facts.disk) {
+    gauges.only("disk_free_bytes", "The free space of the data directory's disk.",
+                facts.disk->free_bytes);
+    gauges.only("disk_reserve_bytes", "With less free space than this, the node takes no new work.",
+                facts.disk->reserve_bytes);
+    gauges.only("disk_level", "How full the disk is: 0 ok, 1 low, 2 full, 3 critical.",
+                std::to_underlying(facts.disk->report.level));
+  }
   if (node.backup_lag) {
     gauges.begin("backup_lag_seconds",
                  "The age of the oldest record on this node's leaders that no restore point has.");

@@ -79,6 +79,11 @@ Reasons Probes::readiness(const NodeFacts& node, Instant now) {
   }
   if (node.phase == NodeFacts::Phase::stopping) return {{"stopping", "the node is shutting down"}};
   if (node.draining) reasons.push_back({"draining", "the node is being drained"});
+  if (node.disk && node.disk->is_full()) {
+    reasons.push_back({"disk_full", "the disk has " + std::to_string(node.disk->free_bytes) +
+                                        " bytes free, and the node takes no new work below " +
+                                        std::to_string(node.disk->reserve_bytes)});
+  }
   if (std::ranges::none_of(node.partitions, &PlacedPartition::available)) {
     reasons.push_back({"no_leader",
                        "no partition has both a leader and enough log servers that this node can "

@@ -41,6 +41,7 @@ struct NodeFacts {
   bool draining = false;                         // its membership state
   std::vector<std::optional<ShardView>> shards;  // absent: the shard did not answer in time
   std::vector<PlacedPartition> partitions;
+  std::optional<cluster::DiskSpace> disk = {};  // absent on a node that stores no data
 };
 
 class Probes {

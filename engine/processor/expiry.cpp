@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::chrono::milliseconds longest_rest = std::chrono::hours(1);
 constexpr Duration expiry_pause = std::chrono::milliseconds(50);
+constexpr std::chrono::milliseconds full_disk_poll = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -51,7 +52,16 @@ Result<void> Expiry::purge(wire::Purge purge) {
   }
 }
 
-Result<void> Expiry::purge_all(tables::Kind kind, tables::Bucket bucket, bool journal_only) {
+Result<bool> Expiry::has_expired(const wire::InvocationId& id, bool journal_only) {
+  TRY(bytes, store_.read(tables::ended_key(id)));
+  if (!bytes) return false;
+  TRY(ended, wire::decode<tables::EndedRow>(*bytes));
+  return (journal_only ? ended.journal_until.value_or(WallTime::max()) : ended.kept_until) <=
+         world_.clock.wall();
+}
+
+Result<void> Expiry::purge_all(tables::Kind kind, tables::Bucket bucket, bool journal_only,
+                               bool is_early) {
   const tables::KeyRange range = tables::bucket_range(kind, bucket);
   TRY(scan, store_.scan(range.from, range.to));
   wire::Purge next{.journal_only = journal_only};
@@ -59,6 +69,11 @@ Result<void> Expiry::purge_all(tables::Kind kind, tables::Bucket bucket, bool jo
     auto rows = scan->next(bounds_.scan_bytes);
     if (!rows) return std::unexpected(rows.error());
     for (const auto& [key, row] : *rows) {
+      if (is_early) {
+        TRY(expired, has_expired(tables::in_bucket(key).id, journal_only));
+        if (!expired) continue;
+        PROBE("processor.purged_early");
+      }
       next.ids.push_back(tables::in_bucket(key).id);
       if (next.ids.size() < bounds_.purged) continue;
       TRY_VOID(purge(std::exchange(next, {.journal_only = journal_only})));
@@ -98,11 +113,23 @@ Result<void> Expiry::sweep(tables::Bucket bucket) {
   return purge_payloads(bucket);
 }
 
+// It reads all that expires in this hour, so it takes at most a tenth of the time.
+Result<void> Expiry::sweep_early(tables::Bucket bucket) {
+  const Instant began = world_.fibers.now();
+  TRY_VOID(purge_all(tables::Kind::completed, bucket, false, /*is_early=*/true));
+  TRY_VOID(purge_all(tables::Kind::kept, bucket, true, /*is_early=*/true));
+  TRY_VOID(purge_all(tables::Kind::long_kept, bucket, true, /*is_early=*/true));
+  next_early_sweep_ = began + 10 * (world_.fibers.now() - began);
+  return {};
+}
+
 Instant Expiry::next_wake() const {
   if (buckets_.empty()) return io::never;
   // In milliseconds: it may be more years away than nanoseconds can count.
   const std::chrono::milliseconds away = tables::end_of(*buckets_.begin()) - world_.clock.wall();
-  return world_.fibers.now() + std::clamp(away, std::chrono::milliseconds(0), longest_rest);
+  const std::chrono::milliseconds until_hour = away - std::chrono::hours(1);
+  return world_.fibers.now() + std::clamp(away, std::chrono::milliseconds(0),
+                                          std::clamp(until_hour, full_disk_poll, longest_rest));
 }
 
 Result<void> Expiry::run() {
@@ -120,6 +147,9 @@ Result<void> Expiry::run() {
       if (!swept && swept.error().code != Code::retry_later) return swept;
       if (swept) buckets_.erase(bucket);
       look = true;
+    } else if (proposer_.is_disk_full() && world_.fibers.now() >= next_early_sweep_) {
+      auto swept = sweep_early(tables::bucket_of(world_.clock.wall()));
+      if (!swept && swept.error().code != Code::retry_later) return swept;
     }
     auto slept = look ? world_.fibers.sleep_until(world_.fibers.now() + expiry_pause)
                       : changed_.wait(next_wake());

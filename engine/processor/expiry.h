@@ -5,7 +5,7 @@
 // has the hour dropped whole (on_purge.cpp, docs/design/storage.md). The hour's large payloads
 // go last, as ranges of their numbers (payloads.h).
 //
-// Wakes when an hour ends that holds something; otherwise nothing runs.
+// A full disk cannot wait for the end of the hour, so what has expired is then purged one by one.
 #pragma once
 
 #include <set>
@@ -30,7 +30,9 @@ class Expiry {
  private:
   Result<void> find_first();
   Result<void> sweep(tables::Bucket);
-  Result<void> purge_all(tables::Kind, tables::Bucket, bool journal_only);
+  Result<void> sweep_early(tables::Bucket);
+  Result<bool> has_expired(const wire::InvocationId&, bool journal_only);
+  Result<void> purge_all(tables::Kind, tables::Bucket, bool journal_only, bool is_early = false);
   Result<void> purge_payloads(tables::Bucket);
   Result<void> purge(wire::Purge);
   Instant next_wake() const;
@@ -41,6 +43,7 @@ class Expiry {
   const Bounds bounds_;
   io::Event changed_;
   std::set<tables::Bucket> buckets_;
+  Instant next_early_sweep_;
 };
 
 }  // namespace perdure::processor

@@ -45,6 +45,10 @@ class Handlers {
   // The server's settings for what the schema leaves open. Null: the built-in ones.
   virtual const wire::EffectiveOptions* handler_defaults() const { return nullptr; }
   virtual bool is_cluster_paused() const { return false; }  // No handler starts meanwhile.
+  // Whether the disks of the partition take a record of this size. Error: full.
+  virtual Result<void> check_disks(PartitionId, std::size_t /*bytes*/, bool /*is_new_work*/) const {
+    return {};
+  }
   // Parks until schema() has every change that was made before this call.
   virtual Result<void> catch_up_schema(Instant /*deadline*/) { return {}; }
   // Parks until schema() has at least this version. Errors: timed_out; cancelled, also if the

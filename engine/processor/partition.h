@@ -197,6 +197,7 @@ class Partition final : private log::Observer, private Proposer {
   void ended(const Error& why) override;
   Result<Lsn> propose(std::vector<wire::Command>&& commands) override;
   Result<void> wait_applied(Lsn lsn, Instant deadline) override;
+  bool is_disk_full() const override;
 
   Result<Lsn> append_own(std::vector<wire::Command>&& commands,
                          std::optional<wire::InvocationId> about);

@@ -13,10 +13,19 @@ namespace perdure::processor {
 namespace {
 
 constexpr Duration long_after = std::chrono::seconds(1);  // what was begun may have ended by then
+// A full disk still takes such a record, so that operators can kill, purge and clear state.
+constexpr std::size_t small_record_bytes = 4 << 10;
 
 }  // namespace
 
+bool Partition::is_disk_full() const {
+  return !handlers_.check_disks(owner_.partition, 0, /*is_new_work=*/true);
+}
+
 Result<void> Partition::admit(const wire::Record& record, std::size_t bytes) const {
+  if (begins_work(record) || bytes > small_record_bytes) {
+    TRY_VOID(handlers_.check_disks(owner_.partition, bytes, begins_work(record)));
+  }
   if (!begins_work(record)) return {};
   // A large one would wait for ever for a moment in which nothing else is on its way.
   const std::size_t counts_as = std::min(bytes, options_.pending_bytes_max / 2);
@@ -121,7 +130,10 @@ Result<Lsn> Partition::append_own(std::vector<wire::Command>&& commands,
       .commands = std::move(commands)};
   std::string bytes = wire::encode(record);
   const std::size_t size = bytes.size();
-  auto lsn = log_->append(std::move(bytes), wal::Admission::finishing);
+  const Result<void> space =
+      about ? handlers_.check_disks(owner_.partition, size, /*is_new_work=*/false) : Result<void>();
+  Result<Lsn> lsn = space ? log_->append(std::move(bytes), wal::Admission::finishing)
+                          : std::unexpected(space.error());
   if (!lsn) {
     commands = std::move(record.commands);  // not taken
     const Code why = lsn.error().code;

@@ -20,6 +20,7 @@ class Proposer {
   virtual Result<Lsn> propose(std::vector<wire::Command>&&) = 0;
   // Parks.  Errors: fenced, timed_out, cancelled.
   virtual Result<void> wait_applied(Lsn, Instant deadline = io::never) = 0;
+  virtual bool is_disk_full() const { return false; }  // The partition takes no new work.
 };
 
 }  // namespace perdure::processor

@@ -172,7 +172,8 @@ std::optional<wire::AdvanceSchedule> Schedules::plan(const std::string& key, Wal
   Entry& entry = entries_.at(key);
   const wire::ScheduleRow& row = entry.row;
   if (row.is_paused) return std::nullopt;
-  if (handlers_.is_cluster_paused()) {  // After a restore, the operator may still drop the ticks.
+  // After a restore, the operator may still drop the ticks.
+  if (handlers_.is_cluster_paused() || proposer_.is_disk_full()) {
     wake(key, now + held_poll);
     return std::nullopt;
   }

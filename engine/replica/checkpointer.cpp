@@ -42,6 +42,7 @@ void Checkpointer::add(Subject subject) {
   const PartitionId partition = subject.partition.owner().partition;
   last_snapshots_[partition] = {.since = world_.clock.steady()};
   subjects_.emplace(partition, std::move(subject));
+  if (pressure_ == Pressure::reclaim) asked_.insert(partition);
   looked_.notify_all();  // it may be dirty from its replay, and nothing may happen to it again
 }
 
@@ -52,6 +53,13 @@ const Checkpointer::LastSnapshot* Checkpointer::last_snapshot(PartitionId partit
 void Checkpointer::ask(PartitionId partition) {
   if (subjects_.contains(partition)) asked_.insert(partition);
   looked_.notify_all();
+}
+
+void Checkpointer::set_pressure(Pressure pressure) {
+  if (std::exchange(pressure_, pressure) == pressure) return;
+  looked_.notify_all();
+  if (pressure != Pressure::reclaim) return;
+  for (const auto& [partition, subject] : subjects_) asked_.insert(partition);
 }
 
 void Checkpointer::remove(PartitionId partition) {
@@ -77,14 +85,21 @@ void Checkpointer::run() {
 }
 
 void Checkpointer::start_due() {
-  const std::vector<tables::Dirt> all = dirt();
+  std::vector<tables::Dirt> all = dirt();
   const bool admits = tables::admits_new_work(options_, all);
   for (const auto& [partition, subject] : subjects_) {
     subject.partition.admit_new_work(admits);
   }
+  tables::CheckpointOptions options = options_;
+  if (pressure_ == Pressure::reclaim) {
+    if (!running_.empty()) return;  // The disk's reserve is enough for one compaction per shard.
+    options.running_max = 1;
+    std::erase_if(all,
+                  [this](const tables::Dirt& each) { return resting_.contains(each.partition); });
+  }
   const std::vector<tables::Due> chosen =
-      tables::checkpoints_due(options_, all, world_.clock.steady());
-  check_within_limits(options_, all, chosen);
+      tables::checkpoints_due(options, all, world_.clock.steady());
+  check_within_limits(options, all, chosen);
   for (const tables::Due& due : chosen) {
     if (resting_.contains(due.partition) || !running_.insert(due.partition).second) continue;
     world_.trace.event(io::Level::debug, "node.checkpoint.started",
@@ -94,7 +109,7 @@ void Checkpointer::start_due() {
 }
 
 std::vector<tables::Dirt> Checkpointer::dirt() const {
-  const bool full = log_is_full_();
+  const bool full = log_is_full_() || pressure_ != Pressure::none;
   std::vector<tables::Dirt> all;
   for (const auto& [partition, subject] : subjects_) {
     const bool rests = resting_.contains(partition);
@@ -124,6 +139,7 @@ void Checkpointer::run_one(PartitionId partition, tables::Why why) {
   ran_.notify_all();
   if (done) {
     failures_.erase(partition);
+    if (pressure_ != Pressure::none) looked_.notify_all();  // for the next partition
     if (why == tables::Why::log_full) rest(partition, pause_while_full);
   } else {
     failed(partition, done.error());
@@ -149,6 +165,7 @@ Result<void> Checkpointer::checkpoint(const Subject& subject) {
   if (world_.trace.rarely("node.checkpoint_rests")) {
     TRY_VOID(world_.fibers.sleep_until(world_.clock.steady() + dirty_rows_pause));
   }
+  if (pressure_ == Pressure::reclaim) TRY_VOID(reclaim(subject, applied));
   TRY(snapshot, subject.snapshots.take(subject.family, applied));
   CHECK(subject.partition.laid_down() == applied);  // The tables did not change under the export.
   last_snapshots_[snapshot.partition] = {.since = world_.clock.steady(), .at = world_.clock.wall()};
@@ -160,6 +177,16 @@ Result<void> Checkpointer::checkpoint(const Subject& subject) {
   world_.trace.event(
       io::Level::debug, "node.checkpoint.done",
       {{"partition", snapshot.partition.raw()}, {"applied", snapshot.applied.raw()}});
+  return {};
+}
+
+// Both snapshots link to the files that a compaction has replaced. This function replaces one of
+// them, and its caller the other.
+Result<void> Checkpointer::reclaim(const Subject& subject, Lsn applied) {
+  const Result<bool> compacted = subject.family.reclaim();
+  if (!compacted && compacted.error().code != Code::full) return std::unexpected(compacted.error());
+  TRY(snapshot, subject.snapshots.take(subject.family, applied));
+  if (compacted.value_or(false)) ask(snapshot.partition);
   return {};
 }
 

@@ -58,6 +58,13 @@ class Checkpointer {
   void start();
   void look() { looked_.notify_all(); }  // something was applied
   void ask(PartitionId partition);       // for one more copy of it, soon
+
+  enum class Pressure : std::uint8_t {
+    none,
+    trim,     // Snapshots are taken until the log can be trimmed to its end.
+    reclaim,  // The tables are compacted too, one partition at a time.
+  };
+  void set_pressure(Pressure pressure);  // of the disk
   // Parks.  Lays down what is dirty, so that the next start has little to replay.
   void finish();
   void stop() { fibers_.stop(); }
@@ -75,6 +82,7 @@ class Checkpointer {
   std::vector<tables::Dirt> dirt() const;
   void rest(PartitionId partition, Duration pause);  // parks
   Result<void> checkpoint(const Subject& subject);
+  Result<void> reclaim(const Subject& subject, Lsn applied);
   void failed(PartitionId partition, const Error& why);
   Instant next_age() const;
 
@@ -88,6 +96,7 @@ class Checkpointer {
   std::set<PartitionId> asked_;                    // for a copy
   std::map<PartitionId, std::uint32_t> failures_;  // since the last that was done
   std::map<PartitionId, LastSnapshot> last_snapshots_;
+  Pressure pressure_ = Pressure::none;
   io::Event looked_, ran_;
   io::Group fibers_;
 };

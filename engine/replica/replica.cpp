@@ -19,6 +19,7 @@ namespace perdure::replica {
 namespace {
 
 constexpr Duration going_pause = std::chrono::milliseconds(1);
+constexpr Duration full_disk_pause = std::chrono::milliseconds(100);
 
 }  // namespace
 
@@ -224,6 +225,13 @@ Result<void> Replica::read_and_apply() {
   reader.start();
   Result<void> done;
   while (done) {
+    // The leader does not hold back for a replica that is being replaced.
+    if (needs_.state.disk().report.level == cluster::DiskLevel::critical &&
+        needs_.state.disk_level_of(id_) < cluster::DiskLevel::full) {
+      PROBE("replica.waits_for_disk_space");
+      done = needs_.world.fibers.sleep_until(needs_.world.fibers.now() + full_disk_pause);
+      continue;
+    }
     Result<log::Reader::Batch> batch = reader.next(io::never);
     if (!batch) {
       done = std::unexpected(batch.error());

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "engine/io/clock.h"
+#include "engine/replica/family.h"
 
 namespace perdure::replica {
 
@@ -37,7 +38,8 @@ void Replicas::look() {
 
 void Replicas::make_ours() {
   for (const cluster::PlanLine& line : needs_.state.plan().lines) {
-    if (!is_ours(line) || replicas_.contains(line.partition)) continue;
+    if (!is_ours(line) || replicas_.contains(line.partition) || discarding_ == line.partition)
+      continue;
     auto replica = std::make_shared<Replica>(needs_, line.partition);
     replica->start();
     replicas_.emplace(line.partition, std::move(replica));
@@ -49,10 +51,36 @@ bool Replicas::is_ours(const cluster::PlanLine& line) const {
          needs_.layout.shard_of(line.partition) == needs_.world.peers.self().shard;
 }
 
-// One that the plan takes from us is stopped here; what is on disk of it stays, for it may
-// come back, and somebody else may still need it.
+// Deletes the data of replicas that have moved to other nodes. The placement drops a replica only
+// after those that stay have its data (cluster/removal.h).
+Result<void> Replicas::discard_moved() {
+  io::World& world = needs_.world;
+  TRY(families, world.tables.list());
+  for (const PartitionId id : needs_.layout.partitions_of_shard(world.peers.self().shard)) {
+    const cluster::PlanLine* const line = needs_.state.line_of(id);
+    if (line == nullptr || !line->leader || is_ours(*line) || replicas_.contains(id)) continue;
+    if (std::ranges::count(families, family_of(id)) == 0) continue;
+    discarding_ = id;
+    Result<void> done = tables::Snapshots(world.disk, world.trace, id).remove_all();
+    if (done) done = world.tables.drop(family_of(id));
+    discarding_.reset();
+    if (!group_.cancelled()) make_ours();
+    TRY_VOID(done);
+    world.trace.event(io::Level::info, "node.replica.discarded", {{"partition", id.raw()}});
+  }
+  return {};
+}
+
+// Stops the replicas that have moved. Their data stays until space is low, because a replica
+// that comes back then needs no snapshot.
 void Replicas::run() {
   while (true) {
+    if (needs_.state.disk().report.level >= cluster::DiskLevel::low) {
+      if (const Result<void> discarded = discard_moved(); !discarded) {
+        needs_.world.trace.event(io::Level::warn, "node.replica.not_discarded",
+                                 {{"why", discarded.error().detail}});
+      }
+    }
     const auto lost = std::ranges::find_if(replicas_, [this](const auto& each) {
       const cluster::PlanLine* const line = needs_.state.line_of(each.first);
       return line == nullptr || !is_ours(*line);

@@ -70,6 +70,7 @@ class Replicas {
  private:
   void run();
   void make_ours();
+  Result<void> discard_moved();
   bool is_ours(const cluster::PlanLine& line) const;
   bool has_heir(PartitionId partition) const;
 
@@ -77,6 +78,7 @@ class Replicas {
   // Shared with who parks in one while the plan takes it away.
   std::map<PartitionId, std::shared_ptr<Replica>> replicas_;
   bool started_ = false;
+  std::optional<PartitionId> discarding_;
   io::Event changed_;
   io::Group group_;
 };

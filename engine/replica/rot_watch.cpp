@@ -49,6 +49,7 @@ class WatchedFamily final : public io::Family {
     return std::make_unique<WatchedCursor>(std::move(cursor), watched_);
   }
   Result<void> ingest(io::Run run) override { return watched_(family_->ingest(std::move(run))); }
+  Result<bool> reclaim() override { return watched_(family_->reclaim()); }
   Result<void> export_to(std::string_view folder) override {
     return watched_(family_->export_to(folder));
   }

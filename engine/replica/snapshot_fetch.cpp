@@ -71,6 +71,12 @@ Result<void> fetch_from(const ReplicaNeeds& needs, PartitionId partition, NodeId
   }
   const SnapshotQuestion question{.partition = partition, .number = manifest.number, .file = {}};
   TRY(folder, into.begin_receiving(manifest));
+  std::uint64_t size = 0;
+  for (const tables::SnapshotFile& file : manifest.files) size += file.size;
+  if (!needs.state.disk().fits(size)) {
+    return fail(Code::full,
+                "the disk has no space for a snapshot of " + std::to_string(size) + " bytes");
+  }
   for (const tables::SnapshotFile& file : manifest.files) {
     TRY_VOID(fetch_file(needs, from, question, file, folder));
   }

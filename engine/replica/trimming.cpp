@@ -26,8 +26,10 @@ Result<void> Replica::trim(Lsn last) {
   const std::shared_ptr<log::Log> log = this->log();
   if (!log) return {};
   facts.copies = needs_.state.replication().copies;
-  facts.log_is_full = needs_.loglets_of(id_).wal().is_full();
   facts.log_bytes = needs_.loglets_of(id_).wal().live_bytes();
+  const cluster::DiskSpace& disk = needs_.state.disk();
+  facts.log_is_full = needs_.loglets_of(id_).wal().is_full() ||
+                      (disk.is_full() && facts.log_bytes > disk.floor_bytes);
   if (needs_.archive != nullptr) {
     const auto limits = needs_.archive->trim_limits(id_, facts.log_bytes);
     facts.archived = limits.archived;

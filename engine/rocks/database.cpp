@@ -83,6 +83,12 @@ class RocksFamily : public io::Family {
     digests_ = std::move(digests);
     return may_pass(std::move(done));
   }
+  Result<bool> reclaim() override {
+    const Core::Handle handle = this->handle();
+    if (handle == nullptr) return false;
+    return away(offload_, [&] { return core_.reclaim(handle); });
+  }
+
   Result<void> export_to(std::string_view folder) override {
     return may_pass(away(offload_, [&]() -> Result<void> {
       TRY(handle, made());

@@ -262,6 +262,13 @@ void Snapshots::remove_leftovers() {
   });
 }
 
+Result<void> Snapshots::remove_all() {
+  CHECK(kept_.empty());
+  const Result<void> removed = disk_.remove_folder(folder_);
+  if (removed) return disk_.sync_folder(root_);
+  return removed.error().code == Code::not_found ? Result<void>() : removed;
+}
+
 std::optional<Lsn> Snapshots::trim_point() const {
   if (kept_.size() < kept_max) return std::nullopt;
   return kept_.front().applied;

@@ -124,6 +124,8 @@ class Snapshots {
   // Keeps it no longer.  Its files may match the manifest and be damaged all the same: they are
   // links to those of the family, which may have rotted before the snapshot was taken.
   void distrust(SnapshotManifest snapshot);
+  // Deletes every snapshot of the partition. Precondition: no Snapshots of it is open.
+  Result<void> remove_all();
 
   std::string folder_of(const SnapshotManifest& snapshot) const;
   io::Disk& disk() const { return disk_; }

@@ -69,7 +69,10 @@ Result<void> Wal::keep_house() {
 // --- a segment stands ready ---
 
 Result<void> Wal::prepare_next() {
-  if (next_is_ready()) return {};
+  if (next_is_ready()) {
+    note_next_ready();  // A smaller one may have become enough.
+    return {};
+  }
   // The log counts as full while no whole segment fits, so that checkpoints start in time.
   if (!wants_whole_segments() && !segments_.check_space(options_.segment_bytes)) {
     want_whole_segments();
@@ -77,14 +80,18 @@ Result<void> Wal::prepare_next() {
   auto prepared = segments_.prepare(next_capacity());
   if (prepared) {
     if (!next_is_ready()) return {};  // a smaller one that stood by
-    if (no_next_) trace_.event(io::Level::info, "wal.room_again", {{"folder", options_.folder}});
-    no_next_.reset();
+    note_next_ready();
     prepare_pause_ = options_.retry_prepare;
     return {};
   }
   no_whole_one(prepared.error());
   if (is_full() && !segments_.has_ready()) TRY_VOID(prepare_smaller());
   return prepared;
+}
+
+void Wal::note_next_ready() {
+  if (no_next_) trace_.event(io::Level::info, "wal.room_again", {{"folder", options_.folder}});
+  no_next_.reset();
 }
 
 void Wal::no_whole_one(const Error& why) {
@@ -120,7 +127,8 @@ bool Wal::oldest_is_dead() const {
 Result<void> Wal::retire_oldest() {
   // Trims come in bursts. A file that is deleted now would have to be allocated again soon.
   std::optional<Instant> surplus_until;
-  if (!no_next_ && segments_.check_space(free_segments_for_surplus * options_.segment_bytes)) {
+  if (!no_next_ && !is_tight_ &&
+      segments_.check_space(free_segments_for_surplus * options_.segment_bytes)) {
     surplus_until = fibers_.now() + options_.burst_memory;
   }
   if (!may_retire_oldest()) return {};  // the check above parks
@@ -150,7 +158,8 @@ void Wal::begin_next() {
 // At most a quarter of what is on disk is wanted: then moving costs less than it frees.  A full
 // disk is worth twice as much, and while there is room for it: before work is refused.
 bool Wal::worth_moving() const {
-  if (segments_.in_use() < (refuses_work() ? 2 : 4)) return false;
+  const bool is_oversized = is_tight_ && segments_.at(0).capacity > tight_capacity();
+  if (segments_.in_use() < (refuses_work() || is_oversized ? 2 : 4)) return false;
   if (loglets_.live_in(segments_.at(0).number).frames == 0) return false;
   std::uint64_t capacity = 0;
   for (std::size_t i = 0; i < segments_.in_use(); ++i) capacity += segments_.at(i).capacity;

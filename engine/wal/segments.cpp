@@ -151,12 +151,12 @@ Result<void> Segments::check_space(std::uint64_t capacity) {
   }
   // A disk that is full is not filled to the brim with each try.  What is left to others lets
   // the tables be laid down, which is what frees the log.
-  if (const auto free = disk_.bytes_free();
-      free && *free < capacity + options_.left_to_others_bytes) {
+  const std::uint64_t reserve = std::max(options_.left_to_others_bytes, left_free_);
+  if (const auto free = disk_.bytes_free(); free && *free < capacity + reserve) {
     return fail(Code::full, "the disk has " + std::to_string(*free) +
                                 " bytes free, too few for a new segment of " +
                                 std::to_string(capacity) + " bytes plus a reserve of " +
-                                std::to_string(options_.left_to_others_bytes));
+                                std::to_string(reserve));
   }
   return {};
 }

@@ -75,6 +75,9 @@ class Segments {
   Result<void> prepare(std::uint32_t capacity);
   // Checks whether a new file of this size could be made. Parks. Error: full.
   Result<void> check_space(std::uint64_t capacity);
+  void leave_free(std::uint64_t bytes) {
+    left_free_ = bytes;
+  }  // if it exceeds left_to_others_bytes
   // The oldest in use, not the current one, is wanted no more. Its file is kept as a spare if it is
   // the only spare of its size. With `surplus_until` it is kept in any case, until then.
   Result<void> retire_oldest(std::optional<Instant> surplus_until = std::nullopt);
@@ -110,6 +113,7 @@ class Segments {
   std::vector<Spare> spares_;        // oldest first
   std::vector<std::string> litter_;  // what a failed prepare() may have left
   std::uint32_t next_number_ = 1;
+  std::uint64_t left_free_ = 0;
 };
 
 }  // namespace perdure::wal

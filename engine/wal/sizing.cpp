@@ -7,6 +7,8 @@
 //     a record is large or found no space
 //     much of the log is live            each segment holds file descriptors
 //     the disk is nearly full            is_full() means that no whole segment fits
+//
+// While the node reports that space is tight, only a large record makes a segment larger.
 #include <chrono>
 
 #include "engine/wal/wal.h"
@@ -22,10 +24,29 @@ void Wal::want_whole_segments() const {
   whole_until_ = fibers_.now() + options_.burst_memory;
 }
 
+void Wal::expect_large_record(std::uint32_t bytes) const {
+  want_whole_segments();
+  if (fibers_.now() < large_record_until_ && bytes < large_record_bytes_) return;
+  large_record_bytes_ = bytes;
+  large_record_until_ = fibers_.now() + options_.burst_memory;
+}
+
+void Wal::share_disk(bool is_tight, std::uint64_t left_free) {
+  segments_.leave_free(left_free);
+  if (std::exchange(is_tight_, is_tight) != is_tight) house_.notify_all();
+}
+
+std::uint32_t Wal::tight_capacity() const {
+  const std::uint32_t record = fibers_.now() < large_record_until_ ? large_record_bytes_ : 0;
+  std::uint64_t capacity = options_.first_segment_bytes;
+  while (record_bytes_max_of(capacity) < record) capacity *= 2;
+  return static_cast<std::uint32_t>(std::min<std::uint64_t>(capacity, options_.segment_bytes));
+}
+
 std::uint32_t Wal::next_capacity() const {
   if (!wants_whole_segments()) return options_.first_segment_bytes;
   // Each segment begins with a list of all loglets, which must leave space for the largest record.
-  std::uint32_t capacity = options_.segment_bytes;
+  std::uint32_t capacity = is_tight_ ? tight_capacity() : options_.segment_bytes;
   while (opening_bytes() > capacity / 4) capacity *= 2;
   return capacity;
 }

@@ -140,7 +140,7 @@ Result<void> Wal::admit(std::size_t bytes, Admission admission) const {
     return fail(Code::retry_later,
                 std::to_string(unsynced_bytes_) + " bytes are already waiting for a disk sync");
   }
-  if (wanted > options_.first_segment_bytes / 4) want_whole_segments();
+  if (wanted > options_.first_segment_bytes / 4) expect_large_record(wanted);
   if (!fits_here(wanted) && !fits_in_a_ready_one(wanted)) return no_room();
   if (bytes_left(wanted) < std::uint64_t{wanted} + held_back(admission)) return no_room();
   return {};
@@ -148,7 +148,7 @@ Result<void> Wal::admit(std::size_t bytes, Admission admission) const {
 
 std::unexpected<Error> Wal::no_room() const {
   want_whole_segments();
-  if (!no_next_ && next_capacity() > options_.segment_bytes) house_.notify_all();
+  if (!no_next_ && (is_tight_ || next_capacity() > options_.segment_bytes)) house_.notify_all();
   if (!no_next_) return fail(Code::retry_later, "the next segment is still being created");
   if (no_next_->code == Code::full) return fail(Code::full, no_next_->detail);
   return fail(Code::retry_later, "cannot create the next segment: " + no_next_->detail);

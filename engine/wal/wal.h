@@ -166,6 +166,9 @@ class Wal {
   bool failed() const { return failure_.has_value(); }
   // The next segment could not be made for want of room.  What is ready is still used.
   bool is_full() const { return no_next_ && no_next_->code == Code::full; }
+  // New files leave `left_free` bytes of the disk to the tables. While space `is_tight`, segments
+  // are no larger than their records require.
+  void share_disk(bool is_tight, std::uint64_t left_free);
 
   // Records [from, to] as far as they are here without a hole, about `bytes_max` of them
   // and one at least.  Parks when they have left memory.  Errors: not_found (trimmed, or
@@ -269,6 +272,8 @@ class Wal {
   // --- the size of the next segment (sizing.cpp) ---
   bool wants_whole_segments() const;
   void want_whole_segments() const;
+  void expect_large_record(std::uint32_t bytes) const;
+  std::uint32_t tight_capacity() const;
   std::uint32_t next_capacity() const;
   bool next_is_ready() const;
   void note_segment_ended();
@@ -289,6 +294,7 @@ class Wal {
   void move(const Loglets::Found& found, Kind kind, std::string_view bytes);
   Result<void> prepare_next();
   Result<void> prepare_smaller();
+  void note_next_ready();
   void no_whole_one(const Error& why);
   bool oldest_is_dead() const;
   bool refuses_work() const;
@@ -323,6 +329,9 @@ class Wal {
   Instant segment_begun_;
   // admit() changes nothing that is stored, but a record that it sees may call for a whole segment.
   mutable Instant whole_until_;
+  mutable Instant large_record_until_;
+  mutable std::uint32_t large_record_bytes_ = 0;  // It counts until then.
+  bool is_tight_ = false;
   bool stopping_ = false;
 
   std::map<LogletId, Listener*> listeners_;

@@ -72,6 +72,12 @@ std::string notices_text(const Json& status) {
   std::string text;
   if (status.value("paused", false))
     text = "paused: no handler starts until 'perdure cluster resume'\n";
+  for (const Json& node : status.at("nodes")) {
+    const Json disk = node.value("disk", Json());
+    if (disk.is_null() || disk == "ok") continue;
+    text += "disk: node " + text_of(node, "name") +
+            (disk == "low" ? " is low on space\n" : " is full, and takes no new work\n");
+  }
   const auto backup = status.find("backup");
   return backup != status.end() && backup->is_object() ? text + backup_status_text(*backup) : text;
 }

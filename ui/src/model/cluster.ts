@@ -12,6 +12,8 @@ export interface ClusterNode {
   feature_level: number;
   state: string;
   health: string;
+  /** Null if the node does not report it. */
+  disk?: "ok" | "low" | "full" | "critical" | null;
   roles: string;
   zone: string;
   node: string;
@@ -95,6 +97,11 @@ export function partitionsOf({ status, placement }: Cluster): Partition[] {
 const LAG_RECORDS_MAX = 100_000;
 const BACKUP_AGE_MS_MAX = 5 * 60_000;
 
+function diskProblem({ name, disk }: ClusterNode): string | false {
+  if (!disk || disk === "ok") return false;
+  return disk === "low" ? `Node ${name} is low on disk space.` : `The disk of node ${name} is full: it takes no new work.`;
+}
+
 /** Describes what an operator should look at, in one sentence each. */
 export function clusterProblems(cluster: Cluster, now: number): string[] {
   const { nodes, backup, paused } = cluster.status;
@@ -105,6 +112,7 @@ export function clusterProblems(cluster: Cluster, now: number): string[] {
   return [
     !cluster.placement && "The metadata group does not answer.",
     ...nodes.map((node) => node.health !== "alive" && `Node ${node.name} is ${node.health}.`),
+    ...nodes.map(diskProblem),
     counted(
       partitions.filter((partition) => !partition.leader).length,
       "partition has no leader",

@@ -1,0 +1,38 @@
+// What a node gossips about its disk. engine/cluster/disk_space.h decides it.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "engine/wire/codec.h"
+
+namespace perdure::membership {
+
+enum class DiskLevel : std::uint8_t {
+  ok = 0,
+  low = 1,       // a warning
+  full = 2,      // New work is refused.
+  critical = 3,  // The steps of running handlers wait too.
+};
+
+constexpr std::string_view name_of(DiskLevel level) {
+  switch (level) {
+    case DiskLevel::ok: return "ok";
+    case DiskLevel::low: return "low";
+    case DiskLevel::full: return "full";
+    case DiskLevel::critical: return "critical";
+  }
+  return "unknown";
+}
+
+struct DiskReport {
+  DiskLevel level = DiskLevel::ok;
+  std::uint64_t spare_kib = 0;  // that it can take before it is low
+  std::uint64_t largest_replica_kib = 0;
+  static constexpr auto fields =
+      wire::list(wire::field(1, "level", &DiskReport::level),
+                 wire::field(2, "spare_kib", &DiskReport::spare_kib),
+                 wire::field(3, "largest_replica_kib", &DiskReport::largest_replica_kib));
+};
+
+}  // namespace perdure::membership

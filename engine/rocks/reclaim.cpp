@@ -1,0 +1,45 @@
+// Compacts on demand. RocksDB itself compacts only as files arrive, and none do on a full disk.
+#include <rocksdb/db.h>
+
+#include <algorithm>
+
+#include "engine/rocks/core.h"
+#include "engine/rocks/run_layout.h"
+
+namespace perdure::rocks {
+namespace {
+
+// A row can be obsolete only where two files overlap. The span has a key of each of two such files,
+// because a manual compaction skips the levels that have no key in its range.
+std::optional<KeySpan> first_overlap(const rocksdb::ColumnFamilyMetaData& metadata) {
+  std::vector<const rocksdb::SstFileMetaData*> files;
+  for (const rocksdb::LevelMetaData& level : metadata.levels) {
+    for (const rocksdb::SstFileMetaData& file : level.files) files.push_back(&file);
+  }
+  std::ranges::stable_sort(files, {}, &rocksdb::SstFileMetaData::smallestkey);
+  const auto found = std::ranges::adjacent_find(files, [](const auto* first, const auto* second) {
+    return second->smallestkey <= first->largestkey;
+  });
+  if (found == files.end()) return std::nullopt;
+  return KeySpan{.first = (*found)->smallestkey, .last = (*std::next(found))->smallestkey};
+}
+
+}  // namespace
+
+Result<bool> Core::reclaim(Handle family) {
+  TRY_VOID(resume_if_broken());
+  rocksdb::ColumnFamilyMetaData metadata;
+  db_->GetColumnFamilyMetaData(family, &metadata);
+  const std::optional<KeySpan> span = first_overlap(metadata);
+  if (!span) return false;
+
+  const auto before = live_files(family);
+  rocksdb::CompactRangeOptions options;
+  options.exclusive_manual_compaction = false;
+  const rocksdb::Slice first(span->first), last(span->last);
+  const rocksdb::Status status = db_->CompactRange(options, family, &first, &last);
+  if (!status.ok()) return std::unexpected(error_of(status, "cannot compact the tables"));
+  return live_files(family) != before;
+}
+
+}  // namespace perdure::rocks
