@@ -60,7 +60,13 @@ Result<void> apply_start_paused(io::World& world, metadata::Metadata& store, Nod
 
 Result<void> register_life(io::World& world, metadata::Metadata& store,
                            const membership::NodeEntry& process, membership::Nodes& known) {
+  bool has_proposed = false;
   const auto with_process = [&](membership::Nodes nodes) -> Result<membership::Nodes> {
+    // The store forgets old proposals, so one that is repeated late conflicts with its own effect.
+    const membership::NodeEntry* const self = nodes.find(process.id);
+    const bool is_registered =
+        self != nullptr && self->life == process.life && !nodes.was_removed(process.id);
+    if (std::exchange(has_proposed, true) && is_registered) return nodes;
     if (nodes.was_removed(process.id)) known = nodes;
     if (nodes.nodes.empty()) {
       TRY(first, membership::joined({}, process));

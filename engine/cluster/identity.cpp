@@ -1,6 +1,7 @@
 #include "engine/cluster/identity.h"
 
 #include "engine/cluster/joining.h"
+#include "engine/cluster/rollback_files.h"
 #include "engine/io/disk.h"
 #include "engine/io/http.h"
 #include "engine/io/peers.h"
@@ -57,6 +58,7 @@ Result<void> find_identity(const IdentityNeeds& r) {
   TRY(found, wal::find_marker(r.world.disk));
   wal::StorageMarker ours;
   if (found) {
+    TRY_VOID(check_not_refused(r.world.disk));
     ours = *found;
     ours.cluster = r.options.cluster_name;
     r.known = membership::known_nodes(r.world.disk);
@@ -65,7 +67,9 @@ Result<void> find_identity(const IdentityNeeds& r) {
     ours = std::move(fresh);
   }
   TRY(opened, wal::open_marker(r.world.disk, ours));
-  TRY(life, membership::next_life(r.world.disk));
+  const membership::NodeEntry* const self = r.known.find(opened.marker.node);
+  TRY(life,
+      membership::next_life(r.world.disk, self != nullptr ? self->life : membership::NodeLife(0)));
   r.layout.node = opened.marker.node;
   r.layout.streams = opened.marker.streams;
   r.layout.storage_id = opened.marker.id;

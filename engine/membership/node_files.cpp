@@ -48,7 +48,7 @@ std::string life_bytes(std::uint64_t life) {
 
 }  // namespace
 
-Result<NodeLife> next_life(io::Disk& disk) {
+Result<NodeLife> next_life(io::Disk& disk, NodeLife registered) {
   std::optional<std::uint64_t> last;
   std::size_t newest = 0, found = 0;
   bool damaged = false;
@@ -64,7 +64,7 @@ Result<NodeLife> next_life(io::Disk& disk) {
       newest = i;
     }
   }
-  if (!last && found == std::size(life_files)) {
+  if (!last && found == std::size(life_files) && registered == NodeLife(0)) {
     return fail(Code::corrupt,
                 "cannot determine this node's incarnation: neither life.0 nor life.1 is readable; "
                 "start with an empty data directory to join as a new node");
@@ -76,7 +76,7 @@ Result<NodeLife> next_life(io::Disk& disk) {
     TRY_VOID(disk.sync_folder(""));
   }
   // What cannot be read may have been the life after the one that can.
-  const std::uint64_t next = last.value_or(0) + (damaged ? 2 : 1);
+  const std::uint64_t next = std::max(last.value_or(0), registered.raw()) + (damaged ? 2 : 1);
   TRY_VOID(write_sealed(disk, life_files[1 - newest], life_bytes(next)));
   TRY_VOID(disk.sync_folder(""));
   return NodeLife(next);

@@ -19,7 +19,8 @@ namespace perdure::membership {
 
 // Begins the next life: durable, and higher than any that was given before.  Parks.
 // Errors: the disk's; corrupt, when files are there and none can be read.
-Result<NodeLife> next_life(io::Disk& disk);
+// `registered` is that of the stored node list. It stands in for files that are old or lost.
+Result<NodeLife> next_life(io::Disk& disk, NodeLife registered = NodeLife(0));
 
 // Nobody, when there is no such file or it cannot be read.  Parks.
 Nodes known_nodes(io::Disk& disk);

@@ -74,7 +74,8 @@ std::string metrics_text(Shard::Rooms& r) {
        .is_ready = is_ready,
        .state = r.state.get(),
        .detector = r.pulse ? &r.pulse->detector() : nullptr,
-       .raft = r.store_of_metadata ? &r.store_of_metadata->raft() : nullptr});
+       .raft = r.store_of_metadata ? &r.store_of_metadata->raft() : nullptr,
+       .loss_reports = r.loss_reports.size()});
   if (r.subscriptions) text += r.subscriptions->gauges_text();
   if (r.telemetry) r.telemetry->handlers().declare_all();
   return r.options.metrics ? text + r.options.metrics() : text;

@@ -158,7 +158,8 @@ Result<std::string> cluster_text(Shard::Rooms& r) {
        .bound = {.node = bound_address(r.node_server, r.options.advertised_node),
                  .ingress = bound_address(r.ingress_server, r.options.advertised_ingress),
                  .admin = bound_address(r.admin_server, {})},
-       .backup = r.archiver ? std::optional(ask_about_backups(r, {})) : std::nullopt});
+       .backup = r.archiver ? std::optional(ask_about_backups(r, {})) : std::nullopt,
+       .loss_reports = r.loss_reports});
 }
 
 Result<std::string> answer_log_verb(Shard::Rooms& r, std::string_view method,

@@ -10,6 +10,7 @@
 #include "engine/cluster/bootstrap.h"
 #include "engine/cluster/fencing.h"
 #include "engine/cluster/identity.h"
+#include "engine/cluster/rollback_files.h"
 #include "engine/cluster/voting.h"
 #include "engine/io/clock.h"
 #include "engine/io/disk.h"
@@ -20,6 +21,7 @@
 #include "engine/node/budgets.h"
 #include "engine/node/departure.h"
 #include "engine/node/knobs.h"
+#include "engine/node/rollback_watch.h"
 #include "engine/node/rooms.h"
 #include "engine/reshard/reshard.h"
 #include "engine/wal/storage_marker.h"
@@ -91,11 +93,12 @@ Result<void> open_wals(Rooms& r) {
   if (!marker || marker->streams != r.layout.streams) {
     return fail(Code::corrupt, "the storage marker was removed or replaced during the start");
   }
+  r.first_stream = marker->first_stream;
   const std::vector<std::uint32_t> streams = r.layout.streams_of_shard(r.world.peers.self().shard);
   for (const std::uint32_t stream : streams) {
-    TRY(opened, wal::Wal::open(r.world.disk, r.world.fibers, r.world.trace,
-                               within_budget(wal_options(r, marker->first_stream + stream),
-                                             r.options.budgets, streams.size())));
+    TRY(opened, open_whole_stream(r, stream,
+                                  within_budget(wal_options(r, marker->first_stream + stream),
+                                                r.options.budgets, streams.size())));
     opened->listen(watched_loglet, r.failure_watch);
     r.loglets[stream] = std::make_unique<log::LogletStore>(*opened, r.world.fibers, r.world.trace);
     r.wals[stream] = std::move(opened);
@@ -203,10 +206,13 @@ Result<void> open_first(Rooms& r) {
                     r.options.cluster_name + "'");
   }
   r.layout.partitions = config.partitions;
+  TRY_VOID(check_write_marks(r));
   const Result<void> registered =
       cluster::register_life(r.world, *r.metadata, entry_of(r), r.known);
   if (!registered && registered.error().code == Code::fenced) {
     r.removed = r.known.was_removed(r.layout.node);
+    if (!r.removed)
+      return std::unexpected(cluster::refuse_directory(r.world.disk, registered.error().detail));
     return fail(Code::invalid, registered.error().detail);
   }
   TRY_VOID(registered);
@@ -257,11 +263,21 @@ Result<void> open_other(Rooms& r) {
   TRY_VOID(fetch_layout(r, {}));
   r.remote_metadata = std::make_unique<metadata::RemoteMetadata>(r.world, r.rpc, first_shard);
   r.metadata = r.remote_metadata.get();
+  TRY_VOID(check_write_marks(r));
   identify(r);
   return {};
 }
 
 // --- cluster -----------------------------------------------------------------------------
+
+// Each start raises the incarnation, so an old copy that is not marked would pass in the end.
+void stop_fenced(Rooms& r, const Error& why) {
+  if (r.removed) return r.failure_watch.failed(why);
+  if (std::exchange(r.is_superseded, true)) return;
+  r.errands.start("node.refuse", [&r, why] {
+    r.failure_watch.failed({why.code, cluster::refuse_directory(r.world.disk, why.detail).detail});
+  });
+}
 
 cluster::FencingNeeds fencing_needs(Rooms& r) {
   return {.world = r.world,
@@ -270,7 +286,7 @@ cluster::FencingNeeds fencing_needs(Rooms& r) {
           .detector = r.pulse->detector(),
           .layout = r.layout,
           .voter = r.store_of_metadata ? std::optional(voter_needs(r)) : std::nullopt,
-          .stop = [&r](const Error& why) { r.failure_watch.failed(why); },
+          .stop = [&r](const Error& why) { stop_fenced(r, why); },
           .removed = [&r] { r.removed = true; }};
 }
 
@@ -354,6 +370,7 @@ Result<void> open_cluster(Shard::Rooms& r) {
   membership::hear_usable(r.rpc, r.state->usable(), [&r] { r.state->changed(); });
   TRY_VOID(r.state->open(cluster::patience_of(r.world, r.known)));
   r.chains = std::make_unique<metadata::MetadataChains>(r.world, *r.metadata);
+  TRY_VOID(check_for_lost_records(r));
   r.log_servers = std::make_unique<cluster::LogServers>(
       r.rpc,
       cluster::LogServers::Needs{

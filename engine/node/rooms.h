@@ -87,6 +87,7 @@ struct Shard::Rooms {
   io::World world;
   rpc::Rpc rpc;
   cluster::Layout layout;
+  std::uint32_t first_stream = 0;  // the number of the folder of stream 0
   FailureWatch failure_watch;
   std::map<std::uint32_t, std::unique_ptr<wal::Wal>> wals;             // by stream
   std::map<std::uint32_t, std::unique_ptr<log::LogletStore>> loglets;  // over each of them
@@ -132,6 +133,7 @@ struct Shard::Rooms {
   std::unique_ptr<jobs::Runner> job_runner;  // of a member of the metadata group
   std::unique_ptr<admin::Admin> admin;
   std::unique_ptr<ops::Operations> operations;
+  std::vector<std::string> loss_reports;  // cluster/loss_reports.h
   ops::Probes probes;
   ops::NodeFacts::Phase phase = ops::NodeFacts::Phase::starting;
 
@@ -140,7 +142,8 @@ struct Shard::Rooms {
   bool stopped = false;
   io::Group undoing_leave{world.fibers};
   bool stop_announced = false;
-  bool removed = false;  // The metadata store has said that this node is no longer a member.
+  bool is_superseded = false;  // by a later incarnation of this node
+  bool removed = false;        // The metadata store has said that this node is no longer a member.
 
   bool is(membership::NodeRole role) const { return options.has(role); }
   bool first() const { return world.peers.self().shard == 0; }

@@ -21,6 +21,7 @@
 #include "engine/node/monitoring.h"
 #include "engine/node/node_port.h"
 #include "engine/node/opening.h"
+#include "engine/node/rollback_watch.h"
 #include "engine/node/rooms.h"
 #include "engine/replica/snapshot_fetch.h"
 
@@ -72,7 +73,11 @@ Result<void> wait_for_our_partitions(Shard::Rooms& r) {
                           r.is(membership::NodeRole::worker) && r.is(membership::NodeRole::log);
   if (!can_be_led) return {};
   TRY_VOID(r.state->wait_for_plan(1, r.world.clock.steady() + cluster::open_patience));
-  return r.replicas->wait_settled();
+  Result<void> settled = r.replicas->wait_settled();
+  if (settled || !r.replicas->can_serve_in_part()) return settled;
+  r.world.trace.event(io::Level::error, "node.partition.unavailable",
+                      {{"why", settled.error().detail}});
+  return {};
 }
 
 // What runs handlers, and answers for the partitions wherever they are led.
@@ -208,6 +213,7 @@ Result<void> open_rooms(Shard::Rooms& r) {
   start_disk_watch(r);
   if (r.state->is_alone()) TRY_VOID(wait_for_our_partitions(r));
 
+  start_rollback_watch(r);
   r.subscriptions = open_subscriptions(r);
   r.ingress = std::make_unique<ingress::Ingress>(ingress::Needs{.clock = r.world.clock,
                                                                 .fibers = r.world.fibers,

@@ -176,6 +176,7 @@ std::string cluster_text(const StatusSources& r) {
                     {"partitions", std::move(partitions)},
                     {"metadata", metadata_json(r.raft)},
                     {"paused", r.state.is_paused()},
+                    {"data_loss", r.loss_reports},
                     {"backup", r.backup ? backup_json(*r.backup) : Json()}});
 }
 

@@ -121,6 +121,7 @@ struct StatusSources {
   const raft::Raft* raft = nullptr;  // null without the metadata role
   Bound bound;
   std::optional<Result<backup::Status>> backup = {};  // absent without backups
+  std::vector<std::string> loss_reports = {};
 };
 std::string cluster_text(const StatusSources&);  // parks, too
 

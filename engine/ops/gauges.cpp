@@ -143,6 +143,8 @@ std::string cluster_gauges_text(const ClusterGaugeSources& r) {
   gauges.only("live", "1 if /health/live passes.", r.is_live ? 1 : 0);
   gauges.only("ready", "1 if /health/ready passes.", r.is_ready ? 1 : 0);
   gauges.only("cluster_partitions", "Partitions of the cluster.", r.node.partitions.size());
+  gauges.only("data_loss_reports", "Reports of lost data that no operator has cleared.",
+              r.loss_reports);
 
   std::map<membership::Health, std::uint64_t> nodes;
   if (r.state != nullptr && r.detector != nullptr) {

@@ -25,6 +25,7 @@ struct ClusterGaugeSources {
   const cluster::ClusterState* state = nullptr;
   const membership::FailureDetector* detector = nullptr;
   const raft::Raft* raft = nullptr;
+  std::size_t loss_reports = 0;
 };
 // The gauges of the probes, and of the cluster as this node sees it.
 std::string cluster_gauges_text(const ClusterGaugeSources&);

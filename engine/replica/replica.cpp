@@ -75,6 +75,9 @@ void Replica::live() {
     const Lifecycle::Retry retry =
         lifecycle_.failed(clock.steady(), partition_ ? partition_->broken() : std::nullopt);
     if (done.error().code == Code::cancelled) return;
+    has_lost_tables_ =
+        done.error().code == Code::not_found ||
+        (done.error().code == Code::corrupt && (!partition_ || partition_->broken()));
     if (retry.report) settled(done);
     needs_.world.trace.event(io::Level::warn, "node.replica.delayed",
                              {{"partition", id_.raw()}, {"why", done.error().detail}});
@@ -164,7 +167,13 @@ Result<void> Replica::replace_stale_tables() {
     if (!fetched && !is_here && fetched.error().code == Code::not_found) {
       return std::unexpected(is_here.error());
     }
-    TRY_VOID(fetched);
+    if (!fetched) {
+      return fail(
+          fetched.error().code,
+          "the tables end at LSN " + std::to_string(applied.raw()) +
+              ", before the log begins, and this node has no later snapshot that is intact: " +
+              fetched.error().detail);
+    }
     // The tables are dropped only for a snapshot that has more.
     CHECK(!standing_->snapshots.kept().empty());
     CHECK(standing_->snapshots.kept().back().applied > applied);

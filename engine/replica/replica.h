@@ -56,6 +56,7 @@ class Replica {
   void look();  // the plan, the nodes or who is alive changed
   // Parks until it leads or follows, or could not.  Error: why, of the last try.
   Result<void> wait_settled();
+  bool has_lost_tables() const { return has_lost_tables_; }  // That is why its last try failed.
 
   PartitionId id() const { return id_; }
   // Absent while it is being made.
@@ -122,6 +123,7 @@ class Replica {
   std::set<NodeId> copies_restored_;           // of what was lost with the disks of these
   Lifecycle lifecycle_;
   Instant leads_since_;
+  bool has_lost_tables_ = false;
   std::optional<Result<void>> settled_;
   io::Event changed_;
   io::Event settled_event_;

@@ -108,6 +108,18 @@ Result<void> Replicas::wait_settled() {
   return failure;
 }
 
+bool Replicas::can_serve_in_part() const {
+  std::size_t working = 0;
+  for (const auto& [id, replica] : replicas_) {
+    if (replica->partition() != nullptr && replica->partition()->leads()) {
+      ++working;
+    } else if (!replica->has_lost_tables()) {
+      return false;
+    }
+  }
+  return working > 0;
+}
+
 Result<void> Replicas::wait_until_none_leads(Instant deadline) {
   const auto may_go = [this](const auto& each) {
     const processor::Partition* const partition = each.second->partition();

@@ -61,6 +61,9 @@ class Replicas {
   // Parks until all that the plan gives this shard lead or follow; returns the first failure.
   // What failed is tried again all the same.
   Result<void> wait_settled();
+  // After wait_settled(): whether some partition works, and the others have only lost their tables.
+  // Damage to the log may concern every partition.
+  bool can_serve_in_part() const;
   // Of this node's partitions none is led by it any more that somebody else could lead.  Parks.
   Result<void> wait_until_none_leads(Instant deadline);
 

@@ -81,6 +81,19 @@ class Scan {
     }
   }
 
+  // Error: corrupt, if the file ends where more frames may have been.
+  Result<void> check_not_cut() {
+    TRY(size, segment_.file->size());
+    if (size >= segment_.capacity) return {};
+    TRY(head, reader_.at(end, header_bytes));
+    const bool has_header = head.size() == header_bytes &&
+                            header_at(head, seed_at(stream_id_, position_of(segment_.number, end)));
+    if (size >= std::uint64_t{end} + header_bytes && !has_header) return {};
+    return fail(Code::corrupt, "segment " + std::to_string(segment_.number) +
+                                   " is cut short: the file has " + std::to_string(size) +
+                                   " of its " + std::to_string(segment_.capacity) + " bytes");
+  }
+
   // Is there a frame near the front?  For a segment that ought to be unused.
   Result<bool> has_frames() {
     TRY(found, next_frame(segment_head_bytes, std::min(segment_.capacity, window_bytes)));
@@ -191,6 +204,14 @@ class Scan {
   Reader reader_;
 };
 
+// Of a file that has lost only unused space.
+Result<void> restore_size(Segment& segment) {
+  TRY(size, segment.file->size());
+  if (size >= segment.capacity) return {};
+  TRY_VOID(segment.file->truncate(segment.capacity));
+  return segment.file->sync();
+}
+
 // A segment without an end is the last; if a later one was used, that end has rotted.
 Result<void> check_unused(Segments& segments, std::size_t from, Loglets& loglets,
                           std::uint64_t stream_id) {
@@ -219,10 +240,12 @@ Result<Recovered> recover(Segments& segments, LastBatch& copy, Loglets& loglets,
     TRY_VOID(scan->run());
     recovered.frames += scan->frames;
     if (scan->next_number == 0) {
+      TRY_VOID(scan->check_not_cut());
       TRY_VOID(scan->look_behind());
       TRY_VOID(check_unused(segments, i + 1, loglets, stream_id));
       if (scan->frames == 0 && before != nullptr) TRY_VOID(before->settle(copy));
       TRY_VOID(scan->settle(copy));
+      for (std::size_t k = i; k < segments.all(); ++k) TRY_VOID(restore_size(segments.at(k)));
       segments.use_first(i + 1);
       recovered.head = position_of(segment.number, scan->end);
       recovered.zeroed_bytes = scan->stale_end - scan->end;

@@ -40,13 +40,22 @@ Result<void> Segments::load() {
   TRY(names, disk_.list(options_.folder));
   for (const std::string& name : names) {
     if (const std::uint32_t number = number_in(name, ".segment"); number != 0) {
-      TRY_VOID(load_segment(name, number));
+      if (unreadable_last_) return std::unexpected(*unreadable_last_);
+      if (Result<void> loaded = load_segment(name, number); !loaded) {
+        if (loaded.error().code != Code::corrupt || segments_.empty()) return loaded;
+        unreadable_last_ = loaded.error();
+        litter_.push_back(path_of(number));
+      }
       next_number_ = std::max(next_number_, number + 1);
     } else if (const std::uint32_t spare = number_in(name, ".spare"); spare != 0) {
       TRY(file, disk_.open(options_.folder + "/" + name, io::Open::existing));
       TRY(size, file->size());
       const auto capacity = static_cast<std::uint32_t>(size);
-      spares_.push_back({.number = spare, .capacity = capacity, .written = capacity});
+      if (capacity >= segment_bytes_min && capacity % sector_bytes == 0) {
+        spares_.push_back({.number = spare, .capacity = capacity, .written = capacity});
+      } else {
+        litter_.push_back(options_.folder + "/" + name);  // It was cut short.
+      }
       next_number_ = std::max(next_number_, spare + 1);
     } else if (const std::uint32_t half = number_in(name, ".new"); half != 0) {
       PROBE("wal.unfinished_segment_found");

@@ -32,6 +32,8 @@
 
 namespace perdure::wal {
 
+inline constexpr std::uint32_t segment_bytes_min = 8 << 10;
+
 struct Segment {
   std::uint32_t number = 0;
   std::uint32_t capacity = 0;  // bytes of the file
@@ -56,6 +58,9 @@ class Segments {
   // Opens what is there.  All segments count as ready until use_first() says better.
   // Errors: corrupt, invalid (another version), failed.
   Result<void> load();
+  // The error of the last segment, if load() has left it out because its header is damaged. It
+  // holds nothing unless its predecessor names it, and the next prepare() removes it.
+  const std::optional<Error>& unreadable_last() const { return unreadable_last_; }
   // The first `count` are in use; the others are ready.
   void use_first(std::size_t count);
 
@@ -114,6 +119,7 @@ class Segments {
   std::vector<std::string> litter_;  // what a failed prepare() may have left
   std::uint32_t next_number_ = 1;
   std::uint64_t left_free_ = 0;
+  std::optional<Error> unreadable_last_;
 };
 
 }  // namespace perdure::wal

@@ -9,8 +9,6 @@
 namespace perdure::wal {
 namespace {
 
-constexpr std::uint32_t segment_bytes_min = 8 << 10;
-
 // What stays free behind every frame: the next batch begins at a sector, so does the one
 // with the end frame, and that is one sector itself.
 constexpr std::uint32_t end_room_bytes = 3 * sector_bytes;
@@ -62,13 +60,25 @@ Wal::~Wal() = default;
 Result<void> Wal::start() {
   TRY_VOID(segments_.load());
   if (segments_.all() == 0) {
+    if (options_.must_exist)
+      return fail(Code::corrupt, "the log is missing: " + options_.folder + " has no segment");
     TRY_VOID(segments_.prepare(options_.first_segment_bytes));
     segments_.use_first(1);
     recovered_.head = position_of(segments_.current().number, segment_head_bytes);
   } else {
     LastBatch copy(disk_, options_.folder, options_.stream_id);
-    TRY(recovered, recover(segments_, copy, loglets_, options_.stream_id));
-    recovered_ = recovered;
+    const Result<Recovered> recovered = recover(segments_, copy, loglets_, options_.stream_id);
+    if (!recovered) {
+      const Error& why = recovered.error();
+      return fail(
+          why.code,
+          options_.folder + ": " + why.detail +
+              (segments_.unreadable_last() ? "; " + segments_.unreadable_last()->detail : ""));
+    }
+    recovered_ = *recovered;
+    if (const auto& why = segments_.unreadable_last()) {
+      trace_.event(io::Level::warn, "wal.unused_segment.dropped", {{"why", why->detail}});
+    }
   }
   head_ = durable_ = recovered_.head;
   segment_begun_ = whole_until_ = fibers_.now();
@@ -102,6 +112,7 @@ Result<Position> Wal::append(const Entry& entry) {
   TRY_VOID(check_offset(entry.offset));
   TRY_VOID(tell_if_dropped(entry.loglet));
   TRY_VOID(admit(entry.bytes.size(), entry.admission));
+  if (entry.kind == Kind::record) ++records_appended_;
   return put(
       {.kind = entry.kind, .loglet = entry.loglet, .offset = entry.offset, .bytes = entry.bytes});
 }

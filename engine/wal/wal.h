@@ -94,6 +94,7 @@ struct Options {
   std::uint64_t whole_segments_from_rate = 16 << 20;
   // For this long after a burst, new segments are whole and all retired files are kept for reuse.
   Duration burst_memory = std::chrono::seconds(5);
+  bool must_exist = false;  // A folder without segments is then corrupt, and not a new stream.
 };
 
 // A segment has room for the largest record and for what is held back from it.
@@ -189,7 +190,8 @@ class Wal {
   IntervalSet held(LogletId loglet, Offset first, Offset last) const;
   std::uint32_t record_bytes_max() const { return record_bytes_max_of(options_.segment_bytes); }
   std::uint64_t disk_bytes() const { return segments_.bytes(); }
-  std::uint64_t live_bytes() const { return loglets_.live().bytes; }  // of records here
+  std::uint64_t live_bytes() const { return loglets_.live().bytes; }    // of records here
+  std::uint64_t records_appended() const { return records_appended_; }  // since it was opened
   const Recovered& recovered() const { return recovered_; }
 
   // --- scrubbing (scrubbing.cpp) ---
@@ -323,6 +325,7 @@ class Wal {
   Ring<Batch> batches_;                  // the front one may be in flight, the last one may be open
   std::vector<Touched> touched_unused_;  // its memory is
   std::uint64_t unsynced_bytes_ = 0;
+  std::uint64_t records_appended_ = 0;  // of Kind::record
   std::optional<Error> failure_;
   std::optional<Error> no_next_;  // why the next segment could not be made
   Duration prepare_pause_{};      // before that is tried again

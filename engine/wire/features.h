@@ -15,7 +15,9 @@
 //     5   release_5: large payloads in rows of their own
 //     6   release_6: scopes, flow control, schedules, state expiry, traffic splits, Kafka
 //         subscriptions, and serverless deployments
-//     7   release_7: a client's request is remembered if its invocation is removed early
+//     7   release_7: a client's request is remembered if its invocation is removed early; write
+//     marks
+//         and backup claims reveal old copies of a data directory
 //
 //     a node starts ──► its entry says what its build knows
 //     all of them know 2 ──► the nodes configuration says: 2 is in use   (membership/nodes.h)

@@ -45,6 +45,7 @@ export interface Cluster {
     partitions: Replica[];
     metadata: { leader?: number; voters?: number[] };
     paused: boolean;
+    data_loss?: string[];
     backup: Backup | null;
   };
   /** Null while the metadata group has no majority. */
@@ -110,6 +111,7 @@ export function clusterProblems(cluster: Cluster, now: number): string[] {
   const counted = (count: number, one: string, many: string) => count > 0 && `${plural(count, one, many)}.`;
   const backupAge = backup?.covered_until ? now - Date.parse(backup.covered_until) : 0;
   return [
+    ...(cluster.status.data_loss ?? []).map((report) => `Data was lost: ${report}.`),
     !cluster.placement && "The metadata group does not answer.",
     ...nodes.map((node) => node.health !== "alive" && `Node ${node.name} is ${node.health}.`),
     ...nodes.map(diskProblem),

@@ -1,0 +1,25 @@
+// Finds out whether a data directory has gone back in time, this node's or another's.
+// engine/cluster/write_marks.h has the decisions. The functions are in the order of a start, and
+// all but the last park.
+#pragma once
+
+#include "engine/node/shard.h"
+#include "engine/wal/wal.h"
+
+namespace perdure::node {
+
+// Opens a stream of the WAL. Error: corrupt, if it is older than the rest of the directory.
+Result<std::unique_ptr<wal::Wal>> open_whole_stream(Shard::Rooms& r, std::uint32_t stream,
+                                                    const wal::Options& options);
+
+// Error: invalid, if the cluster has seen later writes of this shard's streams.
+Result<void> check_write_marks(Shard::Rooms& r);
+
+// Reports the committed records in this shard's log that the cluster has gone on without.
+// Precondition: no replica is open. Error: invalid, if the tables contain such records.
+Result<void> check_for_lost_records(Shard::Rooms& r);
+
+// Starts the fibers that publish write marks, and that look for lost records after a failover.
+void start_rollback_watch(Shard::Rooms& r);
+
+}  // namespace perdure::node
