@@ -15,6 +15,7 @@ namespace {
 constexpr Duration dispatch_pause = std::chrono::milliseconds(10);  // while something is busy
 // Nothing tells a leader about a step of the wall clock, so one with waiters polls.
 constexpr Duration waiters_poll = std::chrono::seconds(1);
+constexpr Duration paused_poll = std::chrono::milliseconds(100);
 constexpr Duration confirmation_wait = std::chrono::milliseconds(200);
 constexpr Duration schema_wait = std::chrono::seconds(1);
 constexpr std::size_t refills_per_record = 16;
@@ -167,6 +168,8 @@ Result<void> Dispatcher::refill() {
 
 // Returns whether it has proposed a record.
 Result<bool> Dispatcher::decide() {
+  // What a rate admitted during a pause would all start at its end.
+  if (parts_.proposer.is_cluster_paused()) return false;
   io::World& world = parts_.world;
   const WallTime now = world.clock.wall();
   const Handlers::Capacity capacity = parts_.handlers.capacity();
@@ -248,6 +251,10 @@ Result<void> Dispatcher::run() {
         continue;
       }
       next_confirmation = fibers.now() + schema_wait;
+    }
+    if (parts_.proposer.is_cluster_paused()) {
+      TRY_VOID(fibers.sleep_until(fibers.now() + paused_poll));
+      continue;
     }
     if (proposed || has_news_) continue;
     const bool is_accepted = parts_.handlers.capacity().dispatched < flow::dispatched_waiting_max;

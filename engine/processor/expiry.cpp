@@ -43,6 +43,7 @@ Result<void> Expiry::find_first() {
 
 Result<void> Expiry::purge(wire::Purge purge) {
   while (true) {
+    TRY_VOID(wait_while_paused(proposer_, world_.fibers));
     std::vector<wire::Command> commands;
     commands.push_back({.body = purge});
     auto at = proposer_.propose(std::move(commands));

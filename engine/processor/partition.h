@@ -198,6 +198,7 @@ class Partition final : private log::Observer, private Proposer {
   Result<Lsn> propose(std::vector<wire::Command>&& commands) override;
   Result<void> wait_applied(Lsn lsn, Instant deadline) override;
   bool is_disk_full() const override;
+  bool is_cluster_paused() const override { return handlers_.is_cluster_paused(); }
 
   Result<Lsn> append_own(std::vector<wire::Command>&& commands,
                          std::optional<wire::InvocationId> about);

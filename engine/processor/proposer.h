@@ -20,7 +20,16 @@ class Proposer {
   virtual Result<Lsn> propose(std::vector<wire::Command>&&) = 0;
   // Parks.  Errors: fenced, timed_out, cancelled.
   virtual Result<void> wait_applied(Lsn, Instant deadline = io::never) = 0;
-  virtual bool is_disk_full() const { return false; }  // The partition takes no new work.
+  virtual bool is_disk_full() const { return false; }       // The partition takes no new work.
+  virtual bool is_cluster_paused() const { return false; }  // Time must change nothing meanwhile.
 };
+
+// Parks. Error: cancelled.
+inline Result<void> wait_while_paused(const Proposer& proposer, io::Fibers& fibers) {
+  while (proposer.is_cluster_paused()) {
+    TRY_VOID(fibers.sleep_until(fibers.now() + std::chrono::milliseconds(100)));
+  }
+  return {};
+}
 
 }  // namespace perdure::processor

@@ -42,6 +42,7 @@ StateSweeper::StateSweeper(io::World& world, tables::Store& store, Proposer& pro
 Result<void> StateSweeper::run() {
   while (const wire::Schema* schema = handlers_.schema()) {
     const std::uint64_t version = schema->version;
+    TRY_VOID(wait_while_paused(proposer_, world_.fibers));
     const Instant start = world_.fibers.now();
     const Result<Duration> rest = step();
     const Instant now = world_.fibers.now();

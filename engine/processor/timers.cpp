@@ -115,6 +115,7 @@ Result<void> Timers::run() {
       if (!loaded && loaded.error().code != Code::retry_later) return loaded;
       busy = !loaded;
     }
+    TRY_VOID(wait_while_paused(proposer_, world_.fibers));
     auto fired = fire_due();
     if (!fired && fired.error().code != Code::retry_later) return fired;
     busy |= !fired;
