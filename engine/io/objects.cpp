@@ -11,6 +11,12 @@ Result<std::string> Objects::get_range(std::string_view key, std::uint64_t at, s
   return object.bytes.substr(at, size);
 }
 
+Result<Objects::Page> Objects::list_page(std::string_view prefix, std::string_view /*after*/,
+                                         std::string_view /*token*/, Instant deadline) {
+  TRY(keys, list(prefix, deadline));
+  return Page{.keys = std::move(keys), .next = {}};
+}
+
 Result<void> Objects::put_stream(std::string_view key, std::uint64_t size, const Source& source,
                                  Instant deadline) {
   std::string bytes;

@@ -47,6 +47,14 @@ class Objects {
   virtual Result<std::string> get_range(std::string_view key, std::uint64_t at, std::size_t size,
                                         Instant deadline);
 
+  struct Page {
+    std::vector<std::string> keys;  // sorted, and after those of the pages before
+    std::string next;               // the `token` of the next page; empty on the last
+  };
+  // A part of list(), which may leave out the keys up to `after`. The first `token` is empty.
+  virtual Result<Page> list_page(std::string_view prefix, std::string_view after,
+                                 std::string_view token, Instant deadline);
+
   // Returns the next bytes of an upload: at least one, and at most `size_max`.
   using Source = std::function<Result<std::string>(std::size_t size_max)>;
   // Stores an object of `size` bytes, which it reads from `source` once and in order. The object

@@ -168,7 +168,8 @@ Result<std::string> Bucket::get_range(std::string_view key, std::uint64_t at, st
   return std::move(reply.body);
 }
 
-Result<std::vector<std::string>> Bucket::list(std::string_view prefix, Instant deadline) {
+Result<io::Objects::Page> Bucket::list_page(std::string_view prefix, std::string_view after,
+                                            std::string_view token, Instant deadline) {
   const std::string& base = client_.location().prefix;
   const std::string wanted = base + std::string(prefix);
   // XML cannot carry every byte of a key, so the service is asked to escape them.
@@ -176,33 +177,48 @@ Result<std::vector<std::string>> Bucket::list(std::string_view prefix, Instant d
       .method = "GET",
       .query = {{"list-type", "2"}, {"encoding-type", "url"}, {"prefix", wanted}},
       .accepts = is_document("ListBucketResult")};
+  if (!token.empty()) {
+    operation.query["continuation-token"] = token;
+  } else if (!after.empty()) {
+    operation.query["start-after"] = base + std::string(after);
+  }
+  Result<Reply> reply = client_.send(operation, deadline);
+  if (!reply && reply.error().code == Code::not_found) {
+    return fail(Code::invalid, "cannot list " + client_.url_of(prefix) +
+                                   ": the service took the bucket's name for a key; remove the "
+                                   "bucket's name from the endpoint");
+  }
+  if (!reply) return std::unexpected(reply.error());
+  const Xml page(reply->body);
+  const bool escaped = page.text("EncodingType") == "url";
   std::vector<std::string> keys;
-  while (true) {
-    Result<Reply> reply = client_.send(operation, deadline);
-    if (!reply && reply.error().code == Code::not_found) {
-      return fail(Code::invalid, "cannot list " + client_.url_of(prefix) +
-                                     ": the service took the bucket's name for a key; remove the "
-                                     "bucket's name from the endpoint");
-    }
-    if (!reply) return std::unexpected(reply.error());
-    const Xml page(reply->body);
-    const bool escaped = page.text("EncodingType") == "url";
-    for (std::string& key : page.texts("Contents", "Key")) {
-      if (escaped) key = form_decode(key);
-      // A web console may have created an empty object with the name of the prefix.
-      if (key.starts_with(wanted) && key != base) keys.push_back(key.substr(base.size()));
-    }
+  for (std::string& key : page.texts("Contents", "Key")) {
+    if (escaped) key = form_decode(key);
+    // A web console may have created an empty object with the name of the prefix.
+    if (key.starts_with(wanted) && key != base) keys.push_back(key.substr(base.size()));
+  }
+  if (!std::ranges::is_sorted(keys)) std::ranges::sort(keys);
+  if (page.text("IsTruncated") != "true") return Page{.keys = std::move(keys), .next = {}};
+  std::string next = page.text("NextContinuationToken");
+  if (next.empty() || next == token) {
+    return fail(Code::failed, "cannot list " + client_.url_of(prefix) +
+                                  ": the service truncated the list and gave no way to continue");
+  }
+  return Page{.keys = std::move(keys), .next = std::move(next)};
+}
+
+Result<std::vector<std::string>> Bucket::list(std::string_view prefix, Instant deadline) {
+  std::vector<std::string> keys;
+  std::string token;
+  do {
+    TRY(page, list_page(prefix, {}, token, deadline));
+    std::ranges::move(page.keys, std::back_inserter(keys));
     if (keys.size() > options_.listed_keys_max) {
       return fail(Code::invalid, "cannot list " + client_.url_of(prefix) + ": it has more than " +
                                      std::to_string(options_.listed_keys_max) + " objects");
     }
-    if (page.text("IsTruncated") != "true") break;
-    const std::string token = page.text("NextContinuationToken");
-    if (token.empty() || std::exchange(operation.query["continuation-token"], token) == token) {
-      return fail(Code::failed, "cannot list " + client_.url_of(prefix) +
-                                    ": the service truncated the list and gave no way to continue");
-    }
-  }
+    token = std::move(page.next);
+  } while (!token.empty());
   if (!std::ranges::is_sorted(keys)) std::ranges::sort(keys);
   return keys;
 }
@@ -211,6 +227,13 @@ Result<void> Bucket::remove(std::string_view key, Instant deadline) {
   TRY_VOID(check_key(key));
   const Result<Reply> reply = client_.send({.method = "DELETE", .key = key}, deadline);
   if (!reply && reply.error().code != Code::not_found) return std::unexpected(reply.error());
+  if (reply && reply->header("x-amz-delete-marker") == "true" &&
+      !std::exchange(is_versioned_, true)) {
+    context_.trace.event(io::Level::warn, "s3.bucket.versioned",
+                         {{"why",
+                           "deleted objects stay in the bucket unless a lifecycle rule expires "
+                           "noncurrent versions; see docs/user/object-storage.md"}});
+  }
   return {};
 }
 

@@ -49,6 +49,8 @@ class Bucket final : public io::Objects {
                           Instant deadline) override;
   Result<io::Object> get(std::string_view key, Instant deadline) override;
   Result<std::vector<std::string>> list(std::string_view prefix, Instant deadline) override;
+  Result<Page> list_page(std::string_view prefix, std::string_view after, std::string_view token,
+                         Instant deadline) override;
   Result<void> remove(std::string_view key, Instant deadline) override;
   Result<std::string> get_range(std::string_view key, std::uint64_t at, std::size_t size,
                                 Instant deadline) override;
@@ -75,7 +77,8 @@ class Bucket final : public io::Objects {
   const Context context_;
   const Options options_;
   Client client_;
-  bool quote_etags_ = true;  // in If-Match; Ceph 16 matches only an ETag without quotes
+  bool is_versioned_ = false;  // as far as a deletion has shown
+  bool quote_etags_ = true;    // in If-Match; Ceph 16 matches only an ETag without quotes
 };
 
 }  // namespace perdure::s3

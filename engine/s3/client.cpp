@@ -10,6 +10,7 @@ namespace perdure::s3 {
 // What the attempts at one operation share.
 struct Client::Attempts {
   std::string body_sha256;
+  std::string body_md5 = {};
   bool retry = false;
   bool in_doubt = false;
   bool renewed_credentials = false;
@@ -29,6 +30,9 @@ std::string Client::url_of(std::string_view key) const {
 
 Result<Reply> Client::send(const Operation& operation, Instant deadline, bool* in_doubt) {
   Attempts attempts = {.body_sha256 = sha256_hex(operation.body, [&] { context_.fibers.yield(); })};
+  // A bucket with Object Lock requires a checksum, and this is the one that every service knows.
+  if (operation.method == "PUT")
+    attempts.body_md5 = md5_base64(operation.body, [&] { context_.fibers.yield(); });
   for (std::uint32_t count = 1;; ++count) {
     Result<Reply> reply = attempt(operation, attempts, deadline);
     if (in_doubt != nullptr && attempts.in_doubt) *in_doubt = true;
@@ -79,6 +83,7 @@ Result<Reply> Client::attempt(const Operation& operation, Attempts& attempts, In
   }
   if (request.target.empty()) request.target = "/";
   if (!operation.query.empty()) request.target += "?" + encode_query(operation.query);
+  if (!attempts.body_md5.empty()) request.headers.push_back({"content-md5", attempts.body_md5});
   sign(request, attempts.body_sha256, *credentials, region, now);
 
   context_.trace.count("s3.requests");

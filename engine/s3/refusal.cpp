@@ -87,7 +87,8 @@ Refusal interpret(const Reply& reply, const Signed& request) {
     return refusal(reply.body.empty() ? Next::new_credentials : Next::give_up, Code::invalid,
                    "access is denied",
                    "allow s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject and "
-                   "s3:AbortMultipartUpload for these credentials");
+                   "s3:AbortMultipartUpload for these credentials, and kms:GenerateDataKey and "
+                   "kms:Decrypt if the bucket has a KMS key");
   }
 
   if (reply.status == 429 || code == "SlowDown") {

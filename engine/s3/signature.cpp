@@ -26,6 +26,24 @@ std::string to_hex(std::string_view bytes, std::string_view digits = "0123456789
   return text;
 }
 
+// Empty if OpenSSL refuses the algorithm.
+std::string digest_of(const EVP_MD* algorithm, std::string_view bytes,
+                      const std::function<void()>& pause) {
+  const std::unique_ptr<EVP_MD_CTX, decltype(&::EVP_MD_CTX_free)> hash(::EVP_MD_CTX_new(),
+                                                                       &::EVP_MD_CTX_free);
+  bool ok = hash != nullptr && ::EVP_DigestInit_ex(hash.get(), algorithm, nullptr) == 1;
+  while (ok && !bytes.empty()) {
+    const std::size_t size = std::min(bytes.size(), hashed_between_pauses);
+    ok = ::EVP_DigestUpdate(hash.get(), bytes.data(), size) == 1;
+    bytes.remove_prefix(size);
+    if (pause && !bytes.empty()) pause();
+  }
+  Digest digest = {};
+  unsigned size = 0;
+  ok = ok && ::EVP_DigestFinal_ex(hash.get(), digest.data(), &size) == 1;
+  return ok ? std::string(digest.begin(), digest.begin() + size) : std::string();
+}
+
 std::string hmac_sha256(std::string_view key, std::string_view text) {
   Digest digest;
   const unsigned char* const done = ::HMAC(::EVP_sha256(), key.data(), static_cast<int>(key.size()),
@@ -71,19 +89,18 @@ std::string encode_query(const Query& query) {
 }
 
 std::string sha256_hex(std::string_view bytes, const std::function<void()>& pause) {
-  const std::unique_ptr<EVP_MD_CTX, decltype(&::EVP_MD_CTX_free)> hash(::EVP_MD_CTX_new(),
-                                                                       &::EVP_MD_CTX_free);
-  bool ok = hash != nullptr && ::EVP_DigestInit_ex(hash.get(), ::EVP_sha256(), nullptr) == 1;
-  while (ok && !bytes.empty()) {
-    const std::size_t size = std::min(bytes.size(), hashed_between_pauses);
-    ok = ::EVP_DigestUpdate(hash.get(), bytes.data(), size) == 1;
-    bytes.remove_prefix(size);
-    if (pause && !bytes.empty()) pause();
-  }
-  Digest digest = {};
-  ok = ok && ::EVP_DigestFinal_ex(hash.get(), digest.data(), nullptr) == 1;
-  CHECK(ok);
-  return to_hex(std::string(digest.begin(), digest.end()));
+  const std::string digest = digest_of(::EVP_sha256(), bytes, pause);
+  CHECK(!digest.empty());
+  return to_hex(digest);
+}
+
+std::string md5_base64(std::string_view bytes, const std::function<void()>& pause) {
+  const std::string digest = digest_of(::EVP_md5(), bytes, pause);
+  Digest text = {};
+  const int size =
+      ::EVP_EncodeBlock(text.data(), reinterpret_cast<const unsigned char*>(digest.data()),
+                        static_cast<int>(digest.size()));
+  return {text.begin(), text.begin() + size};
 }
 
 void sign(io::Request& request, std::string_view body_sha256, const Credentials& credentials,

@@ -31,6 +31,8 @@ std::string encode_query(const Query& query);
 // In lower-case hexadecimal. Calls `pause` after every 256 KiB, so that a large body does not
 // stall the event loop.
 std::string sha256_hex(std::string_view bytes, const std::function<void()>& pause = nullptr);
+// The same for the header Content-MD5. It is empty if OpenSSL has no MD5, as in FIPS mode.
+std::string md5_base64(std::string_view bytes, const std::function<void()>& pause = nullptr);
 
 // Adds the x-amz-* and authorization headers. All headers of `request` are signed. Its target must
 // come from encode_path() and encode_query().

@@ -57,6 +57,11 @@ class ConfiguredS3 final : public io::Objects {
     TRY_VOID(configure());
     return bucket_->list(prefix, deadline);
   }
+  Result<Page> list_page(std::string_view prefix, std::string_view after, std::string_view token,
+                         Instant deadline) override {
+    TRY_VOID(configure());
+    return bucket_->list_page(prefix, after, token, deadline);
+  }
   Result<void> remove(std::string_view key, Instant deadline) override {
     TRY_VOID(configure());
     return bucket_->remove(key, deadline);
