@@ -382,6 +382,11 @@ std::vector<Option> backup_options() {
            "a restore in progress can finish."},
           seconds(1), hours(24 * 30),
           [](Settings& s) -> auto& { return s.node.backup.cleanup_every; }),
+      duration<Duration>({"backup-verify-interval",
+                          "How often the newest restore point is read back, and repaired if it is "
+                          "damaged. 0s turns that off."},
+                         seconds(0), hours(24 * 30),
+                         [](Settings& s) -> auto& { return s.node.backup.verify_every; }),
       bucket_url(
           {"restore-from",
            "Bucket to restore a cluster from. Used only when the cluster is created, so it is "

@@ -71,7 +71,7 @@ Result<void> BucketSource::list_until_found(Lsn lsn) {
   for (int listings = 0; !segment_with(lsn) && listings < listings_max; ++listings) {
     io::Fibers& fibers = repository_.fibers();
     if (listings > 0) TRY_VOID(fibers.sleep_until(fibers.now() + listing_pause));
-    TRY(listed, repository_.segments(keys_, partition_));
+    TRY(listed, repository_.segments(keys_, partition_, damaged_.empty() ? lsn : Lsn(1), cut_));
     segments_.clear();
     for (const Segment& segment : listed) {
       if (std::ranges::find(damaged_, segment) != damaged_.end()) continue;

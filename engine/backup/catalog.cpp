@@ -71,7 +71,8 @@ Result<Catalog> with_point(Catalog catalog, Point point, const std::vector<Uploa
   CHECK(uploaded.size() == catalog.partitions());
   CHECK(retention.snapshots > 0 && retention.points > 0);
   point.number = ++catalog.generation;
-  point.from.clear();
+  point.from.resize(catalog.partitions());
+  catalog.is_behind = false;
   for (std::size_t p = 0; p < catalog.partitions(); ++p) {
     const std::string which = "partition " + std::to_string(p);
     const Lsn archived = catalog.archived(PartitionId(p)), cut = point.cut[p];
@@ -86,11 +87,11 @@ Result<Catalog> with_point(Catalog catalog, Point point, const std::vector<Uploa
 
     const Lsn before = catalog.latest ? catalog.latest->from[p] : Lsn(0);
     const bool has_gap = uploaded[p].from > archived;
-    const std::optional<Lsn> from =
-        start_of_log(kept, has_gap ? uploaded[p].from : before, retention.snapshots);
+    const std::optional<Lsn> from = start_of_log(
+        kept, std::max(point.from[p], has_gap ? uploaded[p].from : before), retention.snapshots);
     if (!from) return fail(Code::retry_later, which + " is uploading a snapshot");
     CHECK(*from >= before);  // or cleanup with an older catalog would delete what this one needs
-    point.from.push_back(*from);
+    point.from[p] = *from;
   }
   if (point.kind != PointKind::continuous) retain_point(catalog.points, point, retention.points);
   catalog.latest = std::move(point);

@@ -87,6 +87,8 @@ struct Catalog {
   std::vector<PartitionSnapshots> snapshots;  // by partition
   std::optional<Point> latest;
   std::vector<Point> points;  // scheduled and manual ones, oldest first
+  std::uint64_t claim = 0;    // the number of the writer's claim (ownership.h); 0: it made none
+  bool is_behind = false;     // It replaced a lost catalog, which may have had later points.
   static constexpr auto fields = wire::list(
       wire::field(1, "cluster", &Catalog::cluster),
       wire::field(2, "cluster_name", &Catalog::cluster_name),
@@ -94,7 +96,8 @@ struct Catalog {
       wire::field(5, "id", &Catalog::id), wire::field(6, "writer", &Catalog::writer),
       wire::field(7, "generation", &Catalog::generation),
       wire::field(8, "snapshots", &Catalog::snapshots), wire::field(9, "latest", &Catalog::latest),
-      wire::field(10, "points", &Catalog::points));
+      wire::field(10, "points", &Catalog::points), wire::field(11, "claim", &Catalog::claim),
+      wire::field(12, "is_behind", &Catalog::is_behind));
 
   std::size_t partitions() const { return snapshots.size(); }
   Lsn archived(PartitionId) const;  // the cut of `latest`, or 0
@@ -111,7 +114,7 @@ struct Uploaded {
 };
 
 // The next generation of `catalog`, whose latest point is `point`. This function sets the point's
-// `number` and `from`. `uploaded` is indexed by partition.
+// `number` and `from`, which it only raises if it is given. `uploaded` is indexed by partition.
 // Errors: retry_later, if a partition lacks records or a snapshot; invalid, if the cut is before
 // that of the latest point.
 Result<Catalog> with_point(Catalog catalog, Point point, const std::vector<Uploaded>& uploaded,

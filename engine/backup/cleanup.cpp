@@ -19,7 +19,6 @@ class Cleanup {
   Cleanup(Repository& repository, const Catalog& catalog)
       : repository_(repository), catalog_(catalog), keys_(catalog.cluster) {}
 
-  // One damaged partition must not keep the others from being cleaned.
   Result<std::uint64_t> run() {
     TRY_VOID(sweep_numbered(keys_.points(), [this](std::uint64_t number) {
       const bool is_kept =
@@ -29,14 +28,11 @@ class Cleanup {
     TRY_VOID(sweep_numbered(keys_.schemas(), [this](std::uint64_t version) {
       return is_garbage_schema(catalog_, version);
     }));
-    Result<void> all;
+
     for (std::size_t p = 0; p < catalog_.partitions(); ++p) {
       TRY_VOID(sweep_log(PartitionId(p)));
-      const Result<void> swept = sweep_snapshots(PartitionId(p));
-      if (!swept && swept.error().code != Code::corrupt) return std::unexpected(swept.error());
-      if (!swept) all = swept;
+      TRY_VOID(sweep_snapshots(PartitionId(p)));
     }
-    TRY_VOID(all);
     return deleted_;
   }
 
@@ -68,18 +64,25 @@ class Cleanup {
     });
   }
 
-  // Without every manifest it is unknown which files are in use, so none is deleted.
+  // A snapshot with a damaged manifest may use any file that is as old as itself.
   Result<void> sweep_snapshots(PartitionId partition) {
     std::set<std::string> in_use;
+    std::uint64_t kept_through = 0;
     for (const SnapshotRef& snapshot : catalog_.snapshots[partition.raw()].kept) {
-      TRY(manifest, repository_.manifest(keys_, partition, snapshot));
+      const Result<StoredManifest> manifest = repository_.manifest(keys_, partition, snapshot);
+      if (!manifest && manifest.error().code != Code::corrupt)
+        return std::unexpected(manifest.error());
+      if (!manifest) {
+        kept_through = snapshot.sequence;
+        continue;
+      }
       in_use.insert(keys_.manifest(partition, snapshot));
-      for (const StoredFile& file : manifest.files) in_use.insert(keys_.file(partition, file));
+      for (const StoredFile& file : manifest->files) in_use.insert(keys_.file(partition, file));
     }
     const std::string prefix = keys_.snapshots(partition);
     return sweep(prefix, [&](const std::string& name) {
       const std::optional<std::uint64_t> sequence = parse_sequence(name);
-      return sequence && is_decided(catalog_, partition, *sequence) &&
+      return sequence && *sequence > kept_through && is_decided(catalog_, partition, *sequence) &&
              !in_use.contains(prefix + name);
     });
   }

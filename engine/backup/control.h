@@ -33,6 +33,10 @@ struct Status {
   // Of the CreateRequest.
   std::string created;
   std::uint64_t snapshots_left = 0;
+
+  std::optional<WallTime> verified_at = {};  // when the newest point was last read and found intact
+  std::string damage = {};                   // of the newest point, until it is repaired
+  std::string warning = {};
   static constexpr auto fields = wire::list(
       wire::field(1, "coordinator", &Status::coordinator),
       wire::field(2, "latest", &Status::latest),
@@ -41,7 +45,9 @@ struct Status {
       wire::field(6, "error_is_final", &Status::error_is_final),
       wire::field(7, "snapshot_bytes_left", &Status::snapshot_bytes_left),
       wire::field(8, "created", &Status::created),
-      wire::field(9, "snapshots_left", &Status::snapshots_left));
+      wire::field(9, "snapshots_left", &Status::snapshots_left),
+      wire::field(10, "verified_at", &Status::verified_at),
+      wire::field(11, "damage", &Status::damage), wire::field(12, "warning", &Status::warning));
 };
 
 // Parks, for about a second if the point is not ready. Errors: retry_later, if there is no

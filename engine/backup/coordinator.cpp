@@ -49,6 +49,8 @@ void Coordinator::start() {
   parts_.rpc.serve(rpc::Verb::backup_control,
                    [this](std::string_view bytes) { return serve(bytes); });
   group_.start("backup.coordinator", [this] { run(); }, io::Stack::large);
+  group_.start("backup.verify", [this] { verify_in_background(); }, io::Stack::large);
+  group_.start("backup.verify_request", [this] { verify_for_requests(); }, io::Stack::large);
   group_.start("backup.cleanup", [this] { clean_up(); }, io::Stack::large);
 }
 
@@ -81,8 +83,12 @@ Result<std::string> Coordinator::serve(std::string_view bytes) {
   Status status = status_;
   status.coordinator = parts_.layout.node;
   if (status.error.empty()) status.error = snapshot_error_;
+  if (status.error.empty()) status.error = verify_error_;
+  status.damage = damage_.problem;
   if (const auto found = requests_.find(asked.id); found != requests_.end()) {
     status.created = found->second.created;
+    if (!found->second.is_verified && status.waiting_for.empty())
+      status.waiting_for = "the backup is being verified";
     if (stored_) status.snapshots_left = snapshots_left(found->second, stored_->catalog);
   }
   return wire::encode(status);
@@ -113,11 +119,13 @@ void Coordinator::want_snapshots(const std::set<std::uint64_t>& pending, const R
 }
 
 std::size_t Coordinator::snapshots_left(const Request& request, const Catalog& catalog) const {
+  const Cut repaired = intact_from(catalog);
   std::size_t left = 0;
-  for (std::size_t p = 0; p < request.wanted.size(); ++p) {
-    const std::vector<SnapshotRef>& kept = catalog.snapshots[p].kept;
+  for (std::size_t p = 0; p < catalog.partitions(); ++p) {
     const auto meets = [&](const SnapshotRef& one) { return request.wanted[p].is_met_by(one); };
-    if (std::ranges::none_of(kept, meets)) ++left;
+    const bool is_wanted =
+        !request.wanted.empty() && std::ranges::none_of(catalog.snapshots[p].kept, meets);
+    if (is_wanted || (damage_.snapshots.contains(PartitionId(p)) && repaired[p] == Lsn(0))) ++left;
   }
   return left;
 }
@@ -144,6 +152,7 @@ void Coordinator::run() {
       stored_.reset();
       status_ = {};
       covered_until_.reset();
+      forget_verification();
     }
     if (has_new_request_) continue;
     const Result<void> woken = requested_.wait(next);
@@ -172,19 +181,58 @@ void Coordinator::report(const Result<void>& attempt) {
   attempted_.notify_all();
 }
 
+CatalogOwner Coordinator::owner() {
+  return {.world = parts_.world,
+          .metadata = parts_.metadata,
+          .repository = repository_,
+          .layout = parts_.layout,
+          .cluster_name = parts_.cluster_name,
+          .token = token_,
+          .seen_id = seen_id_,
+          .seen_generation = seen_generation_};
+}
+
+Result<void> Coordinator::open() {
+  TRY(opened, open_catalog(owner()));
+  if (std::exchange(seen_id_, opened.catalog.id) != opened.catalog.id) forget_verification();
+  seen_generation_ = opened.catalog.generation;
+  stored_ = std::move(opened);
+  return {};
+}
+
+// A single member of the metadata group has no rival, so it only warns.
+Result<void> Coordinator::check_fencing() {
+  const std::string unfenced =
+      "the store ignores If-Match or If-None-Match, so two nodes could overwrite each other's "
+      "catalog; use a store with conditional writes";
+  const bool has_rivals = parts_.metadata.raft().configuration().voters.size() > 1;
+  if (!is_fenced_ || (!*is_fenced_ && has_rivals)) {
+    TRY(honours, repository_.honours_conditions(keys_));
+    if (std::exchange(is_fenced_, honours) != honours && !honours) {
+      parts_.world.trace.count("backup.errors");
+      parts_.world.trace.event(io::Level::error, "backup.unfenced", {{"why", unfenced}});
+    }
+  }
+  status_.warning = *is_fenced_ ? "" : unfenced;
+  return *is_fenced_ || !has_rivals ? Result<void>() : fail(Code::invalid, unfenced);
+}
+
+// A cluster that was restored from this one supersedes it until this one makes another point.
+Result<bool> Coordinator::has_new_neighbour() {
+  TRY(clusters, repository_.clusters());
+  for (const std::uint64_t other : clusters) {
+    if (other != parts_.layout.fingerprint && neighbours_.insert(other).second) owes_point_ = true;
+  }
+  return owes_point_;
+}
+
 Result<void> Coordinator::attempt() {
   if (parts_.state.nodes().features < wire::release_3) {
     return fail(Code::retry_later, "not every node runs a release that supports backups");
   }
-  if (!stored_) {
-    TRY(opened, open_catalog({.world = parts_.world,
-                              .metadata = parts_.metadata,
-                              .repository = repository_,
-                              .layout = parts_.layout,
-                              .cluster_name = parts_.cluster_name,
-                              .token = token_}));
-    stored_ = std::move(opened);
-  }
+  if (std::exchange(must_reopen_, false)) stored_.reset();
+  if (!stored_) TRY_VOID(open());
+  TRY_VOID(check_fencing());
   const Now began{.steady = parts_.world.clock.steady(), .wall = parts_.world.clock.wall()};
   if (!covered_until_) {
     const std::optional<Point>& inherited = stored_->catalog.latest;
@@ -193,7 +241,8 @@ Result<void> Coordinator::attempt() {
         began.steady - (began.wall - std::min(began.wall, inherited ? inherited->at : began.wall));
   }
   // A request that arrives from here on needs a later cut.
-  const std::set<std::uint64_t> pending = pending_requests();
+  std::set<std::uint64_t> pending = pending_requests();
+  std::erase_if(pending, [this](std::uint64_t id) { return !requests_.at(id).is_verified; });
   Point point{.at = began.wall};
   const auto read_schema = [this] {
     return parts_.metadata.get(registry::schema_key,
@@ -208,7 +257,8 @@ Result<void> Coordinator::attempt() {
   });
   if (!is_wanted && !scheduled_point_is_due() && !has_news(leaders, schema.version)) {
     covered(began);
-    return {};
+    TRY(must_show_life, has_new_neighbour());
+    if (!must_show_life) return {};
   }
 
   TRY(cut, find_cut());
@@ -217,8 +267,14 @@ Result<void> Coordinator::attempt() {
   if (schema_after.version != schema.version)
     return fail(Code::retry_later, "a deployment changed");
   const std::optional<Point>& latest = stored_->catalog.latest;
-  if (schema.version > 0 && (!latest || latest->schema_version != schema.version)) {
+  if (parts_.state.nodes().features >= wire::release_7) {
+    TRY(claim, make_claim(owner()));
+    stored_->catalog.claim = claim;
+  }
+  if (schema.version > 0 &&
+      (damage_.schema || !latest || latest->schema_version != schema.version)) {
     TRY_VOID(repository_.put(keys_.schema(schema.version), schema.value));
+    damage_.schema = false;
   }
   TRY(uploaded, upload_logs(cut));
   point.cut = std::move(cut);
@@ -237,13 +293,14 @@ bool Coordinator::scheduled_point_is_due() const {
   const auto last = std::find_if(points.rbegin(), points.rend(), [](const Point& point) {
     return point.kind == PointKind::scheduled;
   });
-  return last == points.rend() ||
+  return last == points.rend() || damage_.catalog_copy ||
          std::chrono::abs(parts_.world.clock.wall() - last->at) >= parts_.options.point_every;
 }
 
 bool Coordinator::has_news(const Responses& leaders, std::uint64_t schema_version) const {
   const Catalog& catalog = stored_->catalog;
   if (!catalog.latest || catalog.latest->schema_version != schema_version) return true;
+  if (catalog.is_behind || is_repairing()) return true;
   for (std::size_t p = 0; p < leaders.size(); ++p) {
     if (leaders[p].applied != catalog.latest->cut[p] || leaders[p].uploaded.snapshot) return true;
   }
@@ -266,6 +323,9 @@ LeaderRequest Coordinator::request_for(LeaderStep step, PartitionId partition) c
     const auto meets = [&wanted](const SnapshotRef& one) { return wanted.is_met_by(one); };
     if (std::ranges::none_of(catalog.snapshots[partition.raw()].kept, meets))
       request.wanted = wanted;
+  }
+  if (const auto repair = damage_.snapshots.find(partition); repair != damage_.snapshots.end()) {
+    request.wanted = repair->second;
   }
   return request;
 }
@@ -386,12 +446,15 @@ Result<void> Coordinator::publish(Point point, const Now& began,
   Catalog& next = *extended;
   std::erase_if(requests, [&](std::uint64_t id) {
     const auto found = requests_.find(id);
-    return found == requests_.end() || snapshots_left(found->second, next) > 0;
+    return found == requests_.end() || damage_.schema || snapshots_left(found->second, next) > 0;
   });
   if (!requests.empty() || scheduled_point_is_due()) {
     point.kind = requests.empty() ? PointKind::scheduled : PointKind::manual;
-    TRY(with_kept_point, with_point(stored_->catalog, point, uploaded, retention));
-    next = std::move(with_kept_point);
+  }
+  if (point.kind != PointKind::continuous || is_repairing()) {
+    point.from = intact_from(next);
+    TRY(revised, with_point(stored_->catalog, point, uploaded, retention));
+    next = std::move(revised);
   }
   next.features = std::max(next.features, parts_.state.nodes().features);
 
@@ -408,6 +471,9 @@ Result<void> Coordinator::publish(Point point, const Now& began,
   }
   if (!new_etag) return std::unexpected(new_etag.error());
   stored_ = {.catalog = next, .etag = *new_etag};
+  seen_generation_ = next.generation;
+  owes_point_ = false;
+  note_repairs(*next.latest);
   covered(began);
 
   const bool is_kept = point.kind != PointKind::continuous;
@@ -437,6 +503,9 @@ void Coordinator::clean_up() {
       if (!attempted_.wait()) return;
     }
     if (!stored_) continue;
+    // A verification would take what is deleted under it for damage.
+    const auto& verified = generations_being_verified_;
+    if (earlier && !verified.empty() && *verified.begin() < earlier->generation) continue;
     const std::optional<Catalog> catalog = std::exchange(earlier, stored_->catalog);
     if (!catalog || catalog->id != earlier->id) continue;
     const Result<std::uint64_t> deleted = delete_garbage(repository_, *catalog);

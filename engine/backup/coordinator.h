@@ -15,7 +15,9 @@
 
 #include "engine/backup/control.h"
 #include "engine/backup/messages.h"
+#include "engine/backup/ownership.h"
 #include "engine/backup/repository.h"
+#include "engine/backup/verify.h"
 #include "engine/log/chains.h"
 #include "engine/metadata/raft_metadata.h"
 
@@ -37,7 +39,8 @@ class Coordinator {
   explicit Coordinator(const Parts& parts);
 
   void start();
-  void stop();  // parks
+  void stop();                                                    // parks
+  bool is_repairing() const { return !damage_.problem.empty(); }  // The newest point is damaged.
 
  private:
   struct Request {
@@ -45,6 +48,13 @@ class Coordinator {
     Instant last_polled;
     std::vector<SnapshotWanted> wanted;  // by partition; set by the first attempt
     std::string created;
+    bool is_verified = false;  // The newest point was checked after the request had arrived.
+  };
+  // What the newest point lacks.
+  struct Damage {
+    std::string problem;  // the first; empty if there is none
+    std::map<PartitionId, SnapshotWanted> snapshots;
+    bool schema = false, catalog_copy = false;
   };
   using Responses = std::vector<LeaderResponse>;  // by partition
   using Fill = std::function<void(LeaderRequest&)>;
@@ -53,6 +63,10 @@ class Coordinator {
   void run();
   void report(const Result<void>& attempt);
   Result<void> attempt();
+  CatalogOwner owner();
+  Result<void> open();
+  Result<void> check_fencing();
+  Result<bool> has_new_neighbour();
   void covered(const Now& began);
   std::set<std::uint64_t> pending_requests();
   void want_snapshots(const std::set<std::uint64_t>& requests, const Responses&);
@@ -70,6 +84,16 @@ class Coordinator {
 
   void clean_up();
 
+  // --- coordinator_repair.cpp ---
+  void verify_in_background();
+  void verify_for_requests();
+  Result<void> verify_newest(const VerifyOptions&);
+  Result<void> check_catalog_object(const Catalog&);
+  void plan_repairs(const Catalog& verified, const Verification&);
+  Cut intact_from(const Catalog&) const;
+  void note_repairs(const Point&);
+  void forget_verification();
+
   const Parts parts_;
   const Keys keys_;
   Repository repository_;
@@ -80,6 +104,16 @@ class Coordinator {
   std::optional<Instant> covered_until_;  // the same as in status_, by the steady clock
   std::string snapshot_error_;
   bool has_new_request_ = false;
+  std::uint64_t seen_id_ = 0, seen_generation_ = 0;  // of the last catalog in stored_
+  bool must_reopen_ = false;                         // The bucket no longer has that catalog.
+  std::optional<bool> is_fenced_;                    // The store honours conditional writes.
+  std::set<std::uint64_t> neighbours_;  // the other clusters with a catalog at the destination
+  bool owes_point_ = false;             // to show that this cluster is still alive
+  Damage damage_;
+  std::string verify_error_;
+  Instant next_verification_;
+  std::uint64_t verification_term_ = 0;  // It rises when the results so far stop counting.
+  std::multiset<std::uint64_t> generations_being_verified_;
   io::Event requested_, attempted_;
   io::Group group_;
 };

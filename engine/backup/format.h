@@ -1,15 +1,17 @@
 // The names and the encoding of the objects in a bucket.
 //
 //     catalogs/CLUSTER                                    catalog.h
-//     points/CLUSTER/NUMBER                               a copy of the catalog that added the
-//     point data/CLUSTER/schemas/VERSION                        the deployments and services
+//     points/CLUSTER/NUMBER                               a copy of the catalog that added it
+//     claims/CLUSTER                                      ownership.h
+//     data/CLUSTER/probe                                  for a test of conditional writes
+//     data/CLUSTER/schemas/VERSION                        the deployments and services
 //     data/CLUSTER/log/PARTITION/FIRST-LAST               consecutive log records
 //     data/CLUSTER/snapshots/PARTITION/SEQUENCE-UPLOAD/manifest-CHECKSUM
 //     data/CLUSTER/snapshots/PARTITION/SEQUENCE-UPLOAD/CHECKSUM-NAME     a file of the tables
 //
 // CLUSTER is the cluster's fingerprint. A restored cluster has a new one, so it never writes to a
-// key of its original. Except for the catalog, a key always gets the same content, so a repeated or
-// late upload is harmless.
+// key of its original. Except for the catalog and the claim, a key always gets the same content, so
+// a repeated or late upload is harmless.
 //
 // Table files are stored as they are, and their manifest has their checksums. Every other object is
 //
@@ -52,7 +54,8 @@ struct SegmentBody {
   static constexpr auto fields = wire::list(wire::field(1, "records", &SegmentBody::records));
 };
 
-inline constexpr std::string_view catalogs_prefix = "catalogs/", points_prefix = "points/";
+inline constexpr std::string_view catalogs_prefix = "catalogs/", points_prefix = "points/",
+                                  claims_prefix = "claims/";
 
 std::string hex_id(std::uint64_t id);  // 16 digits
 std::optional<std::uint64_t> parse_hex_id(std::string_view text);
@@ -64,6 +67,8 @@ class Keys {
   explicit Keys(std::uint64_t cluster) : cluster_(cluster) {}
 
   std::string catalog() const;
+  std::string claim() const;
+  std::string probe() const;
   std::string points() const;  // this and the other plurals are prefixes
   std::string point(std::uint64_t number) const;
   std::string schemas() const;

@@ -12,7 +12,18 @@ namespace {
 constexpr std::string_view see_the_list = "; `perdure backup list` shows the restore points";
 
 Result<History> load_history(Repository& repository, std::uint64_t cluster) {
+  // A copy is written after its catalog, so the copies are listed first.
+  TRY(copies, repository.copied_points(cluster));
   Result<StoredCatalog> stored = repository.catalog(cluster);
+  const std::string object = "object " + Keys(cluster).catalog();
+  if (stored && stored->catalog.is_behind) {
+    stored = fail(Code::corrupt, object + " replaces a catalog that was lost");
+  } else if (stored && !copies.empty() && copies.back() > stored->catalog.generation) {
+    stored = fail(Code::corrupt,
+                  object + " is older than restore point " + point_name(cluster, copies.back()));
+  } else if (!stored && stored.error().code == Code::not_found) {
+    stored = fail(Code::corrupt, object + " is missing");
+  }
   if (stored) return History{.cluster = cluster, .catalog = std::move(stored->catalog)};
   if (stored.error().code != Code::corrupt) return std::unexpected(stored.error());
   History history{.cluster = cluster, .damage = stored.error()};
@@ -55,6 +66,7 @@ Result<Choice> choose_latest(const std::vector<History>& histories) {
     if (!is_candidate(history, histories)) continue;
     candidates.push_back(&history);
     names += (names.empty() ? "" : ", ") + hex_id(history.cluster);
+    if (history.damage) names += " whose " + history.damage->detail;
   }
   if (candidates.empty()) return fail(Code::not_found, "the backup has no restore point yet");
   if (candidates.size() == 1) return latest_of(*candidates.front());
@@ -85,7 +97,7 @@ Result<Choice> choose_numbered(const std::vector<History>& histories,
 }  // namespace
 
 Result<std::vector<History>> load_histories(Repository& repository) {
-  TRY(clusters, repository.clusters());
+  TRY(clusters, repository.clusters_with_objects());
   if (clusters.empty()) {
     return fail(Code::not_found,
                 "there is no backup at this URL; it must be the --snapshot-destination of the "

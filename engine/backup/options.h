@@ -42,6 +42,9 @@ struct Options {
 
   // Supplied by the host. Does no I/O. The result belongs to the shard of that World.
   std::function<Result<std::unique_ptr<io::Objects>>(const io::World&, std::string_view url)> open;
+
+  // Between two readings of the newest restore point. Zero: only `backup create` checks it.
+  Duration verify_every = std::chrono::hours(1);
 };
 
 }  // namespace perdure::backup

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/probe.h"
+#include "engine/cluster/loss_reports.h"
 #include "engine/io/trace.h"
 #include "engine/metadata/metadata_update.h"
 
@@ -16,13 +18,23 @@ bool has(const std::vector<std::uint64_t>& list, std::uint64_t item) {
   return std::ranges::find(list, item) != list.end();
 }
 
-// `last_writer` is the token in the catalog, or 0.
-Result<Ownership> register_writer(const CatalogOwner& owner, std::uint64_t last_writer) {
+// A claim that is lost leaves that of the catalog.
+Result<Claim> read_claim(const CatalogOwner& owner) {
+  const Result<std::string> body = owner.repository.get(Keys(owner.layout.fingerprint).claim());
+  if (body) return wire::decode<Claim>(*body);
+  if (body.error().code == Code::corrupt) return Claim();
+  return std::unexpected(body.error());
+}
+
+// `last_writer` is the token in the catalog, or 0. `in_catalog` may also be that of a copy.
+Result<Ownership> register_writer(const CatalogOwner& owner, std::uint64_t last_writer,
+                                  const Claim& in_catalog) {
+  TRY(last_claim, read_claim(owner));
   const auto with_token = [&](Ownership known) -> Result<Ownership> {
-    if (last_writer != 0 && !has(known.writers, last_writer)) {
-      return fail(Code::invalid,
-                  "the bucket has a later backup of this cluster than its data directories, which "
-                  "must be old copies; use --restore-from, or another --snapshot-destination");
+    const bool knows_writer = last_writer == 0 || has(known.writers, last_writer);
+    if (!knows_writer || !known.has_made(in_catalog) || !known.has_made(last_claim)) {
+      TRY_VOID(cluster::report_loss(owner.world, owner.metadata, std::string(backup_is_ahead)));
+      return fail(Code::invalid, std::string(backup_is_ahead));
     }
     if (!has(known.writers, owner.token)) known.writers.push_back(owner.token);
     if (known.writers.size() > writers_max) {
@@ -35,7 +47,7 @@ Result<Ownership> register_writer(const CatalogOwner& owner, std::uint64_t last_
 }
 
 Result<void> check_destination_is_free(const CatalogOwner& owner, const Origin& origin) {
-  TRY(clusters, owner.repository.clusters());
+  TRY(clusters, owner.repository.clusters_with_objects());
   if (clusters.empty() || has(clusters, origin.cluster) ||
       has(clusters, owner.layout.fingerprint)) {
     return {};
@@ -55,16 +67,22 @@ Catalog empty_catalog(const CatalogOwner& owner, const Origin& origin) {
   return catalog;
 }
 
-// `etag` is that of the damaged catalog, or empty if there is none.
-Result<StoredCatalog> create_catalog(const CatalogOwner& owner, const std::string& etag) {
+// `etag` is that of the damaged catalog, or empty if there is none. `generation` is known to
+// have been used.
+Result<StoredCatalog> create_catalog(const CatalogOwner& owner, const std::string& etag,
+                                     std::uint64_t generation) {
   Result<Catalog> copy = owner.repository.catalog_copy(owner.layout.fingerprint);
   if (!copy && copy.error().code != Code::not_found) return std::unexpected(copy.error());
-  TRY(known, register_writer(owner, 0));
+  TRY(known, register_writer(
+                 owner, 0, copy ? Claim{.writer = copy->writer, .number = copy->claim} : Claim()));
   if (!copy) TRY_VOID(check_destination_is_free(owner, known.origin));
   Catalog catalog = copy ? std::move(*copy) : empty_catalog(owner, known.origin);
   catalog.id = owner.world.random.draw("backup.catalog") | 1;
   catalog.writer = owner.token;
-  ++catalog.generation;
+  catalog.claim = 0;
+  catalog.is_behind = generation > 0 || !etag.empty();
+  PROBE_IF(catalog.is_behind, "backup.catalog_replaced");
+  catalog.generation = std::max(catalog.generation, generation) + 1;
   TRY(new_etag, owner.repository.put_catalog(catalog, etag));
   owner.world.trace.event(
       copy || !etag.empty() ? io::Level::warn : io::Level::info, "backup.catalog.created",
@@ -74,17 +92,56 @@ Result<StoredCatalog> create_catalog(const CatalogOwner& owner, const std::strin
 
 }  // namespace
 
+void Ownership::add_claim(std::uint64_t writer) {
+  const Claim next{.writer = writer, .number = claims.empty() ? 1 : claims.back().number + 1};
+  std::erase_if(claims, [writer](const Claim& one) { return one.writer == writer; });
+  if (claims.size() == writers_max) claims.erase(claims.begin());
+  claims.push_back(next);
+  CHECK(has_made(next));
+}
+
+// A process has one token, so no later process on an old copy can raise an earlier writer's number.
+bool Ownership::has_made(const Claim& claim) const {
+  const auto last = std::ranges::find(claims, claim.writer, &Claim::writer);
+  if (last != claims.end()) return claim.number <= last->number;
+  return claim.number == 0 ||
+         (claims.size() == writers_max && claim.number < claims.front().number);
+}
+
+Result<std::uint64_t> make_claim(const CatalogOwner& owner) {
+  const auto with_claim = [&owner](Ownership known) -> Result<Ownership> {
+    known.add_claim(owner.token);
+    return known;
+  };
+  TRY(known,
+      metadata::update<Ownership>(owner.world, owner.metadata, ownership_key,
+                                  owner.world.clock.steady() + ownership_timeout, with_claim));
+  TRY_VOID(owner.repository.put(Keys(owner.layout.fingerprint).claim(),
+                                wire::encode(known.claims.back())));
+  return known.claims.back().number;
+}
+
 Result<StoredCatalog> open_catalog(const CatalogOwner& owner) {
+  TRY(copies, owner.repository.copied_points(owner.layout.fingerprint));
+  const std::uint64_t copied = copies.empty() ? 0 : copies.back();
+  const std::uint64_t used = std::max(copied, owner.seen_generation);
   std::string etag;
   Result<StoredCatalog> stored = owner.repository.catalog(owner.layout.fingerprint, &etag);
   if (!stored) {
     const Code code = stored.error().code;
-    return code == Code::not_found || code == Code::corrupt ? create_catalog(owner, etag) : stored;
+    return code == Code::not_found || code == Code::corrupt ? create_catalog(owner, etag, used)
+                                                            : stored;
+  }
+  // A versioned bucket or a file system can be rolled back.
+  if (stored->catalog.generation < (stored->catalog.id == owner.seen_id ? used : copied)) {
+    return create_catalog(owner, etag, used);
   }
   if (stored->catalog.partitions() != owner.layout.partitions) {
     return fail(Code::invalid, "the catalog has a different number of partitions than the cluster");
   }
-  TRY_VOID(register_writer(owner, stored->catalog.writer));
+  const Claim claim{.writer = stored->catalog.writer, .number = stored->catalog.claim};
+  TRY_VOID(register_writer(owner, claim.writer, claim));
+  stored->catalog.claim = 0;
   stored->catalog.writer = owner.token;
   return stored;
 }

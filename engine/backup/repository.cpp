@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <set>
 #include <utility>
 
 #include "engine/base/bytes.h"
@@ -13,7 +14,8 @@ namespace {
 constexpr Duration retry_pause_min = std::chrono::milliseconds(50);
 constexpr Duration retry_pause_max = std::chrono::seconds(1);
 constexpr std::uint64_t slow_link_bytes_per_second = 256u << 10;
-constexpr std::size_t range_bytes = 4u << 20;  // of a table file, in one request
+constexpr std::size_t range_bytes = 4u << 20;    // of a table file, in one request
+constexpr std::uint64_t first_look_back = 1024;  // records
 
 Error missing_is_corrupt(Error why, std::string_view key) {
   if (why.code != Code::not_found) return why;
@@ -26,6 +28,15 @@ Result<Catalog> decode_catalog(const std::string& key, std::string object, std::
   TRY_VOID(check_catalog(catalog));
   if (catalog.cluster != cluster) return fail(Code::corrupt, key + " describes another cluster");
   return std::move(catalog);
+}
+
+std::vector<Segment> segments_in(const std::vector<std::string>& names) {
+  std::vector<Segment> found;
+  for (const std::string& name : names) {
+    if (const auto segment = parse_segment(name)) found.push_back(*segment);
+  }
+  std::ranges::sort(found);
+  return found;
 }
 
 // The name becomes part of a path on this node's disk.
@@ -62,6 +73,40 @@ Result<std::vector<std::uint64_t>> Repository::clusters() {
     if (const auto id = parse_hex_id(name)) found.push_back(*id);
   }
   return found;
+}
+
+Result<std::vector<std::uint64_t>> Repository::clusters_with_objects() {
+  std::set<std::uint64_t> found;
+  for (const std::string_view prefix : {catalogs_prefix, points_prefix, claims_prefix}) {
+    TRY(names, list(std::string(prefix)));
+    for (const std::string& name : names) {
+      if (const auto id = parse_hex_id(name.substr(0, name.find('/')))) found.insert(*id);
+    }
+  }
+  return std::vector(found.begin(), found.end());
+}
+
+Result<std::vector<std::uint64_t>> Repository::copied_points(std::uint64_t cluster) {
+  TRY(names, list(Keys(cluster).points()));
+  std::vector<std::uint64_t> numbers;
+  for (const std::string& name : names) {
+    if (const auto number = number_in(name)) numbers.push_back(*number);
+  }
+  return numbers;
+}
+
+Result<bool> Repository::honours_conditions(const Keys& keys) {
+  using If = io::PutIf::Kind;
+  const std::string key = keys.probe(), wrong_etag(32, '0');
+  TRY_VOID(put(key, {}));
+  for (const If kind : {If::absent, If::etag}) {
+    const auto written = with_retries(0, [&](Instant deadline) {
+      return objects_.put(key, seal(key, {}), {.kind = kind, .etag = wrong_etag}, deadline);
+    });
+    if (written) return false;
+    if (written.error().code != Code::conflict) return std::unexpected(written.error());
+  }
+  return true;
 }
 
 Result<StoredCatalog> Repository::catalog(std::uint64_t cluster, std::string* etag_out) {
@@ -111,11 +156,26 @@ Result<void> Repository::put(const std::string& key, std::string_view body) {
 }
 
 Result<std::vector<std::string>> Repository::list(const std::string& prefix) {
-  // A listing of data may have many pages.
-  const std::uint64_t bytes = prefix == catalogs_prefix ? 0 : range_bytes * 4;
-  TRY(keys, with_retries(bytes, [&](Instant deadline) { return objects_.list(prefix, deadline); }));
-  for (std::string& key : keys) key.erase(0, prefix.size());
-  return std::move(keys);
+  return list(prefix, {}, {});
+}
+
+Result<std::vector<std::string>> Repository::list(const std::string& prefix,
+                                                  const std::string& after,
+                                                  const std::string& until) {
+  // A folder has all of its keys on one page.
+  const std::uint64_t bytes = prefix.starts_with("data/") ? range_bytes * 4 : 0;
+  std::vector<std::string> names;
+  std::string token;
+  do {
+    TRY(page, with_retries(bytes, [&](Instant deadline) {
+          return objects_.list_page(prefix, after, token, deadline);
+        }));
+    for (const std::string& key : page.keys) names.push_back(key.substr(prefix.size()));
+    if (!until.empty() && !page.keys.empty() && page.keys.back() > until) break;
+    token = std::move(page.next);
+  } while (!token.empty());
+  if (!std::ranges::is_sorted(names)) std::ranges::sort(names);
+  return names;
 }
 
 Result<void> Repository::remove(const std::string& key) {
@@ -137,12 +197,25 @@ Result<StoredManifest> Repository::manifest(const Keys& keys, PartitionId partit
 
 Result<std::vector<Segment>> Repository::segments(const Keys& keys, PartitionId partition) {
   TRY(names, list(keys.segments(partition)));
-  std::vector<Segment> found;
-  for (const std::string& name : names) {
-    if (const auto segment = parse_segment(name)) found.push_back(*segment);
+  return segments_in(names);
+}
+
+// Keys sort by their first record, and it is unknown how far before `first` its segment begins.
+Result<std::vector<Segment>> Repository::segments(const Keys& keys, PartitionId partition,
+                                                  Lsn first, Lsn last) {
+  if (first > last) return std::vector<Segment>();
+  const auto key_before = [&](Lsn lsn) {
+    return keys.segment(partition, {.first = lsn, .last = Lsn(0)});
+  };
+  for (std::uint64_t back = knob("backup.first_look_back", first_look_back);; back *= 32) {
+    const Lsn start(first.raw() - std::min(first.raw(), back));
+    TRY(names, list(keys.segments(partition), key_before(start), key_before(last.next())));
+    std::vector<Segment> found = segments_in(names);
+    const auto has_first = [first](const Segment& one) {
+      return one.first <= first && first <= one.last;
+    };
+    if (start == Lsn(0) || std::ranges::any_of(found, has_first)) return found;
   }
-  std::ranges::sort(found);
-  return found;
 }
 
 Result<std::vector<std::string>> Repository::records(const Keys& keys, PartitionId partition,

@@ -28,6 +28,11 @@ class Repository {
       : objects_(objects), fibers_(fibers), timeout_(timeout) {}
 
   Result<std::vector<std::uint64_t>> clusters();  // that have a catalog
+  // Also those whose catalog is lost. Sorted.
+  Result<std::vector<std::uint64_t>> clusters_with_objects();
+  Result<std::vector<std::uint64_t>> copied_points(std::uint64_t cluster);  // their numbers, sorted
+  // Whether the store refuses a write whose condition does not hold.
+  Result<bool> honours_conditions(const Keys&);
   // Error: not_found. If the catalog is corrupt, `etag_out` still receives its etag.
   Result<StoredCatalog> catalog(std::uint64_t cluster, std::string* etag_out = nullptr);
   // The newest intact copy in points/. Error: not_found.
@@ -42,6 +47,8 @@ class Repository {
 
   Result<StoredManifest> manifest(const Keys&, PartitionId, const SnapshotRef&);
   Result<std::vector<Segment>> segments(const Keys&, PartitionId);  // sorted; may lag
+  // The same, but it may leave out segments that have none of the records `first` to `last`.
+  Result<std::vector<Segment>> segments(const Keys&, PartitionId, Lsn first, Lsn last);
   Result<std::vector<std::string>> records(const Keys&, PartitionId, Segment);
 
   // Passes a table file to `sink` piece by piece. The checksum is verified at the end.
@@ -54,6 +61,9 @@ class Repository {
   io::Fibers& fibers() const { return fibers_; }
 
  private:
+  // At least the keys in (after, until]. An empty bound is open. Each page has its own deadline.
+  Result<std::vector<std::string>> list(const std::string& prefix, const std::string& after,
+                                        const std::string& until);
   Instant deadline_for(std::uint64_t bytes) const;
   template <class Request>
   auto with_retries(std::uint64_t bytes, Request request) -> decltype(request(Instant()));

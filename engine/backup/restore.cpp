@@ -41,6 +41,16 @@ class Restore {
                                      ", but this release supports only level " +
                                      std::to_string(features_) + "; use a newer release");
     }
+    if (histories.size() > 1) {
+      world_.trace.event(
+          io::Level::warn, "backup.restore.chosen",
+          {{"cluster", hex_id(catalog.cluster)},
+           {"restored_from",
+            catalog.origin.cluster != 0 ? hex_id(catalog.origin.cluster) : "nothing"},
+           {"why",
+            "the URL also has backups of other clusters; `perdure backup list` shows them, and "
+            "--restore-to selects one"}});
+    }
     return std::move(choice);
   }
 

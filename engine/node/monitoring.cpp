@@ -75,7 +75,10 @@ std::string metrics_text(Shard::Rooms& r) {
        .state = r.state.get(),
        .detector = r.pulse ? &r.pulse->detector() : nullptr,
        .raft = r.store_of_metadata ? &r.store_of_metadata->raft() : nullptr,
-       .loss_reports = r.loss_reports.size()});
+       .loss_reports = r.loss_reports.size(),
+       .is_backup_damaged = r.backup_coordinator
+                                ? std::optional(r.backup_coordinator->is_repairing())
+                                : std::nullopt});
   if (r.subscriptions) text += r.subscriptions->gauges_text();
   if (r.telemetry) r.telemetry->handlers().declare_all();
   return r.options.metrics ? text + r.options.metrics() : text;

@@ -44,6 +44,10 @@ Json backup_json(const Result<backup::Status>& status) {
           {"covered_until", covered ? Json(wire::instant_text(*covered, 3, "Z")) : Json()},
           {"waiting_for", text_or_null(status->waiting_for)},
           {"error", text_or_null(status->error)},
+          {"verified_at",
+           status->verified_at ? Json(wire::instant_text(*status->verified_at, 3, "Z")) : Json()},
+          {"damage", text_or_null(status->damage)},
+          {"warning", text_or_null(status->warning)},
           {"snapshot_bytes_left", status->snapshot_bytes_left}};
 }
 

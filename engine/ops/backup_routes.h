@@ -2,7 +2,8 @@
 //
 //     {"coordinator": 1, "latest": "7f3a90c2d41b8e65-412", "covered_until":
 //     "2031-01-05T10:00:00.000Z",
-//      "waiting_for": null, "error": null, "snapshot_bytes_left": 0}
+//      "waiting_for": null, "error": null, "verified_at": null, "damage": null, "warning": null,
+//      "snapshot_bytes_left": 0}
 //
 // POST asks for a restore point, and adds "created" and "snapshots_left". Its body is empty or
 //

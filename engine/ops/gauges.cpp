@@ -157,6 +157,10 @@ std::string cluster_gauges_text(const ClusterGaugeSources& r) {
   for (const membership::Health health : {unknown, alive, suspect, dead}) {
     gauges.add("health", membership::name_of(health), nodes[health]);
   }
+  if (r.is_backup_damaged) {
+    gauges.only("backup_damaged", "1 while this node repairs the newest restore point.",
+                *r.is_backup_damaged ? 1 : 0);
+  }
   if (r.raft != nullptr) {
     gauges.only("metadata_term", "The Raft term of the metadata group. Each election raises it.",
                 r.raft->term().raw());

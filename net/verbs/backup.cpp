@@ -90,7 +90,8 @@ int show_backup_status(const ToldOfCluster& told) {
   const auto status = ask_backup_route(told, "GET", "");
   if (!status) return status.error();
   std::fputs((told.json ? status->dump() + "\n" : backup_status_text(*status)).c_str(), stdout);
-  return member_text(*status, "error").empty() ? 0 : refused;
+  return member_text(*status, "error").empty() && member_text(*status, "damage").empty() ? 0
+                                                                                         : refused;
 }
 
 }  // namespace
@@ -101,10 +102,14 @@ std::string backup_status_text(const BackupJson& status) {
                                     : "backup: restore point " + latest +
                                           " has everything acknowledged before " +
                                           member_text(status, "covered_until") + "\n";
-  const std::string error = member_text(status, "error");
-  const std::string waiting_for = member_text(status, "waiting_for");
-  if (!error.empty()) text += "backup error: " + error + "\n";
-  if (!waiting_for.empty()) text += "backup is waiting: " + waiting_for + "\n";
+  for (const auto& [member, label] : {std::pair("verified_at", "backup was read back intact at "),
+                                      {"damage", "backup is damaged, and is being repaired: "},
+                                      {"warning", "backup warning: "},
+                                      {"error", "backup error: "},
+                                      {"waiting_for", "backup is waiting: "}}) {
+    const std::string value = member_text(status, member);
+    if (!value.empty()) text += label + value + "\n";
+  }
   return text;
 }
 
@@ -138,7 +143,8 @@ void add_backup(CLI::App& app, const Chosen& chosen) {
 
   CLI::App* const status =
       cluster_verb(backup, "status", "Show how recent the backup is, and any error.", told);
-  set_help(status, "The exit code is 1 if backups are failing.", {"perdure backup status"});
+  set_help(status, "The exit code is 1 if backups are failing, or the newest point is damaged.",
+           {"perdure backup status"});
   status->callback([=] { chosen([=] { return show_backup_status(*told); }); });
 
   add_bucket_commands(*backup, chosen);

@@ -34,6 +34,8 @@ interface Backup {
   covered_until?: string | null;
   waiting_for?: string | null;
   error?: string | null;
+  damage?: string | null;
+  warning?: string | null;
 }
 
 export interface Cluster {
@@ -128,6 +130,8 @@ export function clusterProblems(cluster: Cluster, now: number): string[] {
     ),
     paused && "The cluster is paused: no handler starts until 'perdure cluster resume'.",
     backup?.error && `Backups fail: ${backup.error}`,
+    backup?.damage && `The backup is damaged, and is being repaired: ${backup.damage}`,
+    backup?.warning && `Backups are at risk: ${backup.warning}`,
     backupAge > BACKUP_AGE_MS_MAX && `The last backup is ${formatDuration(backupAge)} old.`,
   ].filter((problem): problem is string => typeof problem === "string");
 }
