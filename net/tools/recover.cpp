@@ -6,8 +6,10 @@
 #include <utility>
 
 #include "engine/backup/bucket_source.h"
+#include "engine/backup/ownership.h"
 #include "engine/backup/seed.h"
 #include "engine/cluster/identity.h"
+#include "engine/cluster/loss_reports.h"
 #include "engine/io/random.h"
 #include "engine/metadata/metadata_chains.h"
 #include "engine/registry/registry.h"
@@ -91,6 +93,13 @@ class Recovery {
 
   Result<void> load_backup() {
     if (options_.bucket == nullptr) return {};
+    TRY(losses,
+        wire::decode<cluster::LossReports>(best_.metadata().get(cluster::loss_reports_key).value));
+    if (std::ranges::count(losses.reports, backup::backup_is_ahead) > 0) {
+      return fail(Code::invalid,
+                  "the --from directories have run on after they were put back from old copies, so "
+                  "--backup has another history; leave it out, or restore it");
+    }
     repository_.emplace(*options_.bucket, world_.fibers, recover_bucket_timeout);
     auto stored = repository_->catalog(best_.marker().fingerprint);
     if (!stored && stored.error().code != Code::not_found) return std::unexpected(stored.error());
@@ -144,6 +153,28 @@ class Recovery {
     return {};
   }
 
+  // Snapshots that are ahead of the surviving log may agree with no state of the other partitions.
+  // The backup's cut is consistent, so this starts there, and keeps each snapshot that fits.
+  Result<void> give_up_unfitting_snapshots(std::vector<backup::Timeline>& timelines) {
+    std::map<std::size_t, backup::Timeline> ahead;
+    for (std::size_t p = 0; p < partitions_.size(); ++p) {
+      if (!partitions_[p].source->starts_after_backup()) continue;
+      partitions_[p].source->order_bases(/*backup_first=*/true);
+      TRY_VOID(rebuild(p, {.through = {}, .record_messages = true}));
+      ahead[p] = std::exchange(timelines[p], std::move(partitions_[p].rebuilt.timeline));
+    }
+    for (auto& [p, other] : ahead) {
+      std::swap(timelines[p], other);
+      if (backup::latest_consistent_cut(timelines)) {
+        partitions_[p].source->order_bases(/*backup_first=*/false);
+        TRY_VOID(rebuild(p, {}));
+      } else {
+        std::swap(timelines[p], other);
+      }
+    }
+    return {};
+  }
+
   Result<Recovered> rebuild_all() {
     std::vector<backup::Timeline> timelines;
     for (std::size_t p = 0; p < partitions_.size(); ++p) {
@@ -151,12 +182,14 @@ class Recovery {
       timelines.push_back(std::move(partitions_[p].rebuilt.timeline));
       options_.progress(p + 1, partitions_.size());
     }
+    if (!backup::latest_consistent_cut(timelines)) TRY_VOID(give_up_unfitting_snapshots(timelines));
     Result<backup::Cut> cut = backup::latest_consistent_cut(timelines);
     if (!cut && !options_.best_effort) {
-      return fail(Code::conflict,
-                  "the survivors have no consistent state: " + cut.error().detail +
-                      ", which are lost; add more --from directories or --backup, or "
-                      "accept lost and repeated calls with --best-effort");
+      return fail(Code::conflict, "the survivors have no consistent state: " + cut.error().detail +
+                                      ", which are lost; add more --from directories" +
+                                      (catalog_ ? "" : " or --backup") +
+                                      ", or "
+                                      "accept lost and repeated calls with --best-effort");
     }
     Recovered recovered{.cluster_name = best_.marker().cluster};
     recovered.is_consistent = cut && std::ranges::none_of(timelines, &backup::Timeline::lost);

@@ -95,10 +95,17 @@ Result<void> SurvivorSource::find_bases(io::Trace& trace, const std::vector<Surv
     base.reaches = reach_of(base.lsn);
     last_known_ = std::max(last_known_, base.reaches);
   }
+  order_bases(/*backup_first=*/false);
+  return {};
+}
+
+void SurvivorSource::order_bases(bool backup_first) {
   std::ranges::stable_sort(bases_, [](const Base& a, const Base& b) {
     return std::pair(b.reaches, a.lsn) < std::pair(a.reaches, b.lsn);
   });
-  return {};
+  if (!backup_first || !backup_) return;
+  std::ranges::stable_partition(bases_,
+                                [cut = backup_->cut](const Base& base) { return base.lsn <= cut; });
 }
 
 Lsn SurvivorSource::reach_of(Lsn base) const {

@@ -33,6 +33,12 @@ class SurvivorSource final : public backup::Source {
   Result<void> fetch(std::size_t index, tables::Snapshots& into) override;
   Result<Records> read(Lsn from) override;
 
+  // A rebuild from a snapshot after the backup's cut cannot be moved back to that cut.
+  bool starts_after_backup() const {
+    return backup_ && !bases_.empty() && bases_.front().lsn > backup_->cut;
+  }
+  void order_bases(bool backup_first);  // then those at or before the cut come before all others
+
   // The last record that is known to have existed.
   Lsn last_known() const { return last_known_; }
   // A survivor holds a loglet that the surviving metadata does not list.
