@@ -77,7 +77,9 @@ void Checkpointer::remove(PartitionId partition) {
 void Checkpointer::run() {
   while (!fibers_.cancelled()) {
     start_due();
-    const Result<void> waited = looked_.wait(next_age());
+    // A scan holds rows in memory after their checkpoint, and nothing reports its end.
+    const bool refuses_work = !tables::admits_new_work(options_, dirt());
+    const Result<void> waited = refuses_work ? Result<void>() : looked_.wait(next_age());
     if (!waited && waited.error().code == Code::cancelled) return;
     // What gathers within a moment is looked at once; and what is due may have to rest.
     if (!world_.fibers.sleep_until(world_.clock.steady() + pause_)) return;

@@ -20,7 +20,7 @@ class CheckpointerTest : public testing::Test {
     bare.emplace(tests::BareParts{
         .clock = loop->clock, .fibers = loop->fibers, .random = random, .trace = trace});
     checkpointer.emplace(
-        bare->world, tables::CheckpointOptions{.age_max = Duration(0)}, [](const Error&) {},
+        bare->world, options, [](const Error&) {},
         [this] {
           ++looks;
           loop->clock.advance(std::chrono::milliseconds(1));  // it costs time
@@ -37,6 +37,7 @@ class CheckpointerTest : public testing::Test {
     checkpointer.reset();
   }
 
+  tables::CheckpointOptions options{.age_max = Duration(0)};
   PartitionNode partition;
   host::ManualLoop* loop = nullptr;
   tests::MemoryDisk disk;
@@ -73,6 +74,22 @@ TEST_F(CheckpointerTest, WhatIsCleanIsCopiedWhenSomebodyAsks) {
     EXPECT_EQ(begun_after(std::chrono::seconds(20)), 1u);  // nothing by itself
     checkpointer->ask(PartitionId(0));
     EXPECT_EQ(begun_after(std::chrono::seconds(20)), 2u);
+  }));
+}
+
+struct CheckpointerWithoutMemory : CheckpointerTest {
+  CheckpointerWithoutMemory() { options.shared_bytes_max = 1; }
+};
+
+TEST_F(CheckpointerWithoutMemory, AdmitsWorkAgainWhenAScanLetsGoOfItsRows) {
+  ASSERT_TRUE(partition.run([this] {
+    auto scan = partition.store(0).scan("", tables::key_end).value();
+    checkpointer->start();
+    ASSERT_TRUE(loop->fibers.sleep_until(loop->in(std::chrono::seconds(20))));
+    ASSERT_FALSE(partition.submit(0, PartitionNode::invoke(tests::id_at(0, 1), "Hang", "")));
+    scan.reset();
+    ASSERT_TRUE(loop->fibers.sleep_until(loop->in(std::chrono::seconds(1))));
+    EXPECT_TRUE(partition.submit(0, PartitionNode::invoke(tests::id_at(0, 2), "Hang", "")));
   }));
 }
 
