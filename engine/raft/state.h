@@ -36,7 +36,8 @@ struct Peer {
   std::deque<Sent> in_flight;  // pipeline
   std::uint64_t in_flight_bytes = 0;
   Index commit_told;
-  std::uint64_t round = 0;  // the latest it answered
+  std::uint64_t match_round = 0;  // the leader's read round when `match` was last confirmed
+  std::uint64_t round = 0;        // the latest it answered
   Instant heard_at;
   Index snapshot_last;
   std::uint64_t snapshot_at = 0;  // bytes it has
