@@ -55,7 +55,9 @@ Result<void> store_write_mark(io::Disk& disk, std::uint64_t storage_id, std::uin
   put_be(bytes, mark.count);
   put_be(bytes, hash64(bytes, storage_id));
   TRY(file, disk.open(marks_file, io::Open::create));
-  return file->write(std::uint64_t{sector} * wal::sector_bytes, as_bytes(bytes));
+  TRY(size, file->size());
+  if (size == 0) TRY_VOID(disk.sync_folder(""));
+  return file->write_and_sync(std::uint64_t{sector} * wal::sector_bytes, as_bytes(bytes));
 }
 
 Error refuse_directory(io::Disk& disk, const std::string& why) {

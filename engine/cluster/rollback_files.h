@@ -11,7 +11,7 @@
 
 namespace perdure::cluster {
 
-// The file is only a lower bound, so it is not synced, and a missing or damaged sector is ignored.
+// The file is only a lower bound, so a missing or damaged sector is ignored.
 Result<WriteMarks> read_write_marks(io::Disk& disk, std::uint64_t storage_id);
 Result<void> store_write_mark(io::Disk& disk, std::uint64_t storage_id, std::uint32_t sector,
                               const WriteMark& mark);

@@ -40,12 +40,6 @@ struct WriteMarks {
 
 std::string write_marks_key(NodeId node);  // in the metadata store
 
-// The count is the trim point of this loglet, which has no records. A change of --shards moves it
-// to the first stream, like every loglet that belongs to no partition.
-constexpr LogletId loglet_of_mark(std::uint32_t stream) {
-  return LogletId(std::uint64_t{UINT32_MAX} << 32 | stream);
-}
-
 // What one stream of the data directory holds.
 struct StreamMarks {
   std::uint32_t stream = 0;

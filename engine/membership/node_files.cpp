@@ -11,7 +11,7 @@ namespace perdure::membership {
 namespace {
 
 constexpr std::string_view life_files[] = {"life.0", "life.1"};
-constexpr std::string_view nodes_file = "nodes", half_written = "nodes.new";
+constexpr std::string_view nodes_files[] = {"nodes", "nodes.copy"}, half_written = "nodes.new";
 constexpr std::size_t checksum_bytes = 8;
 
 std::string sealed(std::string bytes) {
@@ -83,14 +83,18 @@ Result<NodeLife> next_life(io::Disk& disk, NodeLife registered) {
 }
 
 Nodes known_nodes(io::Disk& disk) {
-  const Result<std::string> bytes = read_sealed(disk, nodes_file);
-  if (!bytes) return {};
-  return wire::decode<Nodes>(*bytes).value_or(Nodes());
+  for (const std::string_view name : nodes_files) {
+    const Result<std::string> bytes = read_sealed(disk, name);
+    if (bytes) return wire::decode<Nodes>(*bytes).value_or(Nodes());
+  }
+  return {};
 }
 
 Result<void> keep_known_nodes(io::Disk& disk, const Nodes& nodes) {
-  TRY_VOID(write_sealed(disk, half_written, wire::encode(nodes)));
-  TRY_VOID(disk.rename(half_written, nodes_file));
+  for (const std::string_view name : nodes_files) {
+    TRY_VOID(write_sealed(disk, half_written, wire::encode(nodes)));
+    TRY_VOID(disk.rename(half_written, name));
+  }
   return disk.sync_folder("");
 }
 

@@ -4,7 +4,7 @@
 //
 //     life.0, life.1    in which life it is: the newer one is made sure of, then the other is
 //                       overwritten; so whatever is torn or rots, one can be read
-//     nodes             whom it knew last, and where; a guess to begin with, nothing more
+//     nodes, nodes.copy the last node list that it saw, by which it finds the metadata group
 //
 // Each file ends with a checksum.
 #pragma once

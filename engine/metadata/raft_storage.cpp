@@ -15,6 +15,13 @@ constexpr std::size_t read_bytes = 1 << 20;
 constexpr std::size_t frame_spare_bytes = 256;  // what an entry's own numbers take, at most
 constexpr std::size_t part_bytes_max = 256 << 10;
 
+template <class T>
+Result<T> missing_is_corrupt(Result<T> loaded) {
+  if (loaded || loaded.error().code != Code::not_found) return loaded;
+  return fail(Code::corrupt, "a segment of the log with a part of the metadata is missing: " +
+                                 loaded.error().detail);
+}
+
 // The forms on disk.  A number keeps its meaning for ever.
 struct EntryRow {
   raft::Entry entry;
@@ -35,10 +42,10 @@ struct PartRow {
 // --- what was kept -----------------------------------------------------------------------
 
 Result<std::optional<raft::Saved>> RaftStorage::load() {
-  TRY(ballot, load_ballot());
-  TRY(snapshot, load_snapshot());
+  TRY(ballot, missing_is_corrupt(load_ballot()));
+  TRY(snapshot, missing_is_corrupt(load_snapshot()));
   const Index after = snapshot ? snapshot->last : Index(0);
-  TRY(entries, load_entries(after, snapshot ? snapshot->term : Term(0)));
+  TRY(entries, missing_is_corrupt(load_entries(after, snapshot ? snapshot->term : Term(0))));
   snapshot_last_ = after;
   if (last_ballot_ == Offset(0) && !snapshot && entries.empty()) {
     return std::optional<raft::Saved>();

@@ -142,6 +142,11 @@ Result<void> open_metadata(Rooms& r) {
           "this node is a member of the metadata group, so --roles must include 'metadata'; to "
           "drop the role, drain and remove the node, then rejoin with an empty data directory");
     }
+    if (r.known.nodes.empty()) {
+      return fail(Code::corrupt,
+                  "cannot find the metadata nodes: neither 'nodes' nor 'nodes.copy' in the data "
+                  "directory is readable; start with an empty one to join as a new node");
+    }
     r.metadata_client = std::make_unique<metadata::MetadataClient>(
         r.world.fibers, r.group_members,
         [&r] { return cluster::members_of(nodes_now(r), NodeId(0)); });
@@ -152,6 +157,11 @@ Result<void> open_metadata(Rooms& r) {
     return fail(Code::invalid,
                 "the data directory was written by an unsupported release that predates the "
                 "metadata group");
+  }
+  // The founder would otherwise begin a second history.
+  if (r.layout.node == cluster::founder && !r.known.nodes.empty() && !is_member_of_the_group(r)) {
+    return fail(Code::corrupt, "the log in " + wal::stream_folder(r.first_stream) +
+                                   " has no metadata: one of its files is missing");
   }
   raft::Configuration first;
   if (r.layout.node == cluster::founder) first.voters = {cluster::founder};

@@ -10,6 +10,7 @@
 #include "engine/node/opening.h"
 #include "engine/node/rooms.h"
 #include "engine/replica/family.h"
+#include "engine/wal/mark_loglet.h"
 #include "engine/wal/storage_marker.h"
 
 namespace perdure::node {
@@ -31,7 +32,7 @@ cluster::StreamMarks marks_in(const Shard::Rooms& r, std::uint32_t stream, const
                              .first_stream = r.first_stream,
                              .streams = r.layout.streams};
   for (std::uint32_t number = 0; number <= found.stream; ++number) {
-    const auto held = wal.find(cluster::loglet_of_mark(number));
+    const auto held = wal.find(wal::mark_loglet(number));
     if (held) found.held.raise({.stream = number, .count = held->trim_point.raw()});
   }
   return found;
@@ -47,7 +48,7 @@ Result<void> publish_mark(Shard::Rooms& r, std::uint32_t stream, std::uint64_t c
   const cluster::WriteMark mark{.stream = r.first_stream + stream, .count = count};
   wal::Wal& wal = *r.wals.at(stream);
   TRY_VOID(wal.admit(0, wal::Admission::ordinary));
-  TRY(position, wal.trim(cluster::loglet_of_mark(mark.stream), Offset(count)));
+  TRY(position, wal.trim(wal::mark_loglet(mark.stream), Offset(count)));
   if (position == wal::Wal::later) return fail(Code::full, "the log has no space for a write mark");
   TRY_VOID(wal.wait_durable(position));
   (void)cluster::store_write_mark(r.world.disk, r.layout.storage_id, stream, mark);

@@ -6,6 +6,7 @@
 #include "engine/base/check.h"
 #include "engine/base/probe.h"
 #include "engine/log/chain.h"
+#include "engine/wal/mark_loglet.h"
 #include "engine/wal/storage_marker.h"
 #include "engine/wire/features.h"
 
@@ -24,7 +25,7 @@ void sort_by_loglet(Inventory& inventory) {
 std::string misplacement(const Inventory& inventory, Streams streams) {
   for (const StoredLoglet& loglet : inventory) {
     const std::uint32_t home = streams.home_of(loglet.state.loglet);
-    if (loglet.stream == home) continue;
+    if (loglet.stream == home || loglet.state.loglet == wal::mark_loglet(loglet.stream)) continue;
     return name_of_loglet(loglet) + " is in " + wal::stream_folder(loglet.stream) +
            ", but belongs in " + wal::stream_folder(home);
   }

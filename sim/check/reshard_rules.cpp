@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "engine/node/rooms.h"
+#include "engine/wal/mark_loglet.h"
 #include "sim/check/durable_copies.h"
 #include "sim/cluster/node_guest.h"
 
@@ -33,7 +34,9 @@ DurableCopies::Copies reachable_copies(const DiskStore& disk, std::uint64_t firs
     for (const auto& [loglet, copy] : stream.copies()) {
       const PartitionId partition = log::partition_of(loglet);
       const std::uint32_t home = partition.raw() < UINT32_MAX ? layout.stream_of(partition) : 0;
-      if (home == index) reachable[loglet] = copy;
+      const bool is_own_mark =
+          loglet == wal::mark_loglet(static_cast<std::uint32_t>(first + index));
+      if (home == index || is_own_mark) reachable[loglet] = copy;
     }
   }
   return reachable;
@@ -114,7 +117,8 @@ class ReshardRules {
     }
     if (event.name == "reshard.skipped") {
       skipped_in_[host.name()] = host.incarnation();
-      if (event.level == io::Level::error) return "failed: " + std::string(event.text("why"));
+      if (event.level == io::Level::error || event.text("why").contains("belongs in"))
+        return "failed: " + std::string(event.text("why"));
     }
     if (event.name == "node.shard.opened" && event.number("streams") != host.shards() &&
         skipped_in_[host.name()] != host.incarnation()) {
