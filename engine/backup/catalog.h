@@ -1,6 +1,5 @@
-// The catalog lists what a cluster's backup contains. It is the only object in the bucket that
-// changes, and it changes by compare-and-set. Everything else counts only once the catalog names
-// it.
+// The catalog lists what a cluster's backup contains. It changes by compare-and-set. Log objects,
+// snapshots and schemas never change, and count only once the catalog names them.
 //
 // The functions here are decisions without I/O. coordinator.cpp and cleanup.cpp carry them out.
 //

@@ -16,8 +16,11 @@ constexpr std::size_t deletes_at_a_time = 8;
 
 class Cleanup {
  public:
-  Cleanup(Repository& repository, const Catalog& catalog)
-      : repository_(repository), catalog_(catalog), keys_(catalog.cluster) {}
+  Cleanup(Repository& repository, const Catalog& catalog, const std::function<bool()>& was_replaced)
+      : repository_(repository),
+        catalog_(catalog),
+        was_replaced_(was_replaced),
+        keys_(catalog.cluster) {}
 
   Result<std::uint64_t> run() {
     TRY_VOID(sweep_numbered(keys_.points(), [this](std::uint64_t number) {
@@ -43,7 +46,8 @@ class Cleanup {
     std::erase_if(names, [&](const std::string& name) { return !is_garbage(name); });
     return for_each_index(repository_.fibers(), "backup.delete", names.size(),
                           knob("backup.deletes_at_a_time", deletes_at_a_time),
-                          [&, &garbage = names](std::size_t i) {
+                          [&, &garbage = names](std::size_t i) -> Result<void> {
+                            if (was_replaced_ && was_replaced_()) return {};
                             ++deleted_;
                             return repository_.remove(prefix + garbage[i]);
                           });
@@ -89,14 +93,16 @@ class Cleanup {
 
   Repository& repository_;
   const Catalog& catalog_;
+  const std::function<bool()>& was_replaced_;
   const Keys keys_;
   std::uint64_t deleted_ = 0;
 };
 
 }  // namespace
 
-Result<std::uint64_t> delete_garbage(Repository& repository, const Catalog& catalog) {
-  return Cleanup(repository, catalog).run();
+Result<std::uint64_t> delete_garbage(Repository& repository, const Catalog& catalog,
+                                     const std::function<bool()>& was_replaced) {
+  return Cleanup(repository, catalog, was_replaced).run();
 }
 
 }  // namespace perdure::backup

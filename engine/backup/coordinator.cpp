@@ -196,6 +196,7 @@ Result<void> Coordinator::open() {
   TRY(opened, open_catalog(owner()));
   if (std::exchange(seen_id_, opened.catalog.id) != opened.catalog.id) forget_verification();
   seen_generation_ = opened.catalog.generation;
+  if (opened.catalog.is_behind) next_verification_ = parts_.world.clock.steady();
   stored_ = std::move(opened);
   return {};
 }
@@ -508,7 +509,8 @@ void Coordinator::clean_up() {
     if (earlier && !verified.empty() && *verified.begin() < earlier->generation) continue;
     const std::optional<Catalog> catalog = std::exchange(earlier, stored_->catalog);
     if (!catalog || catalog->id != earlier->id) continue;
-    const Result<std::uint64_t> deleted = delete_garbage(repository_, *catalog);
+    const Result<std::uint64_t> deleted = delete_garbage(
+        repository_, *catalog, [&] { return seen_id_ != catalog->id || !parts_.metadata.leads(); });
     if (group_.cancelled()) return;
     if (!deleted) {
       parts_.world.trace.count("backup.errors");
