@@ -14,6 +14,7 @@
 #include "sim/backup/guarded_bucket.h"
 #include "sim/backup/transfers.h"
 #include "sim/check/trims.h"
+#include "sim/cluster/disk_accidents.h"
 #include "sim/cluster/fleet.h"
 #include "sim/cluster/node_guest.h"
 #include "sim/cluster/serving.h"
@@ -79,6 +80,13 @@ void lose_local_snapshots(DiskStore& disk, bool damage) {
   }
 }
 
+bool is_caused_by_time(const wire::Command& command) {
+  return std::holds_alternative<wire::Fire>(command.body) ||
+         std::holds_alternative<wire::Purge>(command.body) ||
+         std::holds_alternative<wire::ExpireState>(command.body) ||
+         std::holds_alternative<wire::Dispatch>(command.body);
+}
+
 // The nodes of the restored cluster choose the point. So the first tables that one of them opens
 // decide where the model of that partition continues.
 class RestoredWitness final : public processor::Witness {
@@ -87,6 +95,7 @@ class RestoredWitness final : public processor::Witness {
     const Replicas& original;
     Replicas restored;
     std::map<PartitionId, Lsn> cut = {};
+    std::function<void(const wire::Record&)> on_record = {};
   };
   RestoredWitness(Shared& shared, Host& host) : shared_(shared), host_(host) {}
 
@@ -100,6 +109,7 @@ class RestoredWitness final : public processor::Witness {
   void applied(const processor::Owner& owner, Lsn lsn, const wire::Record& record,
                const processor::RowsWritten& written) override {
     shared_.restored.witness(host_).applied(owner, lsn, record, written);
+    shared_.on_record(record);
   }
 
  private:
@@ -153,6 +163,10 @@ class BackupRun {
     experiment_->have_fair_weather(true);
     if (experiment_->heal(seconds(60), [this] { return is_ready(); })) {
       experiment_->have_fair_weather(false);
+      if (experiment_->extra("limit.old_copy", shape_.nodes == 1) != 0) {
+        old_copy_.emplace(*original_->hosts().front());
+        copied_at_ = bucket_.catalog(bucket_.original())->generation;
+      }
       transfers_.start(original_->names());
       schedules_.start(original_->names());
       topics_.start(replicas_, original_->names());
@@ -219,10 +233,16 @@ class BackupRun {
 
   bool may_have_gaps() const {
     return options_.backup.backlog_bytes_max < backup::Options().backlog_bytes_max ||
-           universe_.recorder.hits("wal.no_room") > 0;
+           universe_.recorder.hits("wal.no_room") > 0 ||
+           universe_.recorder.hits("node.disk.critical") > 0;
   }
 
   void watch_events() {
+    restore_.on_record = [this](const wire::Record& record) {
+      if (!starts_paused_ || resumed_ || !std::ranges::any_of(record.commands, is_caused_by_time))
+        return;
+      fail("restore-paused", "the paused cluster has applied " + wire::show(record));
+    };
     universe_.recorder.watch([this](std::string_view host, std::string_view mark) {
       const bool is_restored = host.starts_with('r');
       if (mark == "backup.log.skipped" && !is_restored && !may_have_gaps()) {
@@ -295,6 +315,29 @@ class BackupRun {
     const std::uint64_t restored =
         rooms_on(*restored_->hosts().front()).front()->layout.fingerprint;
     check_garbage(restored);
+    // The point after the snapshot may have been under way.
+    if (old_copy_ && bucket_.catalog(bucket_.original())->generation > copied_at_ + 1)
+      start_old_copy();
+  }
+
+  // A snapshot of the running server knows the token in the catalog. It starts no handler here,
+  // because the other checks follow the restored cluster.
+  void start_old_copy() {
+    Host& host = universe_.add_host({.name = "copy"});
+    old_copy_->put_back(host);
+    node::Options options = options_;
+    options.start_paused = true;
+    options.backup.open = bucket_opener([this](std::string_view key) {
+      fail("old-copy", fmt::format("an old copy of the server has changed {}", key));
+    });
+    host.start(node_guest(host, options));
+    const std::string wrong = remains([&host] {
+      const auto shards = rooms_on(host);
+      return shards.empty() || shards.front()->loss_reports.empty()
+                 ? "an old copy of the server reports no loss"
+                 : "";
+    });
+    if (!wrong.empty()) fail("old-copy", wrong);
   }
 
   // A cluster that keeps writing makes new garbage between any two cleanups, so its bucket may
@@ -389,6 +432,8 @@ class BackupRun {
   std::optional<Fleet> original_, restored_;
   std::optional<FlowWorkload> flow_;
 
+  std::optional<VolumeSnapshot> old_copy_;
+  std::uint64_t copied_at_ = 0;  // the generation of the catalog
   Duration restore_at_ = {};
   bool original_survives_ = false, restores_manual_point_ = false, damages_snapshots_ = false;
   bool starts_paused_ = false, loses_local_copies_ = false;

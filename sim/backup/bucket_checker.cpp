@@ -41,7 +41,8 @@ const backup::Catalog* BucketChecker::catalog(std::uint64_t cluster) const {
 Lsn BucketChecker::newest_snapshot(PartitionId partition, std::uint64_t cluster) const {
   const backup::Catalog* const found = catalog(cluster != 0 ? cluster : original_);
   const auto snapshot = found != nullptr ? found->newest_snapshot(partition) : std::nullopt;
-  return snapshot ? snapshot->lsn : Lsn(0);
+  const auto lost = lost_catalog_ ? lost_catalog_->newest_snapshot(partition) : std::nullopt;
+  return std::max(snapshot ? snapshot->lsn : Lsn(0), lost ? lost->lsn : Lsn(0));
 }
 
 void BucketChecker::changed(std::string_view name, const std::string* bytes) {
@@ -54,6 +55,8 @@ void BucketChecker::changed(std::string_view name, const std::string* bytes) {
     return;
   }
   if (key.starts_with(backup::catalogs_prefix)) return catalog_written(key, *bytes);
+  damaged_.erase(key);
+  if (key.starts_with(backup::claims_prefix)) return;
   const auto [known, is_new] = hashes_.emplace(key, hash64(*bytes));
   if (!is_new && known->second != hash64(*bytes)) {
     return fail("backup-monotonic", key + " was written again with different content");
@@ -89,7 +92,15 @@ void BucketChecker::catalog_written(const std::string& key, const std::string& b
   auto next = body_of<backup::Catalog>(key, bytes);
   if (original_ == 0) original_ = next.cluster;
   const backup::Catalog* const before = catalog(next.cluster);
-  if (before != nullptr && next.generation != before->generation + 1) {
+  const bool replaces_lost = damaged_.erase(key) > 0 && before != nullptr && next.id != before->id;
+  if (replaces_lost) {
+    // Its copy is older, and may name what has become garbage since.
+    lost_catalog_ = *before;
+    for (const auto& [written, hash] : hashes_) {
+      if (!universe_.bucket().has(written)) damaged_.insert(written);
+    }
+  }
+  if (before != nullptr && !replaces_lost && next.generation != before->generation + 1) {
     return fail("backup-monotonic",
                 fmt::format("generation {} of the catalog replaced generation {}", next.generation,
                             before->generation));
@@ -118,7 +129,7 @@ std::vector<std::string> BucketChecker::keys_of(const backup::Keys& keys, Partit
 std::string BucketChecker::missing_log(const backup::Keys& keys, PartitionId partition, Lsn from,
                                        Lsn cut) const {
   const std::string prefix = keys.segments(partition);
-  for (const std::string& key : universe_.bucket().list(prefix, without_lag)) {
+  for (const std::string& key : list(prefix)) {
     const backup::Segment segment = *backup::parse_segment(key.substr(prefix.size()));
     if (segment.first <= from.next()) from = std::max(from, segment.last);
   }
@@ -128,10 +139,10 @@ std::string BucketChecker::missing_log(const backup::Keys& keys, PartitionId par
 
 void BucketChecker::check_complete(const backup::Catalog& catalog) {
   const backup::Keys keys(catalog.cluster);
-  const Bucket& bucket = universe_.bucket();
+
   for (const backup::Point& point : backup::points_of(catalog)) {
     std::string missing;
-    if (point.schema_version > 0 && !bucket.has(keys.schema(point.schema_version))) {
+    if (point.schema_version > 0 && !has(keys.schema(point.schema_version))) {
       missing = keys.schema(point.schema_version);
     }
     for (std::size_t p = 0; p < catalog.partitions() && missing.empty(); ++p) {
@@ -140,7 +151,7 @@ void BucketChecker::check_complete(const backup::Catalog& catalog) {
       for (const backup::SnapshotRef& snapshot : catalog.snapshots[p].kept) {
         has_base = has_base || (point.from[p] <= snapshot.lsn && snapshot.lsn <= point.cut[p]);
         for (const std::string& key : keys_of(keys, PartitionId(p), snapshot)) {
-          if (!bucket.has(key)) missing = key;
+          if (!has(key)) missing = key;
         }
       }
       if (!has_base) missing = fmt::format("a snapshot of partition {}", p);
@@ -150,6 +161,66 @@ void BucketChecker::check_complete(const backup::Catalog& catalog) {
                 fmt::format("restore point {} needs {}, which is not in the bucket", point.number,
                             missing));
   }
+}
+
+bool BucketChecker::has(const std::string& key) const {
+  return universe_.bucket().has(key) || damaged_.contains(key);
+}
+
+std::set<std::string> BucketChecker::list(const std::string& prefix) const {
+  const std::vector<std::string> listed = universe_.bucket().list(prefix, without_lag);
+  std::set<std::string> keys(listed.begin(), listed.end());
+  std::ranges::copy_if(damaged_, std::inserter(keys, keys.end()),
+                       [&](const std::string& key) { return key.starts_with(prefix); });
+  return keys;
+}
+
+std::vector<std::vector<std::string>> BucketChecker::needed_by_kind() const {
+  const backup::Catalog& catalog = catalogs_.at(original_);
+  const backup::Keys keys(original_);
+  if (!catalog.latest) return {{keys.catalog()}};
+  const backup::Point& point = *catalog.latest;
+  std::vector<std::string> log, snapshots;
+  for (std::size_t p = 0; p < catalog.partitions(); ++p) {
+    const std::string prefix = keys.segments(PartitionId(p));
+    std::vector<std::string> in_range;
+    Lsn intact = point.from[p];
+    for (const std::string& key : list(prefix)) {
+      const backup::Segment segment = *backup::parse_segment(key.substr(prefix.size()));
+      if (segment.last > point.from[p] && segment.first <= point.cut[p]) in_range.push_back(key);
+      if (!damaged_.contains(key) && segment.first <= intact.next())
+        intact = std::max(intact, segment.last);
+    }
+    // Two leaders may have uploaded the same records.
+    std::ranges::copy_if(in_range, std::back_inserter(log), [&](const std::string& key) {
+      return intact < point.cut[p] || (universe_.bucket().has(key) && point.from[p] < point.cut[p]);
+    });
+    for (const auto& snapshot : backup::snapshots_for(catalog, point, PartitionId(p))) {
+      std::ranges::move(keys_of(keys, PartitionId(p), snapshot), std::back_inserter(snapshots));
+    }
+  }
+  return {{keys.catalog()}, {keys.schema(point.schema_version)}, log, snapshots};
+}
+
+void BucketChecker::damage_one(Dice& dice) {
+  std::vector<std::vector<std::string>> kinds = needed_by_kind();
+  std::erase(kinds, std::vector<std::string>());
+  const std::vector<std::string>& kind = kinds[dice.below(kinds.size())];
+  const std::string& key = kind[dice.below(kind.size())];
+  if (!damaged_.insert(key).second) return;
+  was_damaged_ = true;
+  if (dice.below(2) == 0) return universe_.bucket().lose(key);
+  universe_.bucket().damage(key);
+}
+
+std::string BucketChecker::unrepaired() const {
+  if (catalogs_.at(original_).is_behind) return "the new catalog has no new point";
+  for (const std::vector<std::string>& kind : needed_by_kind()) {
+    const auto found = std::ranges::find_first_of(kind, damaged_);
+    if (found != kind.end())
+      return "the latest point needs " + *found + ", which is damaged or missing";
+  }
+  return {};
 }
 
 void BucketChecker::damage_newest_snapshots() {

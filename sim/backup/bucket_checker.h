@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,12 @@ class BucketChecker {
 
   // Damages the newest snapshot of each partition that the original's latest point can do without.
   void damage_newest_snapshots();
+  // Damages or deletes one object that the original's latest point needs.
+  void damage_one(Dice& dice);
+  bool was_damaged() const { return was_damaged_; }
+  std::string unrepaired() const;  // such an object that the latest point still needs
+  // The last version of the original's catalog before that was damaged, or null.
+  const backup::Catalog* lost_catalog() const { return lost_catalog_ ? &*lost_catalog_ : nullptr; }
   // The objects of that cluster that no restore point needs.
   std::vector<std::string> garbage(std::uint64_t cluster) const;
   std::string leftover(std::uint64_t cluster) const;  // the first of them; empty if there is none
@@ -43,6 +50,10 @@ class BucketChecker {
   void changed(std::string_view key, const std::string* bytes);
   void catalog_written(const std::string& key, const std::string& bytes);
   void segment_written(const std::string& key, const std::string& bytes);
+  // Deliberate damage is not the server's fault, so these two include what it has removed.
+  bool has(const std::string& key) const;
+  std::set<std::string> list(const std::string& prefix) const;
+  std::vector<std::vector<std::string>> needed_by_kind() const;  // by the original's latest point
   void check_complete(const backup::Catalog&);
   std::string missing_log(const backup::Keys&, PartitionId, Lsn from, Lsn cut) const;
   // The keys of a snapshot's manifest and files.
@@ -54,6 +65,9 @@ class BucketChecker {
   const Ledger& ledger_;
   const History::Report report_;
   std::uint64_t original_ = 0;
+  std::set<std::string> damaged_;
+  bool was_damaged_ = false;
+  std::optional<backup::Catalog> lost_catalog_;
   std::map<std::uint64_t, backup::Catalog> catalogs_;
   std::map<std::uint64_t, backup::Point> published_;
   std::map<std::string, std::uint64_t, std::less<>> hashes_;  // of all that was ever written

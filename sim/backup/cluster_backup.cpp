@@ -35,6 +35,7 @@ backup::Options draw_backup_options(Experiment& experiment) {
       .snapshots = static_cast<std::uint32_t>(limit("snapshots_retained", 1 + dice.below(3))),
       .points = static_cast<std::uint32_t>(limit("points_retained", 1 + dice.below(4)))};
   options.cleanup_every = limit_ms("cleanup_every", 200, 5000);
+  options.verify_every = limit_ms("verify_every", 2000, 20'000);
   return options;
 }
 
@@ -51,6 +52,12 @@ ClusterBackup::ClusterBackup(Experiment& experiment)
       bucket_(universe_, ledger_,
               [this](Finding finding) { universe_.loop.report(std::move(finding)); }) {
   universe_.recorder.watch([this](std::string_view host, std::string_view mark) {
+    if (mark == "backup.damage.found" && !bucket_.was_damaged()) {
+      universe_.loop.report(
+          {.check = "backup-false-alarm",
+           .subject = "bucket",
+           .detail = fmt::format("{} has found damage in an intact bucket", host)});
+    }
     if (mark == "node.checkpoint.done" || mark == "backup.log.uploaded" ||
         mark == "backup.snapshot.uploaded") {
       check_claims(universe_.host(host));
@@ -95,6 +102,11 @@ std::string ClusterBackup::unarchived() {
   return cut.empty() ? "there is no restore point with a schema" : "";
 }
 
+void ClusterBackup::damage_bucket(Dice dice) {
+  universe_.recorder.count("check.backup.damaged", 1);
+  for (std::uint64_t left = dice.between(1, 3); left > 0; --left) bucket_.damage_one(dice);
+}
+
 void ClusterBackup::start_verifying() {
   universe_.add_host({.name = "verifier", .helper = true})
       .start(on_shard_0([this](io::World& world) {
@@ -122,8 +134,11 @@ void ClusterBackup::check_claims(Host& host) {
     for (PartitionId partition(0); partition.raw() < catalog->partitions();
          partition = PartitionId(partition.raw() + 1)) {
       const auto claimed = rooms->archiver->trim_limits(partition, /*log_bytes=*/0);
-      const Lsn snapshot = catalog->newest_snapshot(partition).value_or(backup::SnapshotRef()).lsn;
-      if (claimed.archived <= catalog->archived(partition) && claimed.snapshot <= snapshot)
+      const backup::Catalog* const lost = bucket_.lost_catalog();
+      const Lsn archived = std::max(catalog->archived(partition),
+                                    lost != nullptr ? lost->archived(partition) : Lsn(0));
+      if (claimed.archived <= archived &&
+          claimed.snapshot <= bucket_.newest_snapshot(partition, running_))
         continue;
       universe_.loop.report(
           {.check = "backup-claim",

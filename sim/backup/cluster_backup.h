@@ -3,6 +3,7 @@
 //
 //     backup-claim       an archiver lets the log be trimmed only by what the bucket's catalog has
 //     backup-verifies    `perdure backup verify` accepts every restore point
+//     backup-false-alarm the coordinator finds no damage in an intact bucket
 #pragma once
 
 #include <map>
@@ -35,6 +36,7 @@ class ClusterBackup {
   std::string unarchived();
   // Starts to verify the backup of the original, which must have stopped writing.
   void start_verifying();
+  void damage_bucket(Dice dice);  // one to three objects of the latest point
 
  private:
   void check_claims(Host& host);

@@ -27,6 +27,10 @@ class GuardedBucket final : public io::Objects {
   Result<std::vector<std::string>> list(std::string_view prefix, Instant deadline) override {
     return below_.list(prefix, deadline);
   }
+  Result<Page> list_page(std::string_view prefix, std::string_view after, std::string_view token,
+                         Instant deadline) override {
+    return below_.list_page(prefix, after, token, deadline);
+  }
   Result<void> remove(std::string_view key, Instant deadline) override {
     on_write_(key);
     return below_.remove(key, deadline);

@@ -1,6 +1,7 @@
 #include "sim/bucket/bucket.h"
 
 #include "engine/base/bytes.h"
+#include "engine/base/knob.h"
 #include "sim/world/host.h"
 #include "sim/world/universe.h"
 
@@ -128,6 +129,18 @@ Result<std::vector<std::string>> SimObjects::list(std::string_view prefix, Insta
                                           Nanos now) -> Result<std::vector<std::string>> {
         return bucket.list(prefix, now - std::min(now, lag));
       });
+}
+
+Result<io::Objects::Page> SimObjects::list_page(std::string_view prefix, std::string_view after,
+                                                std::string_view token, Instant deadline) {
+  TRY(keys, list(prefix, deadline));
+  std::erase_if(keys, [start = token.empty() ? after : token](const std::string& key) {
+    return key <= start;
+  });
+  const std::size_t page_keys = knob("bucket.page_keys", std::size_t{1000}, 4);
+  if (keys.size() <= page_keys) return Page{.keys = std::move(keys), .next = {}};
+  keys.resize(page_keys);
+  return Page{.keys = keys, .next = keys.back()};
 }
 
 Result<void> SimObjects::remove(std::string_view key, Instant deadline) {

@@ -31,6 +31,7 @@ class Bucket {
   void watch(Watcher watcher) { watcher_ = std::move(watcher); }
   bool has(std::string_view key) const { return objects_.contains(key); }
   void damage(std::string_view key);  // flips a bit, and does not call the watcher
+  void lose(const std::string& key) { objects_.erase(key); }  // without calling the watcher either
 
   void out_until(Nanos t) { out_until_ = t; }
   bool out(Nanos now) const { return now < out_until_; }
@@ -54,6 +55,8 @@ class SimObjects final : public io::Objects {
                           Instant deadline) override;
   Result<io::Object> get(std::string_view key, Instant deadline) override;
   Result<std::vector<std::string>> list(std::string_view prefix, Instant deadline) override;
+  Result<Page> list_page(std::string_view prefix, std::string_view after, std::string_view token,
+                         Instant deadline) override;
   Result<void> remove(std::string_view key, Instant deadline) override;
 
  private:

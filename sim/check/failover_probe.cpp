@@ -36,7 +36,8 @@ void probe_once(Universe& universe, io::World& world, const std::string& node, s
 
 std::shared_ptr<const std::uint32_t> start_failover_probe(Universe& universe,
                                                           std::vector<std::string> nodes,
-                                                          Duration within) {
+                                                          Duration within,
+                                                          std::string client_name) {
   const auto waiting = std::make_shared<std::uint32_t>(probe_requests);
   const auto client = [&universe, nodes = std::move(nodes), within, waiting](io::World& world) {
     io::Group requests(world.fibers);
@@ -49,7 +50,7 @@ std::shared_ptr<const std::uint32_t> start_failover_probe(Universe& universe,
     }
     requests.join();
   };
-  universe.add_host({.name = "failover_probe", .helper = true}).start(on_shard_0(client));
+  universe.add_host({.name = std::move(client_name), .helper = true}).start(on_shard_0(client));
   return waiting;
 }
 

@@ -14,8 +14,8 @@ namespace perdure::sim {
 
 // The requests leave within the next 10 ms.  A late or failed one is the finding liveness.failover.
 // Returns the number of requests that are still waiting.
-std::shared_ptr<const std::uint32_t> start_failover_probe(Universe& universe,
-                                                          std::vector<std::string> nodes,
-                                                          Duration within);
+std::shared_ptr<const std::uint32_t> start_failover_probe(
+    Universe& universe, std::vector<std::string> nodes, Duration within,
+    std::string client_name = "failover_probe");
 
 }  // namespace perdure::sim

@@ -174,6 +174,8 @@ std::string Fleet::unformed() const {
   std::map<NodeId, const Seen*> by_node;
   for (const Seen& server : servers) {
     by_node[server.node()] = &server;
+    if (!server.first().loss_reports.empty())
+      return "a loss is reported: " + server.first().loss_reports.front();
     const metadata::RaftMetadata* const member = server.first().store_of_metadata.get();
     const auto& nodes = server.first().state->nodes();
     for (const Seen& other : servers) {
@@ -227,6 +229,10 @@ std::string Fleet::unformed() const {
 std::string Fleet::unrest() const {
   if (std::string why = unformed(); !why.empty()) return why;
   if (std::string why = unbalanced(Seen::latest_plan(look())); !why.empty()) return why;
+  for (const Seen& server : look()) {
+    const cluster::ClusterState& state = *server.first().state;
+    if (state.disk().is_full()) return server.host->name() + " counts its disk as full";
+  }
   struct Applied {
     Lsn lsn;
     const Host* host;

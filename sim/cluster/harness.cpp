@@ -13,6 +13,7 @@
 #include "sim/check/latent_corruption.h"
 #include "sim/check/replicas.h"
 #include "sim/check/trims.h"
+#include "sim/cluster/disk_accidents.h"
 #include "sim/cluster/fleet.h"
 #include "sim/cluster/node_guest.h"
 #include "sim/cluster/serving.h"
@@ -32,6 +33,8 @@ constexpr Duration unled_at_most = seconds(60);
 constexpr Duration failover_at_most = seconds(9);  // less than the timeout of one submission
 // One retry. Later, the leader has trimmed what the lost node had, which hides missing copies.
 constexpr Duration copied_at_most = seconds(12);
+constexpr Duration marked_at_most = seconds(5);  // until the cluster knows of a node's last writes
+constexpr Duration between_moves_at_most = milliseconds(2500);
 constexpr Duration look_again = milliseconds(100);
 
 // Where a crash is worth more than at any other moment.
@@ -68,6 +71,19 @@ bool comes_to_be(Experiment& experiment, Duration within, std::string_view check
 bool comes_to_rest(Experiment& experiment, const Fleet& fleet) {
   return comes_to_be(experiment, rest_at_most, "liveness.at-rest",
                      [&fleet] { return fleet.unrest(); });
+}
+
+// Replicas return to a disk that was full one by one, and the cluster is at rest between two moves.
+bool stops_moving_replicas(Experiment& experiment, const Fleet& fleet) {
+  const auto& loop = experiment.universe().loop;
+  Nanos rests_since = loop.now();
+  return comes_to_be(experiment, rest_at_most, "liveness.at-rest", [&]() -> std::string {
+    const std::string unformed = fleet.unformed();
+    if (!unformed.empty()) rests_since = loop.now();
+    return loop.now() - rests_since >= nanos(between_moves_at_most)
+               ? fleet.unrest()
+               : "replicas keep moving: " + unformed;
+  });
 }
 
 // What a cut has held back comes when the cut would have ended, and all later frames of that
@@ -130,12 +146,16 @@ void set_budget(Experiment& experiment, const Fleet& fleet, const FleetShape& sh
                               {fleet.names().begin(), fleet.names().end()}, disks);
 }
 
+Host& host_that_loses_data(Experiment& experiment, const Fleet& fleet) {
+  return *fleet.hosts()[experiment.dice("cluster.lost_disk").below(fleet.hosts().size())];
+}
+
 // Between events.  False if the run may not lose another disk.
 bool lose_a_disk(Experiment& experiment, const Fleet& fleet) {
-  Host& host = *fleet.hosts()[experiment.dice("cluster.lost_disk").below(fleet.hosts().size())];
+  Host& host = host_that_loses_data(experiment, fleet);
   if (!experiment.budget().spend(faults::WipeDisk{.host = host.name()})) return false;
   experiment.universe().recorder.count("check.disks_lost", 1);
-  host.crash(Death::power_loss);
+  if (host.up()) host.crash(Death::power_loss);
   host.wipe();
   host.restart_after(nanos(look_again));
   return true;
@@ -147,6 +167,49 @@ bool restores_copies(Experiment& experiment, const Fleet& fleet) {
   return comes_to_rest(experiment, fleet) &&
          comes_to_be(experiment, copied_at_most, "work-remains",
                      [&fleet] { return missing_copies(fleet.hosts()); });
+}
+
+// Another program takes all the space of one node's disk, and gives it back only after the other
+// nodes have taken over.
+bool goes_on_beside_full_disk(Experiment& experiment, const Fleet& fleet) {
+  const std::vector<Host*> spare = fleet.leaders_to_spare();
+  if (spare.empty()) return true;
+  Host& full = *spare[experiment.dice("cluster.full_disk").below(spare.size())];
+  experiment.universe().recorder.count("check.full_disks", 1);
+  full.disk().leave_free(0);
+  if (!comes_to_be(experiment, rest_at_most, "liveness.full-disk", [&] {
+        return replicated_on(full).empty() ? fleet.unled() : full.name() + " keeps its partitions";
+      }))
+    return false;
+  std::vector<std::string> others = fleet.names();
+  std::erase(others, full.name());
+  const auto waiting = start_failover_probe(experiment.universe(), std::move(others),
+                                            failover_at_most, "full_disk_probe");
+  if (!comes_to_be(experiment, rest_at_most, "liveness.full-disk",
+                   [&] { return *waiting > 0 ? "requests are still waiting" : ""; }))
+    return false;
+  enlarge_disk(experiment, full);
+  return stops_moving_replicas(experiment, fleet);
+}
+
+// The node refuses the whole snapshot. It may refuse a single file, or do without it.
+bool survives_old_files(Experiment& experiment, const Fleet& fleet,
+                        const VolumeSnapshot& snapshot) {
+  Host& host = host_that_loses_data(experiment, fleet);
+  const bool is_outdated = snapshot.is_outdated_on(host) &&
+                           rooms_on(host).front()->state->nodes().features >= wire::release_7;
+  if (!experiment.budget().spend(faults::WipeDisk{.host = host.name()})) return true;
+  Universe& universe = experiment.universe();
+  (void)universe.run_until(universe.loop.now() + nanos(marked_at_most), [] { return false; });
+  Dice dice = experiment.dice("cluster.old_files");
+  if (is_outdated && dice.below(2) == 0) {
+    snapshot.put_back(host);
+    return stays_refused(experiment, host) && restores_copies(experiment, fleet);
+  }
+  universe.recorder.count("check.spoiled_files", 1);
+  snapshot.spoil_one_file(host, dice);
+  host.restart_after(0);
+  return comes_to_rest(experiment, fleet);
 }
 
 // One cluster with its checks. `fleet` is absent until the nodes start.
@@ -196,6 +259,7 @@ class ClusterRun {
   Verdict run() {
     start_nodes();
     draw_events();
+    draw_accidents();
     if (forms() && survives_faults()) {
       const bool can_restore = restores_ && !backup_->latest_cut().empty();
       if (can_restore ? restored_cluster_recovers() : original_recovers()) {
@@ -273,6 +337,24 @@ class ClusterRun {
                                                   .zones = original_.shape.zones});
   }
 
+  void draw_accidents() {
+    Experiment& experiment = *experiment_;
+    const FleetShape& shape = original_.shape;
+    Dice dice = experiment.dice("cluster.accidents");
+    small_disks_ = std::min<std::uint64_t>(
+        experiment.extra("limit.small_disks",
+                         dice.below(4) == 0 ? dice.between(1, shape.nodes) : 0),
+        shape.nodes);
+    // The others must be able to take all replicas, which an operator may have frozen.
+    const bool can_move = !operated_ && shape.nodes > shape.copies + (shape.splits_roles ? 1 : 0);
+    fills_disk_at_rest_ =
+        experiment.extra("limit.full_disk_at_rest", dice.below(3) == 0 && can_move) != 0;
+    snapshot_at_ = milliseconds(
+        experiment.extra("limit.volume_snapshot_at_ms",
+                         dice.below(3) != 0 && disks_go_ ? dice.between(1, 20'000) : 0));
+    damages_bucket_ = backup_ && experiment.extra("limit.damage_bucket", dice.below(4) != 0) != 0;
+  }
+
   bool forms() {
     if (forms_first_) experiment_->have_fair_weather(true);
     return experiment_->heal(form_at_most, [this] { return workload_.is_deployed(); }) &&
@@ -296,9 +378,20 @@ class ClusterRun {
       universe_.loop.after(nanos(loses_disk_at_), Life(), Kind::nemesis, 0,
                            [this] { lose_a_disk(*experiment_, fleet()); });
     }
+    if (snapshot_at_ > Duration()) {
+      universe_.loop.after(nanos(snapshot_at_), Life(), Kind::nemesis, 0, [this] {
+        snapshot_.emplace(host_that_loses_data(*experiment_, fleet()));
+      });
+    }
+    const auto small = std::span(fleet().hosts()).first(small_disks_);
+    for (Host* host : small) shrink_disk(experiment, *host, options_.segment_bytes);
     const faults::Victims victims = {
         .nodes = fleet().names(), .helpers = workload_.helpers(), .marks = crash_marks};
     const bool survived = experiment.chaos(victims, chaos_of_servers(experiment));
+    for (Host* host : small) {
+      check_disk_reserve(experiment, *host);
+      enlarge_disk(experiment, *host);
+    }
     operator_->finish();
     return survived;
   }
@@ -312,14 +405,23 @@ class ClusterRun {
            comes_to_rest(experiment, fleet()) &&
            (!backup_ || comes_to_be(experiment, rest_at_most, "liveness.backup",
                                     [this] { return backup_->unarchived(); })) &&
-           survives_faults_at_rest(original_);
+           (!damages_bucket_ || repairs_bucket()) && survives_faults_at_rest(original_);
+  }
+
+  bool repairs_bucket() {
+    backup_->damage_bucket(experiment_->dice("cluster.bucket_damage"));
+    return comes_to_be(*experiment_, heal_, "backup-repaired",
+                       [this] { return backup_->bucket().unrepaired(); });
   }
 
   bool survives_faults_at_rest(CheckedCluster& cluster) {
     Experiment& experiment = *experiment_;
     const Fleet& nodes = *cluster.fleet;
+    const bool has_snapshot = snapshot_ && &cluster == &original_;
     return goes_on_without_one(experiment, nodes, probe_within_) &&
-           (!loses_disk_at_rest_ || restores_copies(experiment, nodes)) &&
+           (!fills_disk_at_rest_ || goes_on_beside_full_disk(experiment, nodes)) &&
+           (has_snapshot ? survives_old_files(experiment, nodes, *snapshot_)
+                         : !loses_disk_at_rest_ || restores_copies(experiment, nodes)) &&
            (!corrupts_ || repairs_latent_corruption(nodes, cluster.replicas));
   }
 
@@ -332,6 +434,8 @@ class ClusterRun {
       corrupted_->restart_after(0);
       if (!comes_to_rest(*experiment_, nodes)) return false;
     }
+    // The scrubber leaves the files of a replica alone once that has moved.
+    if (!stops_moving_replicas(*experiment_, nodes)) return false;
     replicas.set_corrupted(corrupted_);
     const bool repaired =
         corruption_.is_repaired(*corrupted_, nodes.hosts()) && comes_to_rest(*experiment_, nodes);
@@ -389,6 +493,10 @@ class ClusterRun {
   Duration heal_ = {}, probe_within_ = {}, loses_disk_at_ = {};
   bool restores_ = false, disks_go_ = false, forms_first_ = false, loses_disk_at_rest_ = false;
   bool operated_ = false, corrupts_ = false;
+  std::size_t small_disks_ = 0;
+  bool fills_disk_at_rest_ = false, damages_bucket_ = false;
+  Duration snapshot_at_ = {};
+  std::optional<VolumeSnapshot> snapshot_;
 };
 
 }  // namespace

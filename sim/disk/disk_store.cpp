@@ -180,6 +180,7 @@ Result<std::size_t> DiskStore::read(Inode file, std::uint64_t at, std::span<std:
 
 Result<void> DiskStore::check_room(std::uint64_t grow_by) const {
   if (grow_by == 0) return {};
+  if (used_ + grow_by > capacity_) ++writes_beyond_capacity_;
   if (now_ < full_until_ || used_ + grow_by > capacity_) return fail(Code::full, "no space left");
   return {};
 }

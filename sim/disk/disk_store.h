@@ -65,6 +65,9 @@ class DiskStore {
 
   // Misfortunes.
   void full_until(Nanos t) { full_until_ = t; }
+  // Resizes the disk so that this much is free now. heal() does not undo it.
+  void leave_free(std::uint64_t bytes) { capacity_ = used_ + bytes; }
+  std::uint64_t writes_beyond_capacity() const { return writes_beyond_capacity_; }
   void slow(std::uint32_t times) { slow_ = times; }
   std::uint32_t slow() const { return slow_; }
   void fail_next_syncs(std::uint32_t count) { syncs_to_fail_ = count; }
@@ -120,7 +123,8 @@ class DiskStore {
   void collect_garbage();
 
   Dice dice_;
-  const std::uint64_t capacity_;
+  std::uint64_t capacity_;
+  mutable std::uint64_t writes_beyond_capacity_ = 0;
   std::map<Inode, File> files_;
   std::map<Inode, Folder> folders_;
   Inode next_inode_ = 1;

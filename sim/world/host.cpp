@@ -238,6 +238,12 @@ void Host::wipe() {
   tables_ = std::make_unique<TableStore>();
 }
 
+void Host::replace_storage(const DiskStore& disk, const TableStore& tables) {
+  wipe();
+  disk_ = std::make_unique<DiskStore>(disk);
+  tables_ = std::make_unique<TableStore>(tables);
+}
+
 void Host::turn_begins() {
   if (doom_) doom_->begun = true;
 }

@@ -86,7 +86,9 @@ class Host {
   void tell_to_stop(Nanos patience, Nanos restart_after);
   // Its own doing, within a turn of its own: that turn is its last, whatever else is armed.
   void exit_with_turn(Nanos restart_after);
-  void wipe();       // its disk and tables; it is down
+  void wipe();  // its disk and tables; it is down
+  // The same, but the new disk and tables are copies of these.
+  void replace_storage(const DiskStore& disk, const TableStore& tables);
   void spare();      // forgets crashes that are armed but have not begun, and pauses
   void shut_down();  // for good, politely: the guest is destroyed without a crash of the disk
 
