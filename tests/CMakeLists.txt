@@ -179,12 +179,13 @@ set_tests_properties(cluster/cluster_of_five PROPERTIES ${real_processes} TIMEOU
 # Backup and restore, with real processes.
 program(backup_bank tests/backup/bank.cpp ON sdk/serve)
 if(NOT PERDURE_SANITIZE)
-  foreach(script disaster operations lost_quorum)
+  foreach(script disaster operations lost_quorum damaged_backups old_copies full_disk)
     add_test(NAME backup/${script}
              COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/backup/${script}.py
                      $<TARGET_FILE:perdure> $<TARGET_FILE:backup_bank>)
     set_tests_properties(backup/${script} PROPERTIES ${real_processes} TIMEOUT 600)
   endforeach()
+  set_tests_properties(backup/full_disk PROPERTIES SKIP_RETURN_CODE 77)
 endif()
 
 add_subdirectory(codec)

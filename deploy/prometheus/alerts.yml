@@ -78,6 +78,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} holds {{ $value | humanize1024 }}B of untrimmed log. Check replicas and backups."
+      - alert: PerdureDiskLow
+        expr: perdure_disk_level >= 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is low on disk space. Enlarge the disk, or delete data."
+      - alert: PerdureDiskFull
+        expr: perdure_disk_level >= 2
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full, and it takes no new work."
+      - alert: PerdureDataLost
+        expr: max by (job) (perdure_data_loss_reports) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Acknowledged data was lost. Run `perdure cluster status`.
+      - alert: PerdureBackupDamaged
+        expr: sum by (job) (increase(perdure_backup_damaged_objects_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The bucket has lost or damaged objects. Run `perdure backup status` and `perdure backup verify`.
       - alert: PerdureBackupLagging
         expr: max by (job) (perdure_backup_lag_seconds) > 60
         for: 5m

@@ -43,6 +43,8 @@ void fill(sdk::ObjectContext& ctx, std::size_t bytes) {
   ctx.set("blob", blob);
 }
 
+std::string echo(sdk::Context&, const std::string& text) { return text; }
+
 std::size_t size(sdk::SharedObjectContext& ctx) {
   return ctx.get<sdk::Bytes>("blob").value_or(sdk::Bytes()).content.size();
 }
@@ -52,6 +54,7 @@ std::size_t size(sdk::SharedObjectContext& ctx) {
 int main() {
   return sdk::serve({sdk::object("Account").exclusive("add", add).shared("balance", balance),
                      sdk::service("Bank").handler("transfer", transfer),
+                     sdk::service("Echo").handler("echo", echo),
                      sdk::object("Blob").exclusive("fill", fill).shared("size", size)},
                     {.address = "127.0.0.1:0"});
 }

@@ -58,8 +58,14 @@ tests:
       - {series: 'perdure_invocations{job="sick",instance="a",state="queued"}', values: 5000x70}
       - {series: 'perdure_trace_spans_dropped_total{job="well",reason="queue_full"}', values: 7x70}
       - {series: 'perdure_trace_spans_dropped_total{job="sick",reason="queue_full"}', values: 0+7x70}
+      - {series: 'perdure_disk_level{job="well",instance="a"}', values: 0x70}
+      - {series: 'perdure_disk_level{job="sick",instance="a"}', values: 2x70}
+      - {series: 'perdure_data_loss_reports{job="well",instance="a"}', values: 0x70}
+      - {series: 'perdure_data_loss_reports{job="sick",instance="a"}', values: 1x70}
+      - {series: 'perdure_backup_damaged_objects_total{job="well",instance="a"}', values: 1x70}
+      - {series: 'perdure_backup_damaged_objects_total{job="sick",instance="a"}', values: 0x50 1x19}
     promql_expr_test:
       - expr: count by (job) (count by (job, alertname) (ALERTS{alertstate="firing"}))
         eval_time: 65m
         exp_samples:
-          - {labels: '{job="sick"}', value: 17}
+          - {labels: '{job="sick"}', value: 21}

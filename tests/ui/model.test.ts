@@ -257,3 +257,14 @@ test("the cluster's problems follow from its status", () => {
     "The last backup is 1 h old.",
   ]);
 });
+
+test("full disks, lost data and a damaged backup are problems", () => {
+  const nodes = [null, "ok", "low", "critical"].map((disk, name) => ({ name, health: "alive", disk }));
+  const status = { nodes, partitions: [], data_loss: ["x"], backup: { damage: "y" } };
+  assert.deepEqual(clusterProblems({ status, placement: { partitions: [] } } as unknown as Cluster, 0), [
+    "Data was lost: x.",
+    "Node 2 is low on disk space.",
+    "The disk of node 3 is full: it takes no new work.",
+    "The backup is damaged, and is being repaired: y",
+  ]);
+});
