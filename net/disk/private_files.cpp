@@ -10,7 +10,9 @@ namespace perdure::net {
 namespace {
 
 bool is_servers_entry(const std::string& name) {
-  constexpr std::array names = {"wal", "tables", "snapshots", "nodes", "storage-marker", "lock"};
+  constexpr std::array names = {"wal",   "tables",      "snapshots",
+                                "nodes", "nodes.copy",  "storage-marker",
+                                "lock",  "write-marks", "refused"};
   return name.starts_with("life.") || std::ranges::find(names, name) != names.end();
 }
 

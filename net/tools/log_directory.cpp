@@ -31,10 +31,7 @@ Result<wal::StorageMarker> read_marker(io::Disk& disk) {
   return wal::decode_marker(text);
 }
 
-bool is_of_the_metadata(LogletId loglet) {
-  constexpr metadata::RaftLoglets kept;
-  return loglet == kept.entries || loglet == kept.ballots || loglet == kept.snapshots;
-}
+bool is_of_the_metadata(LogletId loglet) { return log::partition_of(loglet).raw() >= UINT32_MAX; }
 
 }  // namespace
 

@@ -13,10 +13,13 @@
 #include <string>
 #include <vector>
 
+#include "engine/backup/ownership.h"
 #include "engine/cluster/joining.h"
 #include "engine/cluster/layout.h"
+#include "engine/cluster/loss_reports.h"
 #include "engine/cluster/plan.h"
 #include "engine/cluster/progress.h"
+#include "engine/cluster/write_marks.h"
 #include "engine/log/messages.h"
 #include "engine/membership/failure_detector.h"
 #include "engine/metadata/metadata_words.h"
@@ -222,6 +225,9 @@ TEST(Corpus, WhatWasWrittenIsRead) {
   KIND(cluster::JoinAnswer);
   KIND(ops::ShardView);
   KIND(cluster::ReplicaProgress);
+  KIND(cluster::WriteMarks);
+  KIND(cluster::LossReports);
+  KIND(backup::Ownership);
 #undef KIND
   EXPECT_EQ(missing, "") << "to be added to tests/engine/node/corpus/release_1.txt";
 }

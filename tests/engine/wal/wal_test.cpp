@@ -231,7 +231,8 @@ TEST(Wal, ALostSegmentIsNamed) {
   node.lose_power();
   ASSERT_TRUE(node.run([&] { ASSERT_TRUE(node.disk.remove("wal/0/00000002.segment")); }));
   EXPECT_FALSE(node.try_start());
-  EXPECT_EQ(node.error, "corrupt: segment 2 is missing: segment 1 names it as its successor");
+  EXPECT_EQ(node.error,
+            "corrupt: wal/0: segment 2 is missing: segment 1 names it as its successor");
 }
 
 TEST(Wal, AnotherStreamsSegmentsAreRefused) {
