@@ -64,7 +64,7 @@ rocksdb::Options database_options_of(const Options& options, rocksdb::Env* env) 
   database.allow_concurrent_memtable_write = false;
   database.avoid_flush_during_shutdown = true;
   database.avoid_unnecessary_blocking_io = true;  // a cursor's end deletes no files itself
-  database.max_bgerror_resume_count = 0;          // no recovery thread: see resume_if_broken()
+  database.max_bgerror_resume_count = 0;          // no recovery thread: see broken()
   database.skip_stats_update_on_db_open = true;
   database.skip_checking_sst_file_sizes_on_db_open = true;
   database.use_adaptive_mutex = false;
@@ -115,9 +115,8 @@ class Core::Listener : public rocksdb::EventListener {
     const std::lock_guard guard(lock_);
     return worst_;
   }
-  void forget() {
-    const std::lock_guard guard(lock_);
-    worst_ = Status::OK();
+  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, Status error, bool* recovers) override {
+    if (error.severity() >= Status::Severity::kHardError) *recovers = false;
   }
 
  private:
@@ -267,22 +266,14 @@ std::vector<std::string> Core::families() {
 
 // --- health ------------------------------------------------------------------------------
 
+// A hard error is final too, because a database that has resumed aborts at its next ingestion.
+// A compaction that lacks space is a soft error, and stops nothing.
 std::optional<Error> Core::broken() const {
   const Status worst = listener_->worst();
-  if (worst.ok() || worst.severity() < Status::Severity::kFatalError) return std::nullopt;
-  return error_of(worst, "RocksDB stopped after a fatal background error");
-}
-
-// A full disk stops the database until it is asked to go on; anything worse is final.
-Result<void> Core::resume_if_broken() {
-  if (const auto fatal = broken()) return std::unexpected(*fatal);
-  const Status worst = listener_->worst();
-  if (worst.ok()) return {};
-  const Status resumed = db_->Resume();
-  if (!resumed.ok())
-    return std::unexpected(error_of(resumed, "cannot resume RocksDB after a background error"));
-  listener_->forget();
-  return {};
+  if (worst.ok() || worst.severity() < Status::Severity::kHardError) return std::nullopt;
+  Error error = error_of(worst, "RocksDB stopped after a fatal background error");
+  if (error.code == Code::full) error.code = Code::failed;  // Free space does not help.
+  return error;
 }
 
 // Else it would be tried every second.  While the database opens no family is known yet: then the

@@ -75,7 +75,6 @@ class Core {
   Handle adopt(std::string_view name, Handle family);
   std::shared_ptr<rocksdb::ColumnFamilyHandle> shared_handle(std::uint32_t family);  // or null
   void merge_level_0(Handle family, const io::Run& ingested);
-  Result<void> resume_if_broken();
   void stop_compacting(std::uint32_t family, const Error& why);
   Result<void> tell_of_rot(Handle family);
 

@@ -27,7 +27,7 @@ std::optional<KeySpan> first_overlap(const rocksdb::ColumnFamilyMetaData& metada
 }  // namespace
 
 Result<bool> Core::reclaim(Handle family) {
-  TRY_VOID(resume_if_broken());
+  if (const auto fatal = broken()) return std::unexpected(*fatal);
   rocksdb::ColumnFamilyMetaData metadata;
   db_->GetColumnFamilyMetaData(family, &metadata);
   const std::optional<KeySpan> span = first_overlap(metadata);

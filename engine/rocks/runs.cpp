@@ -50,7 +50,7 @@ std::string Core::run_path() {
 
 Result<void> Core::ingest(Handle family, const io::Run& run, Digests* digests) {
   if (run.changes.empty() && run.erase_ranges.empty()) return {};
-  TRY_VOID(resume_if_broken());
+  if (const auto fatal = broken()) return std::unexpected(*fatal);
   TRY_VOID(tell_of_rot(family));
   RunWriter writer(*db_, family, run, options_.file_bytes);
   Result<void> done = writer.write({*database_options_, *family_options_}, run_path());

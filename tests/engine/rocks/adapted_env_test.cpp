@@ -1,4 +1,4 @@
-// Checks the tables on a machine that lacks descriptors for a while, or hard links for good.
+// Checks the tables on a machine that lacks descriptors, space or hard links.
 #include <gtest/gtest.h>
 #include <rocksdb/env.h>
 
@@ -13,6 +13,21 @@
 namespace perdure::rocks::adapted_env_test {
 namespace {
 
+class LimitedFile final : public rocksdb::WritableFileWrapper {
+ public:
+  LimitedFile(std::unique_ptr<rocksdb::WritableFile> file, std::atomic<int>& appends_left)
+      : WritableFileWrapper(file.get()), file_(std::move(file)), appends_left_(appends_left) {}
+
+  using WritableFileWrapper::Append;
+  rocksdb::Status Append(const rocksdb::Slice& data) override {
+    return appends_left_-- == 0 ? rocksdb::Status::NoSpace() : file_->Append(data);
+  }
+
+ private:
+  std::unique_ptr<rocksdb::WritableFile> file_;
+  std::atomic<int>& appends_left_;
+};
+
 class LimitedEnv final : public rocksdb::EnvWrapper {
  public:
   LimitedEnv() : EnvWrapper(rocksdb::Env::Default()) {}
@@ -24,13 +39,19 @@ class LimitedEnv final : public rocksdb::EnvWrapper {
   rocksdb::Status NewWritableFile(const std::string& path,
                                   std::unique_ptr<rocksdb::WritableFile>* result,
                                   const rocksdb::EnvOptions& options) override {
-    return lacks_descriptors ? exhausted() : target()->NewWritableFile(path, result, options);
+    if (lacks_descriptors) return exhausted();
+    rocksdb::Status created = target()->NewWritableFile(path, result, options);
+    if (created.ok() && path.contains("MANIFEST")) {
+      *result = std::make_unique<LimitedFile>(std::move(*result), manifest_appends_left);
+    }
+    return created;
   }
   rocksdb::Status LinkFile(const std::string& from, const std::string& to) override {
     return link_error.ok() ? target()->LinkFile(from, to) : link_error;
   }
 
   std::atomic<bool> lacks_descriptors = false;
+  std::atomic<int> manifest_appends_left = -1;  // Before one that lacks space.
   rocksdb::Status link_error;
 
  private:
@@ -67,6 +88,27 @@ TEST_F(RocksOnALimitedMachine, AFirstCheckpointThatLackedDescriptorsSucceedsLate
   const Result<void> second = family->ingest(run);
   ASSERT_TRUE(second) << second.error().detail;
   EXPECT_EQ(family->get("key").value(), "value");
+}
+
+TEST_F(RocksOnALimitedMachine, AManifestThatLackedSpaceStopsTheTablesUntilTheyAreOpenedAgain) {
+  auto family = tables->open("p").value();
+  ASSERT_TRUE(family->ingest(run));
+  const io::Run later{.changes = {{.key = "key", .value = "later"}}};
+  env.manifest_appends_left = 1;  // An ingestion reserves its file numbers first.
+  ASSERT_FALSE(family->ingest(later));
+  const Result<void> refused = family->ingest(later);
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code, Code::failed);
+  EXPECT_TRUE(refused.error().detail.contains("No space")) << refused.error().detail;
+
+  family.reset();
+  tables.reset();
+  database.reset();
+  database = Database::open({.data_folder = folder}, &env).value();
+  tables = database->front(offload);
+  family = tables->open("p").value();
+  EXPECT_EQ(family->get("key").value(), "value");
+  EXPECT_TRUE(family->ingest(later));
 }
 
 TEST_F(RocksOnALimitedMachine, SnapshotsAreWrittenAndRestoredWithoutHardLinks) {
