@@ -17,7 +17,8 @@ sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / name) for n
 from claims import run  # noqa: E402
 from processes import Node, log_says, start_all, wait_until  # noqa: E402
 
-__all__ = ["PATIENT", "Bank", "Site", "insist", "is_formed", "log_says", "metric", "request", "run", "sql", "wait_until"]
+__all__ = ["PATIENT", "Bank", "Site", "insist", "is_formed", "log_says", "metric", "request", "run", "sql",
+           "wait_until"]
 
 ACCOUNTS = [f"a{number}" for number in range(12)]
 PATIENT = 120  # seconds; only a failing test waits so long

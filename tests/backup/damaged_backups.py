@@ -73,7 +73,8 @@ def lost_catalog_of_successor(binary, folder):
         second.kill()
         for words, spoil in [("is older than", lambda: catalog.write_bytes(older)), ("is missing", catalog.unlink)]:
             spoil()
-            yield f"a restore says that the catalog {words}", is_refused(site.node("--restore-from", str(bucket)), words)
+            yield (f"a restore says that the catalog {words}",
+                   is_refused(site.node("--restore-from", str(bucket)), words))
             yield "and so does verify", site.perdure("backup", "verify", bucket)[0] == 1
         yield "its points restore by name", restores(site, bucket, keys, "--restore-to", point)
 

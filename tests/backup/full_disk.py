@@ -31,7 +31,8 @@ def small_disk(node, mib):
 
 
 def echo(node, size=200_000):
-    return request(node, "ingress", "POST", "/Echo/echo", base64.b64encode(os.urandom(size * 3 // 4)).decode(), timeout=30)
+    text = base64.b64encode(os.urandom(size * 3 // 4)).decode()
+    return request(node, "ingress", "POST", "/Echo/echo", text, timeout=30)
 
 
 def fill(call):
@@ -67,7 +68,8 @@ def purged_payloads(binary, folder):
             yield "the status shows it", "is full" in site.ask(node, "cluster", "status")[1]
             node.kill()
             node.start()
-            yield "it starts, and answers queries", sql(node, "select count(*) as n from sys_invocation")[0]["n"] >= count
+            yield ("it starts, and answers queries",
+                   sql(node, "select count(*) as n from sys_invocation")[0]["n"] >= count)
             purge_all(node)
             wait_for_space(node)
         yield "it has warned beforehand", log_says(node, "node.disk.low")
@@ -114,7 +116,8 @@ def leads(node):
 
 
 def serves_all_keys(node):
-    return all(request(node, "ingress", "POST", f"/Blob/k{key}/fill", 100_000, timeout=30)[0] == 200 for key in range(36))
+    return all(request(node, "ingress", "POST", f"/Blob/k{key}/fill", 100_000, timeout=30)[0] == 200
+               for key in range(36))
 
 
 def one_of_three(binary, folder):
@@ -124,7 +127,8 @@ def one_of_three(binary, folder):
         with contextlib.suppress(OSError):
             ballast.write_bytes(bytes(shutil.disk_usage(nodes[2].folder).free))
         wait_until(lambda: leads(nodes[2]) == 0 and serves_all_keys(nodes[0]), PATIENT, "the others take over")
-        yield "the full node is not ready, and the others are", [readiness(node)[0] for node in nodes] == [200, 200, 503]
+        yield ("the full node is not ready, and the others are",
+               [readiness(node)[0] for node in nodes] == [200, 200, 503])
         ballast.unlink()
         wait_until(lambda: readiness(nodes[2])[0] == 200 and leads(nodes[2]) > 0, PATIENT, "the node leads again")
 

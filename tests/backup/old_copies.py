@@ -88,7 +88,8 @@ def single_server_with_backup(binary, folder):
             node.stop()
             node.start()
         node.stop()
-        yield "the backup has the first history", keys_of(site.cluster(1, "--restore-from", str(bucket))[0]) == shared | lost
+        yield ("the backup has the first history",
+               keys_of(site.cluster(1, "--restore-from", str(bucket))[0]) == shared | lost)
 
         new = site.node("--snapshot-destination", str(site.folder / "other"))
         recover = ["cluster", "recover", "--from", node.folder, "--data-dir", new.folder]
@@ -150,7 +151,8 @@ def loss_that_only_an_absent_node_knows(binary, folder):
         keys = write(a, "later", 20)
         b.launch()
         wait_until(lambda: "lost the acknowledged records" in site.ask(a, "cluster", "status")[1], PATIENT, "a report")
-        yield "it is an error and a metric", log_says(b, "node.data_lost") and metric(a, "perdure_data_loss_reports") > 0
+        yield ("it is an error and a metric",
+               log_says(b, "node.data_lost") and metric(a, "perdure_data_loss_reports") > 0)
         b.process.stdout.readline()
         yield "the cluster keeps to one history", keys_of(a) == keys
         b.kill()
