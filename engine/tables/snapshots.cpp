@@ -213,6 +213,7 @@ Result<void> Snapshots::write_manifest(const SnapshotManifest& snapshot) {
   std::string bytes = wire::encode(snapshot);
   put_be(bytes, hash64(bytes));
   const std::string folder = folder_of(snapshot);
+  TRY_VOID(disk_.sync_folder(folder));  // The manifest must not outlive the name of `rows`.
   TRY(file, disk_.open(folder + "/manifest", io::Open::create_new));
   TRY_VOID(file->write_and_sync(0, as_bytes(bytes)));
   TRY_VOID(disk_.sync_folder(folder));

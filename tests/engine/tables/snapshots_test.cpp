@@ -138,6 +138,12 @@ TEST_F(SnapshotsTest, WhatIsFoundIsDurableBeforeItCounts) {
   EXPECT_TRUE(disk.written.contains(found + "/manifest"));  // a sync of it may have failed before
 }
 
+TEST_F(SnapshotsTest, TheNameOfItsRowsIsDurableBeforeItsManifest) {
+  disk.unsyncable = "manifest";
+  ASSERT_FALSE(snapshots.take(family, Lsn(10)));
+  EXPECT_TRUE(disk.synced.contains("snapshots/7/00000000000000000010-1"));
+}
+
 TEST_F(SnapshotsTest, ASyncErrorAtOpenLosesNoSnapshot) {
   take(snapshots, 10, "ten");
   take(snapshots, 20, "twenty");
