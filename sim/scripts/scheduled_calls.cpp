@@ -9,7 +9,9 @@
 #include <vector>
 
 #include "engine/io/random.h"
+#include "engine/node/rooms.h"
 #include "engine/wire/schedule.h"
+#include "sim/cluster/node_guest.h"
 #include "sim/scripts/sdk_workload.h"
 #include "sim/workload/schedule_client.h"
 
@@ -152,15 +154,27 @@ class ScheduleOperators final : public SdkWorkload {
              world.fibers.now() < end);
   }
 
+  // A step of the clock makes hundreds of ticks due, and each may hold one of two slots for
+  // seconds.
+  bool has_saturated_node() const {
+    return std::ranges::any_of(hosts(), [](Host* host) {
+      return std::ranges::any_of(rooms_on(*host), [](const node::Shard::Rooms* shard) {
+        return shard->invoker && shard->invoker->is_saturated();
+      });
+    });
+  }
+
   void judge(io::World& world, const PlannedSchedule& planned) {
     ScheduleClient client = client_on(world);
+    client.is_saturated = [this] { return has_saturated_node(); };
     if (!planned.is_operated && !client.audit(planned.name, planned.ticks, planned.is_created)) {
       return;
     }
-    const Instant give_up = world.fibers.now() + std::chrono::seconds(150);
+    Instant progress_owed_since = world.fibers.now();
     // A late request may resume or trigger the schedule, so the log is read between two statuses.
     while (const auto before = client.insist("POST", planned.name + "/pause")) {
       if (before->status != 200) return;
+      if (has_saturated_node()) progress_owed_since = world.fibers.now();
       const auto lines = post(world, 8080, fmt::format("/TickLog/{}/get", planned.name));
       const auto after = client.insist("GET", planned.name);
       if (lines && after && after->body == before->body) {
@@ -168,7 +182,7 @@ class ScheduleOperators final : public SdkWorkload {
         const TickLog log(*lines);
         const bool has_ended = log.ended >= status.started;
         if (has_ended && !status.is_running) return check_log(client, planned, status, log);
-        if (world.fibers.now() > give_up) {
+        if (world.fibers.now() > progress_owed_since + std::chrono::seconds(150)) {
           return client.report(has_ended ? "schedule-stuck" : "tick-lost", planned.name,
                                fmt::format("{} invocations ended: {}", log.ended, after->body));
         }

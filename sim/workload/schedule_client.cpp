@@ -98,7 +98,7 @@ void ScheduleClient::report(std::string check, const std::string& name, std::str
 
 bool ScheduleClient::audit(const std::string& name, const RegularTicks& ticks, bool must_exist) {
   std::optional<ScheduleStatus> before;
-  const Instant give_up = world_.fibers.now() + std::chrono::seconds(100);
+  Instant progress_owed_since = world_.fibers.now();
   while (const auto answer = insist("GET", name)) {
     if (answer->status != 200) {
       if (must_exist) report("schedule-lost", name, answer->body);
@@ -114,7 +114,8 @@ bool ScheduleClient::audit(const std::string& name, const RegularTicks& ticks, b
     // After a clock was ahead, the next tick may be many minutes away.
     const bool is_idle = !now.is_running && now.queued == 0 && *now.next > world_.clock.wall();
     if (is_idle || (before && now.started > before->started)) return true;
-    if (world_.fibers.now() > give_up) {
+    if (is_saturated()) progress_owed_since = world_.fibers.now();
+    if (world_.fibers.now() > progress_owed_since + std::chrono::seconds(100)) {
       report("schedule-stuck", name, answer->body);
       return true;
     }

@@ -1,12 +1,14 @@
 // An operator's requests about schedules, and the checks that need only the admin API.
 //
 //     tick-miscounted   the ticks before the next one are not all started, queued, skipped or
-//     missed schedule-stuck    a schedule with a tick in the past makes no progress without faults
+//                       missed
+//     schedule-stuck    a schedule with a tick in the past makes no progress without faults
 //     schedule-lost     a schedule whose creation was acknowledged does not exist
 #pragma once
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -55,6 +57,9 @@ class ScheduleClient {
   // Call this once the faults have ended. Returns false if there is no such schedule.
   bool audit(const std::string& name, const RegularTicks& ticks, bool must_exist);
   void report(std::string check, const std::string& name, std::string_view why);
+
+  // True while invocations queue for a node's slots. An audit does not count that time.
+  std::function<bool()> is_saturated = [] { return false; };
 
  private:
   Experiment& experiment_;
