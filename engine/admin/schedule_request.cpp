@@ -116,6 +116,18 @@ Result<void> take_cron_prefixes(std::string& cron, std::string& timezone, std::s
   return {};
 }
 
+// EventBridge has six fields too, and always a `?` in one of its fields for days. Cron::parse()
+// cannot refuse that, because earlier releases have stored such expressions.
+Result<void> check_cron_dialect(std::string_view cron) {
+  std::vector<std::string_view> fields = schedule::split(cron, schedule::blanks);
+  std::erase(fields, std::string_view());
+  if (fields.size() != 6 || (fields[2] != "?" && fields[4] != "?")) return {};
+  return fail(
+      Code::invalid,
+      "cron: this looks like an expression of EventBridge, which ends with the year, but here six "
+      "fields begin with the second; give its first five fields, with days of the week by name");
+}
+
 Result<wire::ScheduleTiming> schedule_timing(const nlohmann::json& body) {
   TRY(cron, schedule_text(body, "cron"));
   TRY(every, schedule_text(body, "every"));
@@ -125,6 +137,7 @@ Result<wire::ScheduleTiming> schedule_timing(const nlohmann::json& body) {
     return fail(Code::invalid, "give exactly one of `cron` and `every`");
   }
   TRY_VOID(take_cron_prefixes(cron, timezone, every));
+  TRY_VOID(check_cron_dialect(cron));
   wire::ScheduleTiming timing{.cron = cron, .timezone = timezone};
   if (cron.empty()) {
     const auto interval = wire::duration_from_text(schedule::trimmed(every));

@@ -114,9 +114,8 @@ Result<std::uint64_t> field_set(const CronField& field, std::string_view text) {
   return set;
 }
 
-bool is_restricted(std::string_view field) {
-  return field != "*" && field != "?" && field != "*/1";
-}
+// By crontab(5), "*/2" does not count as restricted either.
+bool is_restricted(std::string_view field) { return !field.starts_with('*') && field != "?"; }
 
 // Always six fields, which point into `text` or to constants.
 Result<std::vector<std::string_view>> six_fields(std::string_view text) {
