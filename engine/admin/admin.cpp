@@ -2,6 +2,7 @@
 
 #include "engine/admin/routes.h"
 #include "engine/admin/text.h"
+#include "engine/admin/unread_fields.h"
 #include "engine/base/match.h"
 #include "engine/io/admission.h"
 #include "engine/io/fibers.h"
@@ -35,7 +36,11 @@ MaybeReply answer(io::Exchange& exchange, const Needs& needs, const Options& opt
   const Result<MaybeReply> instead = read_body(exchange, call);
   if (!instead) return std::nullopt;
   if (*instead) return **instead;
-  return found.row->function(call);
+  const auto unread = unread_fields(call, found.row->contract);
+  if (!unread) return unread.error();
+  MaybeReply reply = found.row->function(call);
+  if (reply) report_unread_fields(*unread, found.row->contract, *reply);
+  return reply;
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include "engine/admin/routes.h"
 #include "engine/admin/text.h"
 #include "engine/admin/traffic.h"
+#include "engine/admin/unread_fields.h"
 #include "engine/admin/views.h"
 #include "engine/wire/id_text.h"
 #include "engine/wire/values.h"
@@ -98,25 +99,6 @@ bool is_listed(FieldNames names, std::string_view name) {
   return std::ranges::find(names, name) != names.end();
 }
 
-// Makes "dryRun", "dry-run" and "dry_run" equal.
-std::string letters_of(std::string_view name) {
-  std::string letters;
-  for (const char c : name) {
-    if (c != '_' && c != '-')
-      letters += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  }
-  return letters;
-}
-
-// Generated clients send null, false or an empty value for the fields that their user left out.
-bool asks_for_something(const json& value) {
-  return !value.empty() && value != false && value != "";
-}
-
-Reply invalid_request_field(const std::string& field, const std::string& why) {
-  return refused(400, "The request field '" + field + "' is invalid. Reason: " + why);
-}
-
 bool is_given(const json& body, const char* field) {
   return body.contains(field) && asks_for_something(body[field]);
 }
@@ -149,30 +131,16 @@ std::variant<Reply, wire::GoogleIdToken> google_token_in(const json& auth) {
   return token;
 }
 
-// Refuses a field that has a meaning elsewhere, or in another spelling, and would be ignored here.
-// Fields that we do not know at all may come from a newer client: see note_unknown_fields().
+// Refuses a field that the route has, but not for this kind of deployment or with this value.
 MaybeReply beyond_us(const Members& members, FieldNames taken) {
   for (const auto& [field, value] : members.object.items()) {
     if (is_listed(taken, field) || !asks_for_something(value)) continue;
-    const auto* const meant = std::ranges::find(deployment_fields, letters_of(field), letters_of);
-    if (meant == deployment_fields.end()) continue;
-    if (is_listed(taken, *meant)) {
-      return invalid_request_field(field, "write it as '" + std::string(*meant) + "'");
-    }
+    if (std::ranges::count(deployment_fields, field) == 0) continue;
     std::string list;
     for (const std::string_view name : taken) list.append(list.empty() ? "" : ", ").append(name);
     return invalid_request_field(field, "this request does not apply it; it takes " + list);
   }
   return std::nullopt;
-}
-
-// For a request that beyond_us() has passed. Names its ignored fields in the response.
-void note_unknown_fields(const Members& members, FieldNames taken, ordered_json& view) {
-  std::string names;
-  for (const auto& [field, value] : members.object.items()) {
-    if (!is_listed(taken, field) && asks_for_something(value)) names += " '" + field + "'";
-  }
-  if (!names.empty()) view["info"].push_back({{"message", "Unknown fields, not applied:" + names}});
 }
 
 // Registering a known URI without `force` changes nothing. Names the fields that differ.
@@ -211,14 +179,11 @@ void note_shrinking_delays(const wire::Deployment& deployment, ordered_json& vie
 }
 
 Reply described(const wire::Schema& schema, wire::DeploymentId id, const Options& options,
-                const Members* request = nullptr, FieldNames taken = {}) {
+                bool was_updated = false) {
   const wire::Deployment* found = schema.find_deployment(id);
   if (!found) return refused(404, "The requested deployment '" + id.text() + "' does not exist");
   ordered_json view = view_of<ordered_json>(*found, Services::full, options.handler_defaults);
-  if (request != nullptr) {
-    note_unknown_fields(*request, taken, view);
-    note_shrinking_delays(*found, view);
-  }
+  if (was_updated) note_shrinking_delays(*found, view);
   return json_reply(200, view);
 }
 
@@ -315,7 +280,6 @@ MaybeReply create_deployment(Call& call) {
                                             " is already registered. Not applied:" + unapplied +
                                             ". Set 'force' to overwrite the deployment."}});
   }
-  note_unknown_fields(members, taken, view);
   note_shrinking_delays(stored, view);
   Reply reply = json_reply(registered->created || is_old ? 201 : 200, view);
   reply.response.headers.push_back(
@@ -353,7 +317,7 @@ MaybeReply update_deployment(Call& call) {
   const auto updated =
       call.needs.registry.update(std::get<wire::DeploymentId>(id), std::move(wanted));
   if (!updated) return refused(updated.error());
-  return described(*updated, std::get<wire::DeploymentId>(id), call.options, &members, taken);
+  return described(*updated, std::get<wire::DeploymentId>(id), call.options, /*was_updated=*/true);
 }
 
 MaybeReply replace_deployment(Call& call) {
@@ -382,7 +346,7 @@ MaybeReply replace_deployment(Call& call) {
   const auto updated =
       call.needs.registry.update(std::get<wire::DeploymentId>(id), std::move(wanted));
   if (!updated) return refused(updated.error());
-  return described(*updated, std::get<wire::DeploymentId>(id), call.options, &members, taken);
+  return described(*updated, std::get<wire::DeploymentId>(id), call.options, /*was_updated=*/true);
 }
 
 MaybeReply delete_deployment(Call& call) {

@@ -96,6 +96,9 @@ constexpr Shape all_shapes[] = {
     {"RegisterDeploymentResponse",
      "id! text, services! [ServiceMetadata], min_protocol_version! number, "
      "max_protocol_version! number, sdk_version? text, info? [Info]"},
+    {"ReplaceDeploymentRequest",
+     "uri? text, use_http_11? bool, arn? text, assume_role_arn? text, additional_headers? {text}, "
+     "force? bool, overwrite? bool, dry_run? bool, metadata? {text}, auth? HttpAuth"},
     {"RestartAsNewInvocationResponse", "new_invocation_id! text"},
     {"RestartedInvocation", "old_invocation_id! text, new_invocation_id! text"},
     {"RetryPolicyMetadata",
@@ -119,7 +122,7 @@ constexpr Shape all_shapes[] = {
      "idempotency_retention? text, workflow_completion_retention? text, journal_retention? text, "
      "inactivity_timeout? text, abort_timeout? text, enable_lazy_state? bool, "
      "state_preload_policy? any, retry_policy? RetryPolicyMetadata, "
-     "state_ttl? text, canary? Canary"},
+     "state_ttl? text, canary? Canary, info? [Info]"},
     {"ServiceNameRevPair", "name! text, revision! number"},
     {"ServiceTraffic", "name! text, revision! number, role! TrafficRole, percent! number"},
     {"ServiceType", "Service | VirtualObject | Workflow"},
@@ -140,7 +143,8 @@ constexpr Shape all_shapes[] = {
     {"TrafficRole", "stable | canary | rolled_back | replaced"},
     {"UpdateDeploymentRequest",
      "uri? text, use_http_11? bool, arn? text, assume_role_arn? text, "
-     "additional_headers? {text}, overwrite? bool, dry_run? bool"},
+     "additional_headers? {text}, overwrite? bool, dry_run? bool, metadata? {text}, auth? "
+     "HttpAuth"},
     {"UpdateKafkaClusterRequest", "properties! {text}"},
     {"UpsertRuleRequest",
      "pattern! text, limits? UserLimits, description? text, disabled? bool, precondition? "
