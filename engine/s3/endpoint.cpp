@@ -1,6 +1,7 @@
 #include "engine/s3/endpoint.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 
 #include "engine/base/number.h"
@@ -81,8 +82,20 @@ bool is_region(std::string_view text) {
 }
 
 Endpoint aws_endpoint(std::string_view service, std::string_view region) {
-  const char* const domain = region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com";
-  return {.scheme = "https", .authority = std::string(service) + "." + lower_case(region) + domain};
+  // By the prefix of the region, as in the partition table of the AWS SDKs.
+  constexpr auto domains = std::to_array<std::pair<std::string_view, const char*>>({
+      {"cn-", ".amazonaws.com.cn"},
+      {"eusc-", ".amazonaws.eu"},
+      {"us-iso-", ".c2s.ic.gov"},
+      {"us-isob-", ".sc2s.sgov.gov"},
+      {"eu-isoe-", ".cloud.adc-e.uk"},
+      {"us-isof-", ".csp.hci.ic.gov"},
+      {"", ".amazonaws.com"},
+  });
+  const std::string name = lower_case(region);
+  const auto* const domain = std::ranges::find_if(
+      domains, [&name](const auto& one) { return name.starts_with(one.first); });
+  return {.scheme = "https", .authority = std::string(service) + "." + name + domain->second};
 }
 
 Endpoint bucket_endpoint(const Location& location, std::string_view region) {

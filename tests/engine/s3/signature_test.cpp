@@ -47,6 +47,8 @@ TEST(BucketEndpoint, UsesAVirtualHostOnlyWhereTheCertificateMatches) {
             "https://b-1.s3.eu-west-1.amazonaws.com");
   EXPECT_EQ(bucket_endpoint({.bucket = "b.1"}, "cn-north-1").text(),
             "https://s3.cn-north-1.amazonaws.com.cn/b.1");
+  EXPECT_EQ(aws_endpoint("s3", "EUSC-de-east-1").authority, "s3.eusc-de-east-1.amazonaws.eu");
+  EXPECT_EQ(aws_endpoint("sts", "us-isob-east-1").authority, "sts.us-isob-east-1.sc2s.sgov.gov");
   const Endpoint own = {"http", "localhost:9000", "/s3"};
   EXPECT_EQ(bucket_endpoint({.bucket = "b-1", .endpoint = own}, "r").text(),
             "http://localhost:9000/s3/b-1");
