@@ -45,6 +45,8 @@ Result<std::shared_ptr<const Credentials>> Credentials::load(const TlsFiles& fil
   SSL_CTX* const raw = context.get();
   ::SSL_CTX_set_min_proto_version(raw, TLS1_3_VERSION);
   ::SSL_CTX_set_verify(raw, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+  // An intermediate certificate in the CA file is a trust anchor too.
+  ::X509_VERIFY_PARAM_set_flags(::SSL_CTX_get0_param(raw), X509_V_FLAG_PARTIAL_CHAIN);
   // A resumed session would outlive the certificate that it was made with.
   ::SSL_CTX_set_session_cache_mode(raw, SSL_SESS_CACHE_OFF);
   ::SSL_CTX_set_num_tickets(raw, 0);

@@ -95,6 +95,8 @@ Result<std::shared_ptr<const ServerCertificate>> ServerCertificate::load(const T
     if (::SSL_CTX_load_verify_locations(context, files.ca.c_str(), nullptr) != 1) {
       return refuse("client-ca", files.ca);
     }
+    // An intermediate certificate in the CA file is a trust anchor too.
+    ::X509_VERIFY_PARAM_set_flags(::SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     ::SSL_CTX_set_client_CA_list(context, ::SSL_load_client_CA_file(files.ca.c_str()));
     ::SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   }

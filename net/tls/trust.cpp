@@ -38,6 +38,8 @@ Trust::Trust() : context_(::SSL_CTX_new(::TLS_client_method())) {
   ::SSL_CTX_set_min_proto_version(context_.get(), TLS1_2_VERSION);
   ::SSL_CTX_set_verify(context_.get(), SSL_VERIFY_PEER, nullptr);
   ::SSL_CTX_set_default_verify_paths(context_.get());  // none there: nobody is trusted
+  // An intermediate certificate in the CA file is a trust anchor too.
+  ::X509_VERIFY_PARAM_set_flags(::SSL_CTX_get0_param(context_.get()), X509_V_FLAG_PARTIAL_CHAIN);
   ::SSL_CTX_set_read_ahead(context_.get(), 1);
   // It would happen inside a read, on a fiber's stack, which is too small for certificates.
   ::SSL_CTX_set_options(context_.get(), SSL_OP_NO_RENEGOTIATION);
@@ -69,8 +71,11 @@ TlsSession Trust::session(const std::string& host, std::string_view protocol) co
   // A name is told to the other side as well (SNI, RFC 6066), which may have several.
   X509_VERIFY_PARAM* const wanted = ::SSL_get0_param(session.get());
   if (::X509_VERIFY_PARAM_set1_ip_asc(wanted, host.c_str()) != 1) {
-    ::SSL_set1_host(session.get(), host.c_str());
-    ::SSL_set_tlsext_host_name(session.get(), host.c_str());
+    // Neither certificates nor SNI have the root's dot. An empty name would disable the check.
+    const std::string name =
+        host.size() > 1 && host.ends_with('.') ? host.substr(0, host.size() - 1) : host;
+    ::SSL_set1_host(session.get(), name.c_str());
+    ::SSL_set_tlsext_host_name(session.get(), name.c_str());
   }
   std::string protocols(1, static_cast<char>(protocol.size()));
   protocols += protocol;

@@ -21,8 +21,10 @@ namespace perdure::net {
 
 class Authority {
  public:
-  explicit Authority(std::string name) : name_(std::move(name)), key_(new_key()) {
-    certificate_ = signed_one(name_, key_.get(), true, day);
+  // With a parent it is an intermediate authority, whose file does not contain the root.
+  explicit Authority(std::string name, Authority* parent = nullptr)
+      : name_(std::move(name)), key_(new_key()) {
+    certificate_ = (parent != nullptr ? parent : this)->signed_one(name_, key_.get(), true, day);
     write_pem(ca_file(), [&](std::FILE* file) { ::PEM_write_X509(file, certificate_.get()); });
   }
 

@@ -11,6 +11,7 @@
 #include "net/loop/offload.h"
 #include "net/sockets/names.h"
 #include "net/sockets/sockets.h"
+#include "net/tls/server.h"
 #include "net/tls/stream.h"
 #include "net/tls/trust.h"
 #include "tests/net/certificates.h"
@@ -140,6 +141,55 @@ TEST(Tls, BothSidesHaveACertificateOfTheAuthority) {
     house.write(**ends.acceptor, "an answer");
     EXPECT_EQ(house.read(**ends.dialer, 9), "an answer");
   });
+}
+
+// Runs a handshake in memory.
+bool accept_each_other(const TlsSession& client, const TlsSession& server) {
+  BIO *of_client = nullptr, *of_server = nullptr;
+  ::BIO_new_bio_pair(&of_client, 0, &of_server, 0);
+  ::SSL_set_bio(client.get(), of_client, of_client);
+  ::SSL_set_bio(server.get(), of_server, of_server);
+  bool done = false;
+  for (int flight = 0; flight < 3; ++flight) {
+    done = ::SSL_do_handshake(client.get()) == 1;
+    done = ::SSL_do_handshake(server.get()) == 1 && done;
+  }
+  ::ERR_clear_error();
+  return done;
+}
+
+bool client_trusts(const Authority& anchor, const std::string& host, const TlsFiles& server) {
+  Trust trust;
+  EXPECT_TRUE(trust.load_only(anchor.ca_file()));
+  const auto port =
+      ServerCertificate::load({.cert = server.cert, .key = server.key}, "ingress").value();
+  return accept_each_other(trust.session(host, "h2"), port->session());
+}
+
+TEST(Tls, AnIntermediateAuthorityIsAnAnchorForItsOwnCertificates) {
+  Authority root("root");
+  Authority ours("ours", &root), sibling("sibling", &root);
+  const auto node = credentials_in(ours.issue("node"));
+  const auto port = ServerCertificate::load(ours.issue("port"), "ingress").value();
+  for (Authority* issuer : {&ours, &sibling, &root}) {
+    TlsFiles files = issuer->issue("peer");
+    files.ca = ours.ca_file();
+    const auto peer = credentials_in(files);
+    const bool is_ours = issuer == &ours;
+    EXPECT_EQ(accept_each_other(peer->session(TlsSide::dials), node->session(TlsSide::accepts)),
+              is_ours);
+    EXPECT_EQ(accept_each_other(peer->session(TlsSide::dials), port->session()), is_ours);
+    EXPECT_EQ(client_trusts(ours, "peer", files), is_ours);
+  }
+}
+
+TEST(Tls, AHostNameMayEndWithADot) {
+  Authority authority("ours");
+  const TlsFiles server = authority.issue("a.example");
+  EXPECT_TRUE(client_trusts(authority, "a.example", server));
+  EXPECT_TRUE(client_trusts(authority, "a.example.", server));
+  EXPECT_FALSE(client_trusts(authority, "b.example.", server));
+  EXPECT_FALSE(client_trusts(authority, ".", server));
 }
 
 TEST(Tls, ADialerRefusesAnotherAuthority) {
