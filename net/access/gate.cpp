@@ -77,26 +77,37 @@ std::optional<std::string_view> bearer_token(const io::Request& request) {
   return std::string_view(*header).substr(start);
 }
 
-// Replaces the values of every "additional_headers" object in compact JSON. They are credentials
-// for the deployments, which a token that may only read must not obtain.
-void mask_deployment_headers(std::string& json) {
-  constexpr std::string_view key = R"("additional_headers":{)";
+// Replaces the values of the next object in compact JSON, and returns where they end.
+std::size_t mask_values(std::string& json, std::size_t from) {
   const auto end_of_string = [&json](std::size_t at) {
     for (++at; at < json.size() && json[at] != '"'; ++at) {
       if (json[at] == '\\') ++at;
     }
     return std::min(at + 1, json.size());
   };
-  for (std::size_t at = 0; (at = json.find(key, at)) != std::string::npos;) {
-    at += key.size();
-    while (json[at] == '"') {
-      at = end_of_string(at);
-      if (json.compare(at, 2, ":\"") != 0) break;
-      ++at;
-      json.replace(at, end_of_string(at) - at, R"("***")");
-      at = end_of_string(at);
-      if (json[at] == ',') ++at;
-    }
+  std::size_t at = json.find('{', from) + 1;
+  while (json[at] == '"') {
+    at = end_of_string(at);
+    if (json.compare(at, 2, ":\"") != 0) break;
+    ++at;
+    json.replace(at, end_of_string(at) - at, R"("***")");
+    at = end_of_string(at);
+    if (json[at] == ',') ++at;
+  }
+  return at;
+}
+
+// Headers may be credentials, which a token that may only read must not obtain.
+void mask_headers(std::string& json, std::string_view path) {
+  if (path.starts_with("/schedules/")) {
+    // The input comes last, and may have such a member too.
+    const std::size_t headers = json.find(R"("headers":{)");
+    if (headers < json.find(R"(,"input":)")) mask_values(json, headers);
+    return;
+  }
+  for (std::size_t at = 0;
+       (at = json.find(R"("additional_headers":{)", at)) != std::string::npos;) {
+    at = mask_values(json, at);
   }
 }
 
@@ -130,7 +141,7 @@ class Gate::Admitted final : public io::Exchange {
     return client_.read(deadline);
   }
   void respond(io::Response response, std::string body) override {
-    if (masks_headers) mask_deployment_headers(body);
+    if (masks_headers) mask_headers(body, route_path(node::Port::admin, request()));
     client_.respond(noted(std::move(response)), std::move(body));
   }
   void start(io::Response response) override { client_.start(noted(std::move(response))); }

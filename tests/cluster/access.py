@@ -167,6 +167,14 @@ def every_route(binary, folder):
         rows = request(admin, "POST", "/query", {"query": "select * from sys_deployment"},
                        {"accept": "application/json"}, TOKENS["read"])
         yield "SQL does not show them", service.url in rows.text and CREDENTIAL not in rows.text
+        schedule = {"target": "Counter/k/add", "cron": "@yearly", "headers": {"authorization": CREDENTIAL},
+                    "input": {"headers": {"a": "b"}}}
+        yield "the role admin sees a schedule's headers", \
+            CREDENTIAL in request(admin, "PUT", "/schedules/yearly", schedule, token=TOKENS["admin"]).text
+        for path in ("/schedules/yearly", "/v3/schedules/yearly?next=1"):
+            shown = request(admin, "GET", path, token=TOKENS["read"]).json()
+            yield f"{path} masks them for the role read, and leaves the input alone", \
+                shown["headers"]["authorization"] == "***" and shown["input"] == schedule["input"]
 
         request(ingress, "POST", "/Counter/k/add", headers={"x-mark": "stored"}, token=TOKENS["invoke"])
         stored = b"".join(file.read_bytes() for file in pathlib.Path(node.folder, "wal").rglob("*.segment"))
