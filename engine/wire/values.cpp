@@ -314,7 +314,7 @@ std::vector<std::string> list_value(std::string_view text) {
   // Brackets also enclose IPv6 addresses, as in "[::1]" and "[::1]:1,[::2]".
   const std::string_view first = rest.substr(0, rest.find(']'));
   const bool is_address = std::ranges::count(first, ':') >= 2 &&
-                          first.find_first_of(",\"' [", 1) == std::string_view::npos;
+                          first.find_first_of(",\"' [/", 1) == std::string_view::npos;
   if (rest.starts_with('[') && rest.ends_with(']') && !is_address) {
     rest = rest.substr(1, rest.size() - 2);
   }

@@ -13,7 +13,16 @@ namespace perdure::net {
 namespace {
 
 // How a value of Restate becomes one of ours.
-enum class Conversion { same, port, host, log_filter, region, zone };
+enum class Conversion {
+  same,
+  port,
+  host,
+  log_filter,
+  region,
+  zone,
+  bucket_endpoint,
+  bucket_region
+};
 
 struct Counterpart {
   std::string_view theirs, ours;
@@ -31,6 +40,7 @@ constexpr Counterpart counterparts[] = {
     {"auto-provision", "auto-provision"},
     {"default-num-partitions", "partitions"},
     {"default-replication", "replication"},
+    {"bifrost.replicated-loglet.default-log-replication", "replication"},
     {"default-thread-pool-size", "shards"},
     {"location", "region", Conversion::region},
     {"location", "zone", Conversion::zone},
@@ -44,6 +54,7 @@ constexpr Counterpart counterparts[] = {
     {"advertised-address", "advertised-node"},
     {"metadata-client.addresses", "join"},
     {"ingress.bind-port", "ingress", Conversion::port},
+    {"bind-ip", "ingress", Conversion::host},
     {"ingress.bind-ip", "ingress", Conversion::host},
     {"ingress.bind-address", "ingress"},
     {"ingress.advertised-ingress-endpoint", "advertised-ingress"},
@@ -54,6 +65,7 @@ constexpr Counterpart counterparts[] = {
     {"worker.invoker.message-size-limit", "request-bytes-max"},
     {"ingress.request-size-limit", "request-bytes-max"},
     {"admin.bind-port", "admin", Conversion::port},
+    {"bind-ip", "admin", Conversion::host},
     {"admin.bind-ip", "admin", Conversion::host},
     {"admin.bind-address", "admin"},
     {"request-identity-private-key-pem-file", "request-identity-private-key-pem-file"},
@@ -78,6 +90,8 @@ constexpr Counterpart counterparts[] = {
     {"default-retry-policy.on-max-attempts", "retry-on-max-attempts"},
     {"worker.snapshots.destination", "snapshot-destination", Conversion::same,
      "Perdure cannot read Restate's snapshots; choose a prefix of its own"},
+    {"worker.snapshots.aws-endpoint-url", "snapshot-destination", Conversion::bucket_endpoint},
+    {"worker.snapshots.aws-region", "snapshot-destination", Conversion::bucket_region},
     {"worker.snapshots.snapshot-interval", "snapshot-interval"},
     {"worker.snapshots.num-retained", "snapshots-retained"},
     {"experimental-enable-protocol-v7", "protocol-v7"},
@@ -85,6 +99,14 @@ constexpr Counterpart counterparts[] = {
     {"no-proxy", "no-proxy"},
     {"worker.invoker.http-proxy", "http-proxy"},
     {"worker.invoker.no-proxy", "no-proxy"},
+};
+
+// Perdure reads these from the environment, so their values are never printed.
+constexpr std::pair<std::string_view, std::string_view> aws_variables[] = {
+    {"worker.snapshots.aws-access-key-id", "AWS_ACCESS_KEY_ID"},
+    {"worker.snapshots.aws-secret-access-key", "AWS_SECRET_ACCESS_KEY"},
+    {"worker.snapshots.aws-session-token", "AWS_SESSION_TOKEN"},
+    {"worker.snapshots.aws-profile", "AWS_PROFILE"},
 };
 
 // Keys of Restate's server start with one of these. The variables of its CLI and SDKs do not.
@@ -136,6 +158,11 @@ std::string level_of_filter(std::string_view filter) {
   return level;
 }
 
+std::optional<std::string> with_bucket_option(const std::string& url, const std::string& option) {
+  if (!url.starts_with("s3://")) return std::nullopt;
+  return url + (url.contains('?') ? "&" : "?") + option;
+}
+
 // Returns nullopt if `text` has nothing for this row. `before` is what earlier rows gave the same
 // setting, or its default.
 std::optional<std::string> converted(const Counterpart& row, const std::string& text,
@@ -147,11 +174,29 @@ std::optional<std::string> converted(const Counterpart& row, const std::string& 
     case Conversion::host:
       return tcp_address(text.contains(':') ? "[" + text + "]" : text, before).value_or(text);
     case Conversion::log_filter: return level_of_filter(text);
+    case Conversion::bucket_endpoint: return with_bucket_option(before, "endpoint=" + text);
+    case Conversion::bucket_region: return with_bucket_option(before, "region=" + text);
     case Conversion::region: return text.substr(0, dot);
     case Conversion::zone:
       return dot == std::string::npos ? std::nullopt : std::optional(text.substr(dot + 1));
   }
   return std::nullopt;
+}
+
+// A port is not opened unasked, because it has no credentials yet.
+std::string loopback_warnings(const std::map<std::string, std::string>& translated) {
+  if (!translated.contains("join") && !translated.contains("advertised-node")) return "";
+  std::string lines;
+  for (const std::string port : {"node", "ingress", "admin"}) {
+    const std::string address = find_option(port)->get(Settings());
+    if (!translated.contains(port))
+      lines += "# " + port + " = \"" + address.substr(address.rfind(':')) + "\"\n";
+  }
+  if (lines.empty()) return "";
+  return "\n# Warning: Restate listens on all interfaces by default, and Perdure only on "
+         "loopback.\n"
+         "# No other machine can join or call this node until you set:\n" +
+         lines;
 }
 
 }  // namespace
@@ -192,9 +237,14 @@ std::string translate_restate(const std::vector<TomlEntry>& file,
     out += '\n';
   }
   if (!refused.empty()) out += "\n" + refused;
+  out += loopback_warnings(comments);
   std::string others;
   for (const auto& [key, value] : values) {
     if (counterpart_of(key) == nullptr) others += "#   " + value.shown + "\n";
+    for (const auto& [theirs, variable] : aws_variables) {
+      if (key == theirs)
+        others.append("#     set the variable ").append(variable).append(" instead\n");
+    }
   }
   if (!others.empty()) out += "\n# Perdure has no setting for:\n" + others;
   return out;

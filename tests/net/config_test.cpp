@@ -223,6 +223,31 @@ aws-secret-access-key = "hunter2"
   }
 }
 
+TEST_F(Config, TheVariablesOfARestateClusterAreTranslated) {
+  Words variables = {"RESTATE_METADATA_CLIENT__ADDRESSES=[http://a:5122]",
+                     "RESTATE_BIFROST__REPLICATED_LOGLET__DEFAULT_LOG_REPLICATION={node: 3}",
+                     "RESTATE_WORKER__SNAPSHOTS__DESTINATION=s3://backups/orders",
+                     "RESTATE_WORKER__SNAPSHOTS__AWS_ENDPOINT_URL=http://store:9000",
+                     "RESTATE_WORKER__SNAPSHOTS__AWS_REGION=local",
+                     "RESTATE_WORKER__SNAPSHOTS__AWS_ACCESS_KEY_ID=key"};
+  const std::string on_loopback = config_translate(file(""), variables).value();
+  EXPECT_TRUE(on_loopback.contains("until you set:\n# node = \":5122\"\n")) << on_loopback;
+  EXPECT_TRUE(on_loopback.contains("set the variable AWS_ACCESS_KEY_ID"));
+
+  variables.insert(variables.end(), {"RESTATE_BIND_IP=10.0.0.1", "RESTATE_INGRESS__BIND_PORT=81",
+                                     "RESTATE_ADMIN__BIND_IP=10.0.0.2"});
+  const std::string ours = config_translate(file(""), variables).value();
+  EXPECT_FALSE(ours.contains("Warning"));
+  const Words arguments = {"--config", file(ours)};
+  EXPECT_EQ(value_of("join", arguments), "a:5122");
+  EXPECT_EQ(value_of("replication", arguments), "3");
+  EXPECT_EQ(value_of("snapshot-destination", arguments),
+            "s3://backups/orders?endpoint=http://store:9000&region=local");
+  EXPECT_EQ(value_of("node", arguments), "10.0.0.1:5122");
+  EXPECT_EQ(value_of("ingress", arguments), "10.0.0.1:81");
+  EXPECT_EQ(value_of("admin", arguments), "10.0.0.2:9070");
+}
+
 TEST_F(Config, OtherSubcommandsAcceptTheSameSpellings) {
   for (const Words& arguments :
        std::vector<Words>{{"cluster", "status", "--watch", "--interval", "500ms"},
