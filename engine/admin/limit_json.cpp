@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "engine/wire/time_text.h"
+#include "engine/wire/values.h"
 
 namespace perdure::admin {
 namespace {
@@ -17,7 +18,7 @@ constexpr std::int64_t starts_per_ms_max = 1000;
 Result<std::chrono::milliseconds> rate_interval_of(const nlohmann::json& value,
                                                    const std::string& path) {
   if (!value.is_string()) return fail(Code::invalid, path + ": expected a duration such as \"1s\"");
-  const auto interval = wire::duration_from_text(value.get_ref<const std::string&>());
+  const auto interval = wire::duration_value(value.get_ref<const std::string&>());
   if (!interval) return fail(Code::invalid, path + ": " + interval.error().detail);
   if (interval->count() <= 0 || *interval > rate_interval_max) {
     return fail(Code::invalid, path + ": expected a duration from 1ms to 366d");

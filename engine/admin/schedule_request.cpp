@@ -11,6 +11,7 @@
 #include "engine/wire/json.h"
 #include "engine/wire/scope.h"
 #include "engine/wire/time_text.h"
+#include "engine/wire/values.h"
 
 namespace perdure::admin {
 namespace {
@@ -140,7 +141,7 @@ Result<wire::ScheduleTiming> schedule_timing(const nlohmann::json& body) {
   TRY_VOID(check_cron_dialect(cron));
   wire::ScheduleTiming timing{.cron = cron, .timezone = timezone};
   if (cron.empty()) {
-    const auto interval = wire::duration_from_text(schedule::trimmed(every));
+    const auto interval = wire::duration_value(every);
     if (!interval) return fail(Code::invalid, "every: " + interval.error().detail);
     timing.every = *interval;
   }

@@ -12,6 +12,7 @@
 #include "engine/schedule/callee.h"
 #include "engine/schedule/decision.h"
 #include "engine/wire/time_text.h"
+#include "engine/wire/values.h"
 
 namespace perdure::admin {
 namespace {
@@ -117,8 +118,8 @@ OrRefused<std::uint64_t> next_runs_wanted(const Call& call) {
 
 OrRefused<bool> is_dry_run(const Call& call) {
   const std::string text = query_parameter(call.query, "dry_run").value_or("false");
-  if (text.empty() || text == "true" || text == "1") return true;
-  if (text == "false" || text == "0") return false;
+  if (text.empty()) return true;
+  if (const Result<bool> flag = wire::boolean_value(text)) return *flag;
   return std::unexpected(Refused{.status = 400, .message = "dry_run: expected true or false"});
 }
 

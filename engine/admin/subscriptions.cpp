@@ -10,6 +10,7 @@
 #include "engine/io/random.h"
 #include "engine/kafka/properties.h"
 #include "engine/wire/time_text.h"
+#include "engine/wire/values.h"
 
 namespace perdure::admin {
 namespace {
@@ -80,7 +81,7 @@ OrRefused<std::uint64_t> number_member(const nlohmann::json& body, const std::st
 
 OrRefused<bool> flag(const Call& call, std::string_view name) {
   const std::string value = query_parameter(call.query, name).value_or("false");
-  if (value == "true" || value == "false") return value == "true";
+  if (const Result<bool> given = wire::boolean_value(value)) return *given;
   return refuse(400, "the parameter '" + std::string(name) + "' must be true or false");
 }
 

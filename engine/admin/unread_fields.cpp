@@ -11,6 +11,7 @@
 #include "engine/admin/text.h"
 #include "engine/base/percent.h"
 #include "engine/wire/json.h"
+#include "engine/wire/values.h"
 
 namespace perdure::admin {
 namespace {
@@ -119,7 +120,7 @@ class FieldCheck {
               invalid_request_field(name, "it is given twice, with different values"));
         }
       } else if (!pair.empty()) {
-        TRY_VOID(judge({.place = place, .name = name}, value != "false"));
+        TRY_VOID(judge({.place = place, .name = name}, wire::keyword_of(value) != "false"));
       }
     }
     return {};

@@ -10,6 +10,7 @@
 #include "engine/wire/json.h"
 #include "engine/wire/new_invocation.h"
 #include "engine/wire/time_text.h"
+#include "engine/wire/values.h"
 
 namespace perdure::ingress {
 namespace {
@@ -114,7 +115,11 @@ std::variant<Refusal, std::optional<WallTime>> Request::due() const {
   if (!target_.query) return std::nullopt;
   const auto text = query_parameter(*target_.query, "delay");
   if (!text) return std::nullopt;
-  const auto delay = wire::duration_from_text(*text);
+  // Restate's grammar comes first, because it decides the decimal comma and the error's text.
+  auto delay = wire::duration_from_text(*text);
+  if (!delay) {
+    if (const auto typed = wire::duration_value(*text)) delay = *typed;
+  }
   if (!delay) {
     return bad("bad delay query parameter, must be a ISO8601 duration: " + delay.error().detail);
   }

@@ -11,6 +11,7 @@
 #include "engine/ops/json.h"
 #include "engine/wire/json.h"
 #include "engine/wire/time_text.h"
+#include "engine/wire/values.h"
 
 namespace perdure::ops {
 namespace {
@@ -37,7 +38,7 @@ Result<std::chrono::milliseconds> window_of(std::string_view target) {
   for (const auto part : std::views::split(query, '&')) {
     const std::string_view parameter(part.begin(), part.end());
     if (!parameter.starts_with(name)) continue;
-    TRY(window, wire::duration_from_text(form_decode(parameter.substr(name.size()))));
+    TRY(window, wire::duration_value(form_decode(parameter.substr(name.size()))));
     if (window < telemetry::series_window_min || window > telemetry::series_window_max) {
       return fail(Code::invalid, wire::duration_text(window) + " is not between 1m and 24h");
     }

@@ -1,4 +1,4 @@
-// Checks that a cron expression of another dialect is not taken for one of ours.
+// Checks how the timing in a request for a schedule is read.
 #include "engine/admin/schedule_request.h"
 
 #include <gtest/gtest.h>
@@ -25,6 +25,11 @@ TEST(ScheduleRequest, AnExpressionOfEventBridgeIsRefused) {
   }
   for (const char* cron : {"30 7 * * ?", "30 7 ? * mon", "0 30 7 * * ?", "0 30 7 ? * mon"})
     EXPECT_EQ(error_of(cron), "");
+}
+
+TEST(ScheduleRequest, AnIntervalIsReadLikeASetting) {
+  EXPECT_EQ(error_of("@every 1.5 Days"), "");
+  EXPECT_TRUE(error_of("@every 1,500s").starts_with("every: "));
 }
 
 }  // namespace

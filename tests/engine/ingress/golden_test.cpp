@@ -70,6 +70,10 @@ TEST(golden, we_answer_as_the_reference_does) {
     std::deque<Result<std::string>> body;
     if (entry.contains("body") && entry["body"] != "") body.push_back(bytes_of(entry["body"]));
     const PretendExchange exchange = bench.serve(request_of(entry), std::move(body));
+    if (entry.contains("our_status")) {
+      EXPECT_EQ(exchange.reply.status, entry["our_status"]) << entry["target"];
+      continue;
+    }
     const bool keep_ids = entry.value("fixed_id", false);
     io::Headers expected_headers;
     for (const json& header : entry["reply_headers"])

@@ -155,6 +155,10 @@ TEST(request, a_delay_is_counted_from_now) {
   const WallTime before = bench.loop.clock.wall();
   EXPECT_EQ(bench.post("/G/echo/send?delay=1h+30m").reply.status, 202);
   EXPECT_EQ(last_invoke(bench).due, before + std::chrono::minutes(90));
+  EXPECT_EQ(bench.post("/G/echo/send?delay=0").reply.status, 202);
+  EXPECT_EQ(last_invoke(bench).due, before);
+  EXPECT_EQ(bench.post("/G/echo/send?delay=1.5+Days").reply.status, 202);
+  EXPECT_EQ(last_invoke(bench).due, before + std::chrono::hours(36));
   EXPECT_TRUE(has(bench.post("/G/echo/send?delay=7000000d"), "year 9999"));
 }
 
