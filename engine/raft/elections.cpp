@@ -27,7 +27,10 @@ void Raft::State::tick(Instant at) {
   }
   if (role == Role::leader) return lead_on();
   if (now < election_at) return;
-  if (log.configuration().is_voter(options.self)) return ask_before_campaign();
+  // Until its removal is committed, a member may have the only log that can win (T4.2.2).
+  const bool is_leaving = log.configured_at() > commit &&
+                          log.configuration_at(log.configured_at().prev()).is_voter(options.self);
+  if (log.configuration().is_voter(options.self) || is_leaving) return ask_before_campaign();
   put_off_election();
 }
 
