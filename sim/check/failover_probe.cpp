@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "engine/io/fibers.h"
+#include "engine/processor/apply.h"
 #include "sim/workload/requests.h"
 #include "sim/world/guests.h"
 
@@ -12,17 +15,31 @@ namespace {
 constexpr std::uint32_t probe_requests = 20;  // enough to reach each partition through each node
 constexpr Duration probe_spacing = std::chrono::microseconds(500);
 
+// A partition then refuses requests of the present time, so the ingress cannot learn the outcome of
+// one that it had sent to the lost leader (docs/design/processor.md).
+bool was_a_clock_beyond_request_window(const Universe& universe) {
+  return std::ranges::any_of(universe.hosts(), [](const auto& host) {
+    return host->clocks().most_ahead() > processor::request_window;
+  });
+}
+
 void probe_once(Universe& universe, io::World& world, const std::string& node, std::uint32_t number,
                 Duration within) {
   if (!world.fibers.sleep_until(world.fibers.now() + number * probe_spacing)) return;
   const std::string key = fmt::format("failover{}", number);
-  const auto response = ask(world,
-                            {.authority = node + ":8080",
-                             .method = "POST",
-                             .target = "/Echo/echo/send",
-                             .headers = {{"content-type", "text/plain"}, {"idempotency-key", key}},
-                             .body = key},
-                            world.fibers.now() + within);
+  const auto send = [&, deadline = world.fibers.now() + within] {
+    return ask(world,
+               {.authority = node + ":8080",
+                .method = "POST",
+                .target = "/Echo/echo/send",
+                .headers = {{"content-type", "text/plain"}, {"idempotency-key", key}},
+                .body = key},
+               deadline);
+  };
+  auto response = send();
+  if (response && response->body.contains("may have been accepted") &&
+      was_a_clock_beyond_request_window(universe))
+    response = send();
   if (response && response->status == 202) return;
   universe.loop.report(
       {.check = "liveness.failover",
