@@ -233,7 +233,8 @@ std::string letters_of(std::string_view name) {
 }
 
 bool asks_for_something(const nlohmann::json& value) {
-  return !value.empty() && value != false && value != "";
+  if (value.is_string()) return !value.get_ref<const std::string&>().empty();
+  return !value.empty() && value != false;
 }
 
 Reply invalid_request_field(const std::string& field, const std::string& why) {
