@@ -61,11 +61,17 @@ def purged_payloads(binary, folder):
         node.start()
         site.register(node)
         for size in (200_000, 6_000_000):
-            count, (status, text) = fill(lambda _, size=size: echo(node, size))
+            count = 0
+            for _ in range(20):  # Trimming the log may free enough space to end the first refusals.
+                more, (status, text) = fill(lambda _, size=size: echo(node, size))
+                count += more
+                shown, why_not_ready = site.ask(node, "cluster", "status")[1], readiness(node)[1]
+                if more == 0 and "disk_full" in why_not_ready and "is full" in shown:
+                    break
             yield f"the refusal names the disk: {status} {text}", status == 503 and "disk" in text
             yield f"{count} calls of {size} bytes use a good part of the disk", 2 * count * size > 80 * MIB
-            yield "it is not ready", "disk_full" in readiness(node)[1]
-            yield "the status shows it", "is full" in site.ask(node, "cluster", "status")[1]
+            yield "it is not ready", "disk_full" in why_not_ready
+            yield f"the status shows it: {shown}", "is full" in shown
             node.kill()
             node.start()
             yield ("it starts, and answers queries",
