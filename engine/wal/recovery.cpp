@@ -1,10 +1,12 @@
 #include "engine/wal/recovery.h"
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/base/bytes.h"
@@ -54,15 +56,45 @@ class Reader {
   std::string bytes_;
 };
 
+// No segment names the oldest one. But the first roster names the last record that each loglet had
+// in earlier segments, and those are retired only once that record is trimmed, dropped or moved.
+class EarlierRecords {
+ public:
+  Result<void> note(const Header& header, std::string_view bytes) {
+    if (std::exchange(is_first_frame_, false) && header.kind == Kind::roster) {
+      TRY(lines, decode_roster(bytes));
+      for (const RosterLine& line : lines) last_[line.loglet] = line.last;
+    }
+    if (header.kind == Kind::drop) last_.erase(header.loglet);
+    return {};
+  }
+
+  Result<void> check_none_is_lost(const Loglets& loglets, std::uint32_t oldest_segment) const {
+    for (const auto& [loglet, last] : last_) {
+      const std::optional<LogletState> state = loglets.find(loglet);
+      if (!state || state->trim_point >= last || loglets.place_of(loglet, last).segment != 0)
+        continue;
+      return fail(Code::corrupt, "a segment before segment " + std::to_string(oldest_segment) +
+                                     " is missing: it has record " + std::to_string(last.raw()) +
+                                     " of loglet " + std::to_string(loglet.raw()));
+    }
+    return {};
+  }
+
+ private:
+  bool is_first_frame_ = true;
+  std::map<LogletId, Offset> last_;
+};
+
 // One segment from its first frame to where frames end.
 class Scan {
  public:
   Scan(Segment& segment, Loglets& loglets, std::uint64_t stream_id)
       : segment_(segment), loglets_(loglets), stream_id_(stream_id), reader_(segment) {}
 
-  Result<void> run() {
+  Result<void> run(EarlierRecords& earlier) {
     while (next_number == 0) {
-      TRY(taken, take_one());
+      TRY(taken, take_one(earlier));
       if (!taken) return {};
     }
     return {};
@@ -160,7 +192,7 @@ class Scan {
   }
 
   // False at the end.
-  Result<bool> take_one() {
+  Result<bool> take_one(EarlierRecords& earlier) {
     TRY(frame, frame_at(end));
     if (!frame.header) return false;
     const Header& header = *frame.header;
@@ -168,6 +200,7 @@ class Scan {
     if (auto applied = loglets_.apply(header, frame.bytes, place); !applied) {
       return fail(applied.error().code, name(end) + ": " + applied.error().detail);
     }
+    TRY_VOID(earlier.note(header, frame.bytes));
     if (header.kind == Kind::end) {
       TRY_VOID(take_next_number(header.offset));
     }
@@ -229,20 +262,22 @@ Result<void> check_unused(Segments& segments, std::size_t from, Loglets& loglets
 }  // namespace
 
 Result<Recovered> recover(Segments& segments, LastBatch& copy, Loglets& loglets,
-                          std::uint64_t stream_id) {
+                          std::uint64_t stream_id, bool must_be_whole) {
   CHECK(segments.all() > 0);
   TRY_VOID(copy.put_back(segments));
   Recovered recovered;
+  EarlierRecords earlier;
   std::unique_ptr<Scan> before;
   for (std::size_t i = 0;; ++i) {
     Segment& segment = segments.at(i);
     auto scan = std::make_unique<Scan>(segment, loglets, stream_id);
-    TRY_VOID(scan->run());
+    TRY_VOID(scan->run(earlier));
     recovered.frames += scan->frames;
     if (scan->next_number == 0) {
       TRY_VOID(scan->check_not_cut());
       TRY_VOID(scan->look_behind());
       TRY_VOID(check_unused(segments, i + 1, loglets, stream_id));
+      if (must_be_whole) TRY_VOID(earlier.check_none_is_lost(loglets, segments.at(0).number));
       if (scan->frames == 0 && before != nullptr) TRY_VOID(before->settle(copy));
       TRY_VOID(scan->settle(copy));
       for (std::size_t k = i; k < segments.all(); ++k) TRY_VOID(restore_size(segments.at(k)));

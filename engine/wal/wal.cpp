@@ -67,7 +67,8 @@ Result<void> Wal::start() {
     recovered_.head = position_of(segments_.current().number, segment_head_bytes);
   } else {
     LastBatch copy(disk_, options_.folder, options_.stream_id);
-    const Result<Recovered> recovered = recover(segments_, copy, loglets_, options_.stream_id);
+    const Result<Recovered> recovered =
+        recover(segments_, copy, loglets_, options_.stream_id, options_.must_exist);
     if (!recovered) {
       const Error& why = recovered.error();
       return fail(
@@ -113,8 +114,12 @@ Result<Position> Wal::append(const Entry& entry) {
   TRY_VOID(tell_if_dropped(entry.loglet));
   TRY_VOID(admit(entry.bytes.size(), entry.admission));
   if (entry.kind == Kind::record) ++records_appended_;
-  return put(
+  const auto live_before = loglets_.live().frames;
+  const Position at = put(
       {.kind = entry.kind, .loglet = entry.loglet, .offset = entry.offset, .bytes = entry.bytes});
+  // The file of a frame that this one replaces must stay until this one is durable.
+  if (loglets_.live().frames == live_before) freed_at_ = at;
+  return at;
 }
 
 Result<Position> Wal::seal(LogletId loglet, std::string_view why) {

@@ -94,7 +94,9 @@ struct Options {
   std::uint64_t whole_segments_from_rate = 16 << 20;
   // For this long after a burst, new segments are whole and all retired files are kept for reuse.
   Duration burst_memory = std::chrono::seconds(5);
-  bool must_exist = false;  // A folder without segments is then corrupt, and not a new stream.
+  // A folder without segments is then corrupt, and not a new stream. So is one that has lost its
+  // oldest segment.
+  bool must_exist = false;
 };
 
 // A segment has room for the largest record and for what is held back from it.

@@ -162,11 +162,14 @@ bool lose_a_disk(Experiment& experiment, const Fleet& fleet) {
 }
 
 // In an idle cluster, where no trim hides that the lost records are not copied again.
-bool restores_copies(Experiment& experiment, const Fleet& fleet) {
-  if (!lose_a_disk(experiment, fleet)) return true;
+bool has_all_copies(Experiment& experiment, const Fleet& fleet) {
   return comes_to_rest(experiment, fleet) &&
          comes_to_be(experiment, copied_at_most, "work-remains",
                      [&fleet] { return missing_copies(fleet.hosts()); });
+}
+
+bool restores_copies(Experiment& experiment, const Fleet& fleet) {
+  return !lose_a_disk(experiment, fleet) || has_all_copies(experiment, fleet);
 }
 
 // Another program takes all the space of one node's disk, and gives it back only after the other
@@ -209,7 +212,7 @@ bool survives_old_files(Experiment& experiment, const Fleet& fleet,
   universe.recorder.count("check.spoiled_files", 1);
   snapshot.spoil_one_file(host, dice);
   host.restart_after(0);
-  return comes_to_rest(experiment, fleet);
+  return has_all_copies(experiment, fleet);
 }
 
 // One cluster with its checks. `fleet` is absent until the nodes start.
@@ -420,8 +423,8 @@ class ClusterRun {
     const bool has_snapshot = snapshot_ && &cluster == &original_;
     return goes_on_without_one(experiment, nodes, probe_within_) &&
            (!fills_disk_at_rest_ || goes_on_beside_full_disk(experiment, nodes)) &&
-           (has_snapshot ? survives_old_files(experiment, nodes, *snapshot_)
-                         : !loses_disk_at_rest_ || restores_copies(experiment, nodes)) &&
+           (!has_snapshot || survives_old_files(experiment, nodes, *snapshot_)) &&
+           (!loses_disk_at_rest_ || restores_copies(experiment, nodes)) &&
            (!corrupts_ || repairs_latent_corruption(nodes, cluster.replicas));
   }
 
