@@ -91,14 +91,14 @@ void Scan::hold_layers() {
 }
 
 // The layers are held before the base is asked, so the base may already contain what
-// the frozen layer says, but never more: were a checkpoint completed meanwhile, it could.
+// the frozen layer says, but never more.  It could if the active layer was frozen meanwhile: the
+// base has a checkpoint's rows before the store learns that it is complete.
 Result<void> Scan::open() {
   for (int attempt = 0; attempt < 4; ++attempt) {
-    const std::uint64_t version = store_.base_version_;
     hold_layers();
     TRY(cursor, store_.family_.scan(from_, to_));
     cursor_ = std::move(cursor);
-    if (store_.base_version_ == version) return {};
+    if (live_ == store_.active_.get()) return {};
   }
   return fail(Code::retry_later, "the scan was interrupted by too many checkpoints; retry it");
 }
