@@ -8,6 +8,7 @@
 #include "engine/base/knob.h"
 #include "engine/base/probe.h"
 #include "engine/io/trace.h"
+#include "engine/log/reach.h"
 #include "engine/replica/family.h"
 #include "engine/replica/table_recovery.h"
 
@@ -15,6 +16,7 @@ namespace perdure::replica {
 namespace {
 
 constexpr std::size_t look_bytes = 1 << 20;  // of suspected tables, at a time
+constexpr Duration trim_point_timeout = std::chrono::seconds(5);
 
 // One row tells whether the family is there.  A damaged block may be anywhere.
 Result<void> look_over(io::Family& family, bool in_full) {
@@ -37,19 +39,31 @@ bool has_other_replicas(const ReplicaNeeds& needs, PartitionId partition) {
          });
 }
 
-// The last record that is gone from the log.  Error: not_found, if other nodes hold part of the log
-// and may have trimmed more.
-Result<Lsn> local_trim_point(const ReplicaNeeds& needs, PartitionId partition) {
+enum class OtherNodes { not_asked, asked };
+
+// The last record that is gone from the log.  It fails if another node holds part of the log, and
+// is not asked (not_found) or does not answer.
+Result<Lsn> find_trim_point(const ReplicaNeeds& needs, PartitionId partition, OtherNodes others) {
   TRY(chains, needs.chains.read({partition}));
   const log::Chain& chain = chains.front().chain;
+  const log::Reach reach{
+      .self = needs.layout.node, .servers = &needs.cluster.servers, .fibers = needs.world.fibers};
+  const Instant deadline = reach.fibers.now() + trim_point_timeout;
+  const auto trimmed_on = [&](NodeId node, LogletId loglet) -> Result<Offset> {
+    if (node == reach.self) {
+      const auto held = needs.loglets_of(partition).wal().find(loglet);
+      return held ? held->trim_point : Offset(0);
+    }
+    if (others == OtherNodes::not_asked)
+      return fail(Code::not_found, "part of the log is on other nodes");
+    TRY(reply, reach.tail(node, {.loglet = loglet}, deadline));
+    return reply.trim_point;
+  };
   Lsn trimmed = chain.trim_point;
   for (const log::Loglet& loglet : chain.loglets) {
-    if (loglet.nodeset.size() != 1 || loglet.nodeset.front().node != needs.layout.node) {
-      return fail(Code::not_found, "part of the log is on other nodes");
-    }
-    const auto held = needs.loglets_of(partition).wal().find(loglet.id);
-    if (held && held->trim_point > Offset(0)) {
-      trimmed = std::max(trimmed, log::lsn_of(loglet, held->trim_point));
+    for (const log::Member& member : loglet.nodeset) {
+      TRY(offset, trimmed_on(member.node, loglet.id));
+      if (offset > Offset(0)) trimmed = std::max(trimmed, log::lsn_of(loglet, offset));
     }
   }
   return trimmed;
@@ -61,7 +75,7 @@ Result<bool> log_may_be_trimmed(const ReplicaNeeds& needs, PartitionId partition
                                 const tables::Snapshots& snapshots) {
   if (snapshots.log_may_be_trimmed()) return true;
   if (needs.state.replication().copies > 1 && has_other_replicas(needs, partition)) return true;
-  const Result<Lsn> trimmed = local_trim_point(needs, partition);
+  const Result<Lsn> trimmed = find_trim_point(needs, partition, OtherNodes::not_asked);
   if (trimmed) return *trimmed > Lsn(0);
   if (trimmed.error().code == Code::not_found) return true;
   return std::unexpected(trimmed.error());
@@ -127,16 +141,19 @@ class TableOpener {
   TableRecovery::Surveyed survey() {
     const Result<bool> whole = snapshots_.has_whole_one(
         world_.tables, [this](const tables::SnapshotManifest& one) { return one != source_; });
-    if (whole && (*whole || restore_from_bucket())) return TableRecovery::Surveyed::whole;
+    if (whole && (*whole || has_other_source())) return TableRecovery::Surveyed::whole;
     if (whole) return TableRecovery::Surveyed::all_damaged;
     error_ = whole.error();
     return TableRecovery::Surveyed::error;
   }
 
-  // A bucket that fails counts as having nothing, so that the readable rows stay in service.
-  bool restore_from_bucket() {
+  // The whole log, of which a partition that has moved has a part on other nodes, or the bucket.
+  // One that fails counts as having nothing, so that the readable rows stay in service.
+  bool has_other_source() {
+    const Result<Lsn> trimmed = find_trim_point(needs_, partition_, OtherNodes::asked);
+    if (trimmed && *trimmed == Lsn(0)) return true;
     if (needs_.archive == nullptr || std::exchange(tried_bucket_, true)) return false;
-    const Result<Lsn> trimmed = local_trim_point(needs_, partition_);
+
     const Result<void> restored = trimmed
                                       ? needs_.archive->restore(partition_, *trimmed, snapshots_)
                                       : std::unexpected(trimmed.error());
