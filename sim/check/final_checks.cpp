@@ -73,15 +73,33 @@ void damage_newest_snapshots(DiskStore& disk) {
   }
 }
 
-// Only the leader that trimmed has the trimmed records in two snapshots. If its disk was lost, the
-// newest snapshots of the others may be their last copies. One of those is then taken off the list.
+// A leader does not know how far its predecessors have trimmed.
+Lsn trim_point_on_disks(const log::Log& log, const std::vector<Host*>& nodes) {
+  Lsn trimmed = log.trim_point();
+  for (Host* node : nodes) {
+    for (const node::Shard::Rooms* rooms : rooms_on(*node)) {
+      for (const auto& [stream, wal] : rooms->wals) {
+        for (const log::Loglet& loglet : log.chain().loglets) {
+          const std::optional<wal::LogletState> copy = wal->find(loglet.id);
+          if (copy && copy->trim_point > Offset(0))
+            trimmed = std::max(trimmed, log::lsn_of(loglet, copy->trim_point));
+        }
+      }
+    }
+  }
+  return trimmed;
+}
+
+// Only the leader that trimmed has the trimmed records in two snapshots. If its disk was lost or
+// its replica has moved, the newest snapshots of the others may be their last copies. One of those
+// is then taken off the list.
 void spare_last_copies(const std::vector<Host*>& nodes, std::vector<Host*>& to_damage) {
   std::map<PartitionId, Lsn> trim_points;
   for (Host* node : nodes) {
     for (const node::Shard::Rooms* rooms : rooms_on(*node)) {
       if (!rooms->replicas) continue;
       for (const auto& [id, replica] : rooms->replicas->all()) {
-        if (replica->log()) trim_points[id] = replica->log()->trim_point();
+        if (replica->log()) trim_points[id] = trim_point_on_disks(*replica->log(), nodes);
       }
     }
   }
@@ -144,7 +162,9 @@ void restart_from_disks(Experiment& experiment, const std::vector<Host*>& nodes)
     if (tables_rot) node->tables().rot();
     if (snapshots_rot) with_rotten_snapshots.push_back(node);
   }
-  if (std::ranges::any_of(nodes, &Host::lost_data)) spare_last_copies(nodes, with_rotten_snapshots);
+  const bool has_moved = experiment.universe().recorder.marks().contains("node.replica.discarded");
+  if (has_moved || std::ranges::any_of(nodes, &Host::lost_data))
+    spare_last_copies(nodes, with_rotten_snapshots);
   for (Host* node : nodes) node->crash(Death::power_loss);
   for (Host* node : with_rotten_snapshots) damage_newest_snapshots(node->disk());
   for (Host* node : nodes) node->restart();
