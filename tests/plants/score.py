@@ -1,7 +1,7 @@
 """Records the score of a set of unseen mutants: score.py run.json
 
-Takes the output of `perdure-sim mutate --json`, stores it in unseen.json, and prints it as Markdown
-for docs/testing/mutation.md. Unlike results.json, it is not updated when the checks improve.
+Takes the output of `perdure-sim mutate --json`, stores it in unseen.json, and lists the survivors, to be
+read for docs/testing/mutation.md. Unlike results.json, it is not updated when the checks improve.
 """
 import json
 import pathlib
@@ -15,14 +15,9 @@ def entry_of(mutant: dict[str, Any]) -> dict[str, Any]:
     if mutant["verdict"] not in ("found", "missed") or len(mutant["ranges"]) != 1:
         sys.exit(f"{mutant['id']} cannot be scored: it must compile and have the class MEDIUM or HARD")
     seeds = mutant["ranges"][0]
-    return {"id": mutant["id"], "verdict": mutant["verdict"], "check": mutant["check"], "gap": mutant["gap"],
+    return {"id": mutant["id"], "description": mutant["description"],
+            "verdict": mutant["verdict"], "check": mutant["check"], "gap": mutant["gap"],
             "scenario": seeds.get("scenario"), "seeds": seeds["seeds"], "seeds_in": seeds["seeds_in"]}
-
-
-def row_of(entry: dict[str, Any]) -> str:
-    if entry["verdict"] != "found":
-        return f"| {entry['id']} | Missed | | {entry['seeds']} |"
-    return f"| {entry['id']} | `{entry['check']}` | `{entry['scenario']}` | {entry['seeds']} |"
 
 
 def main() -> None:
@@ -35,9 +30,10 @@ def main() -> None:
     lines = ",\n".join(json.dumps(entry) for entry in entries)
     STORE.write_text(f'{{"build": {json.dumps(run["build"])}, "mutants": [\n{lines}\n]}}\n')
     found = sum(entry["verdict"] == "found" for entry in entries)
-    print(f"**The simulator found {found} of {len(entries)} unseen mutants.**\n")
-    print("| Mutant | Found by | In scenario | Seeds run in all scenarios |\n|---|---|---|---|")
-    print("\n".join(row_of(entry) for entry in entries))
+    for entry in entries:
+        if entry["verdict"] != "found":
+            print(entry["id"], entry["description"])
+    print(f"{found} of {len(entries)} were found")
 
 
 if __name__ == "__main__":
