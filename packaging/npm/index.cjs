@@ -50,6 +50,9 @@ class TestServer {
     if (this.#finalLog !== undefined) throw new Error("cannot restart perdure: it was stopped");
     await this.#kill();
     try {
+      // With `os` and `cpu` in package.json, `npm ci` of the whole project would fail on other machines.
+      if (process.platform !== "linux" || process.arch !== "x64")
+        throw new Error(`perdure runs on linux x64, not on ${process.platform} ${process.arch}; use a container`);
       const [, ingress, admin, node] = await this.#spawn();
       Object.assign(this.#settings, { PERDURE_INGRESS: ingress, PERDURE_ADMIN: admin, PERDURE_NODE: node });
       this.ingressUrl = `http://${ingress}`;
