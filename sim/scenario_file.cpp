@@ -10,6 +10,7 @@
 #include <iterator>
 
 #include "engine/base/check.h"
+#include "engine/wire/text_file.h"
 #include "faults/catalogue.h"
 #include "sim/fault_text.h"
 #include "sim/generator/application.h"
@@ -359,8 +360,9 @@ Result<Plan> open_plan(const std::string& name) {
                                              "--scenario list` prints the scenarios",
                                              name));
   }
-  const std::string text((std::istreambuf_iterator<char>(file)), {});
-  auto plan = plan_of_text(name, text);
+  const auto text = wire::text_of_file({std::istreambuf_iterator<char>(file), {}});
+  if (!text) return fail(Code::invalid, name + ": " + text.error().detail);
+  auto plan = plan_of_text(name, *text);
   // Workers run elsewhere.
   if (plan) plan->name = std::filesystem::absolute(name).lexically_normal().string();
   return plan;

@@ -179,10 +179,15 @@ Result<Lease> fetch_credentials(const Context& context, const CredentialSource& 
                          "check the role of the task or pod");
       },
       [&](const InstanceRole& role) {
-        return explained(ask_metadata_service(context, role.metadata_service, deadline),
+        Result<Lease> lease = ask_metadata_service(context, role.metadata_service, deadline);
+        // With a hop limit of 1, the response with the token never reaches a container.
+        const std::string advice =
+            !lease && lease.error().code == Code::timed_out
+                ? "in a container on EC2, raise the instance's HttpPutResponseHopLimit to 2"
+                : "attach a role to the instance";
+        return explained(std::move(lease),
                          "the instance metadata service at " + role.metadata_service.authority,
-                         "attach a role to the instance, or set AWS_ACCESS_KEY_ID and "
-                         "AWS_SECRET_ACCESS_KEY");
+                         advice + ", or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
       });
 }
 

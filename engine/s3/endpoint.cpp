@@ -81,25 +81,36 @@ bool is_region(std::string_view text) {
   return text.size() <= 63 && consists_of(lower_case(text), "-_");
 }
 
-Endpoint aws_endpoint(std::string_view service, std::string_view region) {
-  // By the prefix of the region, as in the partition table of the AWS SDKs.
-  constexpr auto domains = std::to_array<std::pair<std::string_view, const char*>>({
-      {"cn-", ".amazonaws.com.cn"},
-      {"eusc-", ".amazonaws.eu"},
-      {"us-iso-", ".c2s.ic.gov"},
-      {"us-isob-", ".sc2s.sgov.gov"},
-      {"eu-isoe-", ".cloud.adc-e.uk"},
-      {"us-isof-", ".csp.hci.ic.gov"},
-      {"", ".amazonaws.com"},
+Endpoint aws_endpoint(std::string_view service, std::string_view region, EndpointVariant variant) {
+  // As in the partition table and the endpoint rules of the AWS SDKs.
+  struct Partition {
+    std::string_view region_prefix, domain, dual_stack_domain;
+  };
+  constexpr auto partitions = std::to_array<Partition>({
+      {"cn-", "amazonaws.com.cn", "api.amazonwebservices.com.cn"},
+      {"eusc-", "amazonaws.eu", "api.amazonwebservices.eu"},
+      {"us-iso-", "c2s.ic.gov", "api.aws.ic.gov"},
+      {"us-isob-", "sc2s.sgov.gov", "api.aws.scloud"},
+      {"eu-isoe-", "cloud.adc-e.uk", "api.cloud-aws.adc-e.uk"},
+      {"us-isof-", "csp.hci.ic.gov", "api.aws.hci.ic.gov"},
+      {"", "amazonaws.com", "api.aws"},
   });
   const std::string name = lower_case(region);
-  const auto* const domain = std::ranges::find_if(
-      domains, [&name](const auto& one) { return name.starts_with(one.first); });
-  return {.scheme = "https", .authority = std::string(service) + "." + name + domain->second};
+  const Partition& partition = *std::ranges::find_if(
+      partitions, [&name](const Partition& one) { return name.starts_with(one.region_prefix); });
+  const bool is_always_fips =
+      service == "sts" && name.starts_with("us-gov-") && !variant.is_dual_stack;
+  const bool is_s3 = service == "s3";
+  std::string host(service);
+  if (variant.is_fips && !is_always_fips) host += "-fips";
+  if (variant.is_dual_stack && is_s3) host += ".dualstack";
+  host += "." + name + ".";
+  host += variant.is_dual_stack && !is_s3 ? partition.dual_stack_domain : partition.domain;
+  return {.scheme = "https", .authority = std::move(host)};
 }
 
 Endpoint bucket_endpoint(const Location& location, std::string_view region) {
-  Endpoint endpoint = location.endpoint.value_or(aws_endpoint("s3", region));
+  Endpoint endpoint = location.endpoint.value_or(aws_endpoint("s3", region, location.variant));
   // The wildcard certificate of AWS does not match a bucket name with a dot.
   const bool is_label = consists_of(location.bucket, "-");
   if (location.path_style.value_or(location.endpoint.has_value() || !is_label)) {

@@ -27,8 +27,12 @@ Result<Endpoint> parse_endpoint(std::string_view url, std::string_view setting);
 
 // Whether `text` can be a region. A region becomes a part of host names and of headers.
 bool is_region(std::string_view text);
+struct EndpointVariant {
+  bool is_fips = false, is_dual_stack = false;
+};
 // `service` is "s3", "sts" or "lambda".
-Endpoint aws_endpoint(std::string_view service, std::string_view region);
+Endpoint aws_endpoint(std::string_view service, std::string_view region,
+                      EndpointVariant variant = {});
 
 struct Location {
   std::string bucket;
@@ -37,6 +41,7 @@ struct Location {
   std::string region;                // empty: us-east-1, until the service names another
   // Default: path style for a custom endpoint and for a name that is no DNS label.
   std::optional<bool> path_style;
+  EndpointVariant variant = {};  // without an endpoint
 };
 
 // The URL to which "/" and a key are appended.

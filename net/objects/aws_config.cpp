@@ -8,6 +8,8 @@
 #include <ranges>
 #include <system_error>
 
+#include "engine/wire/text_file.h"
+#include "engine/wire/values.h"
 #include "net/loop/fd.h"
 #include "net/objects/url.h"
 
@@ -26,7 +28,6 @@ Result<std::string> read_token_file(const std::string& path) {
 using IniSections = std::map<std::string, AwsVariables>;
 
 Result<IniSections> parse_aws_ini(std::string_view text, const std::string& path) {
-  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
   IniSections sections;
   AwsVariables* section = nullptr;
   std::string parent;  // the last property that was not nested
@@ -94,6 +95,9 @@ class AwsConfig {
                                      "profile; add it, or unset AWS_PROFILE");
     }
     config.services_ = settings["services " + config.property("services")];
+    TRY(is_fips, config.is_on("AWS_USE_FIPS_ENDPOINT", "use_fips_endpoint"));
+    TRY(is_dual_stack, config.is_on("AWS_USE_DUALSTACK_ENDPOINT", "use_dualstack_endpoint"));
+    config.variant_ = {.is_fips = is_fips, .is_dual_stack = is_dual_stack};
     return config;
   }
 
@@ -103,6 +107,16 @@ class AwsConfig {
     const std::string value = variable(variable_name);
     return value.empty() ? property(property_name) : value;
   }
+  Result<bool> is_on(std::string_view variable_name, std::string_view property_name) const {
+    const std::string text = either(variable_name, property_name);
+    Result<bool> value = text.empty() ? false : wire::boolean_value(text);
+    if (value) return value;
+    const std::string origin = variable(variable_name).empty()
+                                   ? std::string(property_name) + in_profile()
+                                   : std::string(variable_name);
+    return fail(Code::invalid, origin + ": " + value.error().detail);
+  }
+  s3::EndpointVariant variant() const { return variant_; }
   std::string in_profile() const { return " in AWS profile '" + profile_name_ + "'"; }
 
   std::string expand_home(const std::string& path) const {
@@ -152,6 +166,7 @@ class AwsConfig {
 
   AwsVariables variables_;
   std::string profile_name_;
+  s3::EndpointVariant variant_;
   AwsVariables profile_, services_;
 };
 
@@ -170,7 +185,8 @@ Result<s3::CredentialSource> web_identity(const AwsConfig& config, const std::st
   }
   if (identity.session_name.empty()) identity.session_name = "perdure";
   TRY(sts, config.endpoint("sts", "AWS_ENDPOINT_URL_STS"));
-  identity.sts = sts.value_or(s3::aws_endpoint("sts", region.empty() ? "us-east-1" : region));
+  identity.sts = sts.value_or(
+      s3::aws_endpoint("sts", region.empty() ? "us-east-1" : region, config.variant()));
   TRY(token, read_token_file(config.expand_home(token_file)));
   identity.token = std::move(token);
   return identity;
@@ -245,6 +261,7 @@ Result<S3Settings> resolve_s3_settings(s3::Location location, const AwsVariables
     TRY(endpoint, config.endpoint("s3", "AWS_ENDPOINT_URL_S3"));
     location.endpoint = std::move(endpoint);
   }
+  location.variant = config.variant();
   const std::string style = config.property("s3.addressing_style");
   if (!location.path_style && (style == "path" || style == "virtual")) {
     location.path_style = style == "path";
@@ -267,8 +284,8 @@ Result<LambdaSettings> resolve_lambda_settings(const AwsVariables& variables,
   TRY(lambda, config.endpoint("lambda", "AWS_ENDPOINT_URL_LAMBDA"));
   TRY(sts, config.endpoint("sts", "AWS_ENDPOINT_URL_STS"));
   return LambdaSettings{
-      .lambda = lambda.value_or(s3::aws_endpoint("lambda", region)),
-      .sts = sts.value_or(s3::aws_endpoint("sts", region)),
+      .lambda = lambda.value_or(s3::aws_endpoint("lambda", region, config.variant())),
+      .sts = sts.value_or(s3::aws_endpoint("sts", region, config.variant())),
       .ca_bundle = config.expand_home(config.either("AWS_CA_BUNDLE", "ca_bundle"))};
 }
 
@@ -284,7 +301,11 @@ Result<std::string> read_credentials_file(const std::string& path) {
   for (std::size_t size = 0; size < text.size();) {
     const ::ssize_t count = ::read(file.get(), text.data() + size, text.size() - size);
     if (count < 0) return unreadable();
-    if (count == 0) return text.substr(0, size);
+    if (count == 0) {
+      Result<std::string> decoded = wire::text_of_file(text.substr(0, size));
+      if (decoded) return decoded;
+      return fail(Code::invalid, "cannot read '" + path + "': " + decoded.error().detail);
+    }
     size += static_cast<std::size_t>(count);
   }
   return fail(Code::invalid, "cannot read '" + path + "': it exceeds 1 MiB");

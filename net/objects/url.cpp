@@ -10,6 +10,7 @@
 #include "engine/base/percent.h"
 #include "engine/s3/round_trip.h"
 #include "engine/s3/signature.h"
+#include "engine/wire/values.h"
 
 namespace perdure::net {
 namespace {
@@ -164,10 +165,8 @@ std::string bucket_url_text(const BucketUrl& url) {
 }
 
 std::optional<bool> parse_switch(std::string_view text) {
-  const std::string word = in_lower_case(text);
-  if (word == "true" || word == "yes" || word == "on" || word == "1") return true;
-  if (word == "false" || word == "no" || word == "off" || word == "0") return false;
-  return std::nullopt;
+  const Result<bool> value = wire::boolean_value(text);
+  return value ? std::optional(*value) : std::nullopt;
 }
 
 std::string_view trim_whitespace(std::string_view text) {

@@ -57,6 +57,11 @@ Result<GoogleSource> source_in_file(const std::string& path) {
     return fail(Code::invalid, "the Google credentials file '" + path + "' " + why);
   };
   const std::string type = text_member(file, "type");
+  if (type == "impersonated_service_account") {
+    return unusable(
+        "impersonates a service account; use a file with its 'source_credentials', and register "
+        "the deployment with 'impersonate_service_account'");
+  }
   if (type != "service_account" && type != "authorized_user") {
     return unusable("must be JSON with the 'type' service_account or authorized_user");
   }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/wire/json.h"
+#include "engine/wire/text_file.h"
 #include "engine/wire/time_text.h"
 #include "sim/service_test/text.h"
 
@@ -155,8 +156,9 @@ Result<void> check_allowed_name(const Services& services, std::string_view name)
 }  // namespace
 
 Result<std::vector<Call>> parse_calls(std::string_view name, std::string_view text) {
-  constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
-  if (text.starts_with(byte_order_mark)) text.remove_prefix(byte_order_mark.size());
+  const Result<std::string> decoded = wire::text_of_file(std::string(text));
+  if (!decoded) return fail(Code::invalid, std::string(name) + ": " + decoded.error().detail);
+  text = *decoded;
   std::vector<Call> calls;
   for (std::size_t number = 1; !text.empty(); ++number) {
     const std::size_t end = std::min(text.find('\n'), text.size());

@@ -88,6 +88,52 @@ TEST_F(AwsConfiguration, VariablesWinOverProfilesAndTheCredentialsFileOverTheCon
   EXPECT_EQ(keys(), (s3::Credentials{"h", "i", ""}));
 }
 
+// The hosts are those that botocore chooses.
+TEST_F(AwsConfiguration, ChoosesFipsAndDualStackEndpoints) {
+  const auto hosts = [this](const std::string& region) {
+    const LambdaSettings settings = resolve_lambda_settings(variables, region).value();
+    return s3::bucket_endpoint(location({.bucket = "b"}), region).authority + " " +
+           settings.sts.authority + " " + settings.lambda.authority;
+  };
+  write(".aws/config", "[default]\nuse_fips_endpoint = true\n");
+  EXPECT_EQ(hosts("us-gov-west-1"),
+            "b.s3-fips.us-gov-west-1.amazonaws.com sts.us-gov-west-1.amazonaws.com "
+            "lambda-fips.us-gov-west-1.amazonaws.com");
+  variables["AWS_USE_DUALSTACK_ENDPOINT"] = "True";
+  EXPECT_EQ(hosts("eu-west-1"),
+            "b.s3-fips.dualstack.eu-west-1.amazonaws.com sts-fips.eu-west-1.api.aws "
+            "lambda-fips.eu-west-1.api.aws");
+  variables["AWS_USE_FIPS_ENDPOINT"] = "false";
+  EXPECT_EQ(
+      hosts("cn-north-1"),
+      "b.s3.dualstack.cn-north-1.amazonaws.com.cn sts.cn-north-1.api.amazonwebservices.com.cn "
+      "lambda.cn-north-1.api.amazonwebservices.com.cn");
+  variables["AWS_USE_FIPS_ENDPOINT"] = "perhaps";
+  EXPECT_TRUE(
+      fails_with(resolve_s3_settings({}, variables), Code::invalid, "AWS_USE_FIPS_ENDPOINT"));
+}
+
+TEST_F(AwsConfiguration, ReadsFilesInUtf16) {
+  std::string bytes = "\xFF\xFE";
+  for (const char letter : std::string_view("[default]\r\nregion = a\r\n")) bytes += {letter, '\0'};
+  write(".aws/config", bytes);
+  const Result<S3Settings> settings = resolve_s3_settings({}, variables);
+  ASSERT_TRUE(succeeds(settings));
+  EXPECT_EQ(settings->location.region, "a");
+}
+
+TEST_F(AwsConfiguration, ASilentMetadataServiceSuggestsTheHopLimit) {
+  const auto silent = [this](const io::Request&, const std::string&) {
+    (void)loop.scheduler.sleep_until(io::never);
+    return std::pair(500, std::string());
+  };
+  with_mock(silent, [&](const std::string& url) {
+    variables["AWS_EC2_METADATA_SERVICE_ENDPOINT"] = url;
+    variables["AWS_EC2_METADATA_DISABLED"] = "false";
+    EXPECT_TRUE(fails_with(get(), Code::failed, "HttpPutResponseHopLimit"));
+  });
+}
+
 TEST_F(AwsConfiguration, TheUrlWinsOverVariablesAndTheyOverTheProfile) {
   variables["AWS_PROFILE"] = "work";
   variables["AWS_CONFIG_FILE"] =

@@ -1,0 +1,14 @@
+// The encodings in which editors and shells save a text file.
+#pragma once
+
+#include <string>
+
+#include "engine/base/result.h"
+
+namespace perdure::wire {
+
+// Returns UTF-8 without a byte order mark. UTF-16, as Windows PowerShell writes it, is converted.
+// Error: failed, if that is not valid.
+Result<std::string> text_of_file(std::string bytes);
+
+}  // namespace perdure::wire
