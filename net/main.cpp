@@ -138,11 +138,26 @@ class Server {
   }
 
   // Of a server that has started: what precedes stop() when the process is told to end.
-  void depart() {
+  void depart(const Settings& settings) {
     on_every_shard(&node::Shard::announce_stop);
-    if (!options_.leaves_on_stop()) return;
+    if (!options_.leaves_on_stop())
+      return wait_for_other_pods(settings, [this] { return reports_node_down(); });
     on_every_shard(&node::Shard::close_client_ports);
     on_every_shard(&node::Shard::leave);
+  }
+  bool reports_node_down() {
+    bool is_down = false;
+    process_.on_shard(0, [&](io::World& world) {
+      const cluster::ClusterState& state = *first_shard().state;
+      for (const membership::NodeEntry& node : state.nodes().nodes) {
+        if (node.state != membership::NodeState::active || node.is_stateless() ||
+            node.id == world.peers.self().node || state.is_usable(node.id))
+          continue;
+        world.trace.event(io::Level::warn, "node.stop.delayed", {{"why", node.name + " is down"}});
+        is_down = true;
+      }
+    });
+    return is_down;
   }
   bool was_removed() {
     bool removed = false;
@@ -305,7 +320,7 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
     (*process)->log().flush();
     std::_Exit(refuse(why, exit_code(why.code)));  // the next start recovers
   }
-  if (bound) server.depart();
+  if (bound) server.depart(settings);
   const bool starts_afresh = settings.node.rejoin && server.was_removed();
   if (starts_afresh) {
     (*process)->on_shard(0, [&](io::World& world) {

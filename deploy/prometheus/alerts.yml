@@ -1,14 +1,26 @@
-# Alert rules for Perdure. They assume that each cluster is scraped under a `job` label of its own.
+# Alert rules for Perdure. Each cluster must be scraped under a `job` of its own, or in a `namespace` of its own.
 # The thresholds are starting points; docs/user/monitoring.md explains the metrics.
 groups:
   - name: perdure-availability
     rules:
       - alert: PerdureNodeDown
-        expr: up == 0 and on (job, instance) last_over_time(perdure_live[1d])
+        expr: up == 0 and on (namespace, job, instance) last_over_time(perdure_live[1d])
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not answer scrapes."
+      - alert: PerdureNodeMissing
+        expr: max by (namespace, job) (perdure_cluster_nodes{health=~"dead|unknown"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} nodes do not answer their peers. Run `perdure cluster status`."
+      - alert: PerdureTargetsGone
+        expr: count by (namespace, job) (last_over_time(perdure_live[1h])) unless on (namespace, job) up
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus finds no node of this cluster any more. The alert ends after an hour.
       - alert: PerdureNodeStuck
         expr: perdure_live == 0
         for: 1m
@@ -22,25 +34,25 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has not been ready for 15 minutes. GET /health/ready gives the reason."
       - alert: PerdurePartitionsWithoutLeader
-        expr: max by (job) (perdure_cluster_partitions) - sum by (job) (perdure_partitions{mode="leader"}) > 0
+        expr: max by (namespace, job) (perdure_cluster_partitions) - sum by (namespace, job) (perdure_partitions{mode="leader"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions have no leader. Run `perdure cluster status`."
       - alert: PerdureMetadataWithoutLeader
-        expr: max by (job) (perdure_metadata_has_leader) == 0
+        expr: max by (namespace, job) (perdure_metadata_has_leader) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: The metadata group has no leader, so no partition can fail over.
       - alert: PerdureLeadersFlapping
-        expr: sum by (job) (increase(perdure_partition_elections_total[15m])) > 5 * max by (job) (perdure_cluster_partitions)
+        expr: sum by (namespace, job) (increase(perdure_partition_elections_total[15m])) > 5 * max by (namespace, job) (perdure_cluster_partitions)
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: Partitions keep changing their leader. Check the network, the disks and the CPU of the nodes.
       - alert: PerdureFollowerLagging
-        expr: max by (job, partition) (perdure_partition_applied) - min by (job, partition) (perdure_partition_applied) > 500000
+        expr: max by (namespace, job, partition) (perdure_partition_applied) - min by (namespace, job, partition) (perdure_partition_applied) > 500000
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -61,7 +73,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has corrupt data that the scrubber has not repaired."
       - alert: PerdureCommitsSlow
-        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(perdure_log_commit_seconds_bucket[5m]))) > 0.5
+        expr: histogram_quantile(0.99, sum by (namespace, job, instance, le) (rate(perdure_log_commit_seconds_bucket[5m]))) > 0.5
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -91,17 +103,17 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is full, and it takes no new work."
       - alert: PerdureDataLost
-        expr: max by (job) (perdure_data_loss_reports) > 0
+        expr: max by (namespace, job) (perdure_data_loss_reports) > 0
         labels: {severity: critical}
         annotations:
           summary: Acknowledged data was lost. Run `perdure cluster status`.
       - alert: PerdureBackupDamaged
-        expr: sum by (job) (increase(perdure_backup_damaged_objects_total[1h])) > 0
+        expr: sum by (namespace, job) (increase(perdure_backup_damaged_objects_total[1h])) > 0
         labels: {severity: warning}
         annotations:
           summary: The bucket has lost or damaged objects. Run `perdure backup status` and `perdure backup verify`.
       - alert: PerdureBackupLagging
-        expr: max by (job) (perdure_backup_lag_seconds) > 60
+        expr: max by (namespace, job) (perdure_backup_lag_seconds) > 60
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -111,16 +123,16 @@ groups:
     rules:
       - alert: PerdureIngressErrors
         expr: >-
-          sum by (job) (rate(perdure_ingress_answers_5xx_total[5m]) + rate(perdure_ingress_requests_shed_total[5m]))
-          > 0.05 * sum by (job) (rate(perdure_ingress_answer_seconds_count[5m]))
+          sum by (namespace, job) (rate(perdure_ingress_answers_5xx_total[5m]) + rate(perdure_ingress_requests_shed_total[5m]))
+          > 0.05 * sum by (namespace, job) (rate(perdure_ingress_answer_seconds_count[5m]))
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: More than 5% of ingress requests fail with a 5xx status or are shed.
       - alert: PerdureHandlerFailing
         expr: >-
-          sum by (job, service, handler) (rate(perdure_invocation_attempt_failures_total[5m]))
-          > sum by (job, service, handler) (rate(perdure_invocations_completed_total{outcome="success"}[5m]))
+          sum by (namespace, job, service, handler) (rate(perdure_invocation_attempt_failures_total[5m]))
+          > sum by (namespace, job, service, handler) (rate(perdure_invocations_completed_total{outcome="success"}[5m]))
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -132,7 +144,7 @@ groups:
         annotations:
           summary: "{{ $value | humanize }} invocations on {{ $labels.instance }} wait for a free slot."
       - alert: PerdureSpansDropped
-        expr: sum by (job, reason) (rate(perdure_trace_spans_dropped_total[5m])) > 0
+        expr: sum by (namespace, job, reason) (rate(perdure_trace_spans_dropped_total[5m])) > 0
         for: 30m
         labels: {severity: info}
         annotations:

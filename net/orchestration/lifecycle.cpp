@@ -1,6 +1,7 @@
 #include "net/orchestration/lifecycle.h"
 
 #include <filesystem>
+#include <thread>
 #include <utility>
 
 #include "net/orchestration/kubernetes_api.h"
@@ -28,6 +29,19 @@ Result<bool> stops_for_good(const Settings& settings) {
   TRY(ordinal, pod_ordinal(settings.stateful_set, settings.node.node_name));
   TRY(set, read_stateful_set(settings.stateful_set));
   return is_scaled_away(set, ordinal);
+}
+
+void wait_for_other_pods(const Settings& settings, const std::function<bool()>& is_any_node_down) {
+  if (settings.stateful_set.empty()) return;
+  const auto deadline = std::chrono::steady_clock::now() + settings.node.leave_timeout;
+  while (std::chrono::steady_clock::now() < deadline && is_any_node_down()) {
+    // An uninstall may delete the permission before the set.
+    const Result<StatefulSet> set = read_stateful_set(settings.stateful_set);
+    if (set ? set->is_being_deleted || set->replicas == 0
+            : set.error().code != Code::failed && set.error().code != Code::timed_out)
+      return;
+    std::this_thread::sleep_for(std::chrono::seconds(2));
+  }
 }
 
 Result<void> set_aside_data_directory(const std::string& data_dir) {

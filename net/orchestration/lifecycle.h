@@ -1,6 +1,7 @@
 // What the settings of settings.h make the process do before it starts and after it stops.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "engine/base/result.h"
@@ -16,6 +17,10 @@ Result<void> complete_join_list(Settings& settings);
 // Whether a node that was told to stop leaves the cluster. On an error the caller must assume a
 // restart, which is always safe. Blocks. Errors: those of read_stateful_set().
 Result<bool> stops_for_good(const Settings& settings);
+
+// An update of a StatefulSet stops a pod even while another one is down. This blocks while
+// `is_any_node_down` and the set still wants its pods, for at most the leave timeout.
+void wait_for_other_pods(const Settings& settings, const std::function<bool()>& is_any_node_down);
 
 // Renames the directory to DIR.removed in one step, after it has deleted an earlier one. The
 // cluster must have removed the node, and the server must have stopped. Error: failed.

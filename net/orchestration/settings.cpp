@@ -80,26 +80,27 @@ Option truth_setting(std::string name, Field field, std::string doc) {
 
 // The settings 'node-name' and 'leave-on-stop' are applied before this one.
 Option stateful_set_setting() {
-  return {.name = "stateful-set",
-          .type = "string",
-          .doc =
-              "Name of the Kubernetes StatefulSet whose pod this node is; 'node-name' must be the "
-              "pod's name. The node leaves the cluster when it is stopped by a scale-down, and "
-              "asks all pods of the set before it creates a cluster. It needs permission to get "
-              "the StatefulSet.",
-          .set = [](Settings& settings, std::string_view text) -> Result<void> {
-            settings.stateful_set = wire::bare_value(text);
-            if (settings.stateful_set.empty()) return {};
-            if (settings.leave_on_stop) {
-              return fail(Code::invalid,
-                          "'leave-on-stop' would remove the node at every restart of its pod; set "
-                          "only one of the two");
-            }
-            TRY_VOID(pod_ordinal(settings.stateful_set, settings.node.node_name));
-            return {};
-          },
-          .placeholder = "NAME",
-          .get = [](const Settings& settings) { return settings.stateful_set; }};
+  return {
+      .name = "stateful-set",
+      .type = "string",
+      .doc =
+          "Name of the Kubernetes StatefulSet whose pod this node is; 'node-name' must be the "
+          "pod's name. The node leaves the cluster when it is stopped by a scale-down, and "
+          "asks all pods of the set before it creates a cluster. It needs permission to get "
+          "the StatefulSet. While another node is down, a stop waits for at most 'leave-timeout'.",
+      .set = [](Settings& settings, std::string_view text) -> Result<void> {
+        settings.stateful_set = wire::bare_value(text);
+        if (settings.stateful_set.empty()) return {};
+        if (settings.leave_on_stop) {
+          return fail(Code::invalid,
+                      "'leave-on-stop' would remove the node at every restart of its pod; set "
+                      "only one of the two");
+        }
+        TRY_VOID(pod_ordinal(settings.stateful_set, settings.node.node_name));
+        return {};
+      },
+      .placeholder = "NAME",
+      .get = [](const Settings& settings) { return settings.stateful_set; }};
 }
 
 }  // namespace

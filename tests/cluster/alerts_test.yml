@@ -1,4 +1,4 @@
-# For `promtool test rules`. Every alert fires in the cluster `sick`, and none in the cluster `well`.
+# For `promtool test rules`. Every alert fires in the cluster `sick` or in a later test, and none in the cluster `well`.
 rule_files: [../../deploy/prometheus/alerts.yml]
 evaluation_interval: 1m
 tests:
@@ -69,3 +69,21 @@ tests:
         eval_time: 65m
         exp_samples:
           - {labels: '{job="sick"}', value: 21}
+  - name: releases of one name in several namespaces, and targets that go
+    interval: 1m
+    input_series:
+      - {series: 'perdure_metadata_has_leader{namespace="well",job="db",instance="a"}', values: 1x20}
+      - {series: 'perdure_metadata_has_leader{namespace="leaderless",job="db",instance="b"}', values: 0x20}
+      - {series: 'perdure_cluster_nodes{namespace="well",job="db",instance="a",health="dead"}', values: 0x20}
+      - {series: 'perdure_cluster_nodes{namespace="short",job="db",instance="c",health="dead"}', values: 0x5 1x14}
+      - {series: 'up{namespace="well",job="db",instance="a"}', values: 1x20}
+      - {series: 'perdure_live{namespace="well",job="db",instance="replaced"}', values: 1x5 stale}
+      - {series: 'up{namespace="gone",job="db",instance="d"}', values: 1x5 stale}
+      - {series: 'perdure_live{namespace="gone",job="db",instance="d"}', values: 1x5 stale}
+    promql_expr_test:
+      - expr: count by (namespace, alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{namespace="leaderless",alertname="PerdureMetadataWithoutLeader"}', value: 1}
+          - {labels: '{namespace="short",alertname="PerdureNodeMissing"}', value: 1}
+          - {labels: '{namespace="gone",alertname="PerdureTargetsGone"}', value: 1}

@@ -76,7 +76,8 @@ def unknown_in(path, exported):
     for series in exported:
         name = series.split("{")[0]
         for key in (name, name.removesuffix("_count")):  # prose names a histogram without a suffix
-            labels.setdefault(key, {"job", "instance"}).update(re.findall(r'(\w+)="', series))
+            # Prometheus adds the first two labels to a target, and its Operator the third.
+            labels.setdefault(key, {"job", "instance", "namespace"}).update(re.findall(r'(\w+)="', series))
     for name, selector in METRIC.findall(path.read_text()):
         used = set(re.findall(r"[{,] ?(\w+)", selector))
         if name not in labels or not used <= labels[name]:

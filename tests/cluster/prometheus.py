@@ -29,7 +29,7 @@ def promtool(*arguments, text=""):
 def dashboard_queries():
     for panel in json.loads((ROOT / "deploy/grafana/perdure.json").read_text())["panels"]:
         for target in panel.get("targets", []):
-            query = target["expr"].replace("$job", "perdure").replace("$service", ".*")
+            query = target["expr"].replace("$job", "perdure").replace("$service", ".*").replace("$namespace", ".*")
             yield panel["title"], query.replace("$__rate_interval", "1m")
 
 

@@ -48,7 +48,8 @@ class ControlPlane:
                                                       "certificate-authority": str(self._certificate)}}],
             "users": [{"name": "test", "user": {"token": self._token}}],
             "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}))
-        (folder / "tokens.csv").write_text(f"{self._token},test,test,system:masters\n")
+        # All clients share one user. The chart's admission policy knows the controllers by this name.
+        (folder / "tokens.csv").write_text(f"{self._token},system:kube-controller-manager,test,system:masters\n")
         self._start("etcd", "--data-dir=/run/etcd", "--listen-client-urls=http://127.0.0.1:2379",
                     "--advertise-client-urls=http://127.0.0.1:2379", "--listen-peer-urls=http://127.0.0.1:2380")
         self._start("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--bind-address=127.0.0.1",

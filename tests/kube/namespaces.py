@@ -179,6 +179,29 @@ def upgrade(kubelet, deployment):
     release.uninstall()
 
 
+def quorum(kubelet, deployment):
+    release = Release(kubelet, "quorum", "--set", "minReadySeconds=3,settings.stop-delay=3s,settings.drain=2s")
+    cold_start(release, deployment, 3, "--set", "podAnnotations.round=r0")
+    for number, is_guarded in enumerate((False, True)):
+        guard = ("--set", f"podDisruptionBudget.guardUpgrades={str(is_guarded).lower()}")
+        claim = "deletes no pod" if is_guarded else "stops no node"
+        with release.step(f"an upgrade {claim} while a lower pod is down", requests_may_fail=True):
+            release.apply(*guard, "--set", f"podAnnotations.round=r{number}")
+            lowest, middle, highest = (release.pods()[f"{NAME}-{ordinal}"] for ordinal in range(3))
+            kubelet.network.isolate(lowest.address)
+            release.wait_for("the isolated pod to become unready", lambda pod=lowest: pod.is_ready)
+            release.wait_for_calls()
+            release.apply(*guard, "--set", f"podAnnotations.round=r{number + 1}")
+            time.sleep(2 * SILENCE_SECONDS)
+            assert not highest.is_gone and not middle.is_terminating, "the upgrade has taken the quorum"
+            assert highest.is_terminating != is_guarded
+            release.wait_for_calls()
+            kubelet.network.heal()
+            wait_until_replaced(release, (lowest, middle, highest))
+            release.settle(3)
+    release.uninstall()
+
+
 def pools(kubelet, deployment):
     certificate, key = make_certificate(kubelet.folder, NAME, f"DNS:{NAME}")
     tls = ssl.create_default_context(cafile=certificate)
@@ -236,7 +259,7 @@ def pools(kubelet, deployment):
         restored.uninstall()
 
 
-SCENARIOS = {function.__name__: function for function in (scaling, restarts, faults, upgrade, pools)}
+SCENARIOS = {function.__name__: function for function in (scaling, restarts, faults, upgrade, quorum, pools)}
 
 
 def main():

@@ -30,6 +30,7 @@ spec:
                       port: {type: string}
                       path: {type: string}
                       interval: {type: string}
+                      honorLabels: {type: boolean}
                       scheme: {type: string}
                       tlsConfig:
                         type: object

@@ -33,6 +33,7 @@ VARIANTS = {
 # --set: a part of the error message
 REFUSALS = {
     "replica=3": "replica",
+    "podDisruptionBudget.enabled=false,podDisruptionBudget.guardUpgrades=true": "needs podDisruptionBudget.enabled",
     "replicas=-1": "replicas",
     "replicas=1": "raise replicas or lower replication.copies",
     "replication.zones=3": "cannot span 3 zones",
@@ -88,6 +89,10 @@ def main():
         assert applied == kinds, (name, applied)
         assert not api.warnings, (name, api.warnings)
         print(f"ok  {name}")
+    monitor = api.items("/apis/monitoring.coreos.com/v1/namespaces/monitored/servicemonitors")[0]
+    assert monitor["spec"]["endpoints"][0].get("honorLabels"), monitor
+    for pool in api.items("/apis/apps/v1/statefulsets") + api.items("/apis/apps/v1/deployments"):
+        assert pool["spec"]["template"]["spec"].get("nodeSelector", {}).get("kubernetes.io/arch") == "amd64", pool
     for values, expected in REFUSALS.items():
         try:
             api.helm("template", "db", CHART, "--set", values)

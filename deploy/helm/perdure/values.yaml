@@ -41,7 +41,8 @@ settings:
   # Applies to the pods with the metadata role.
   remove-stateless-after: 5m
 
-# A pod that is scaled away drains and removes its node, for at most this long.
+# A pod that is scaled away drains and removes its node, for at most this long. Any other pod that is stopped waits as
+# long for nodes that are down.
 leave:
   enabled: true
   timeoutSeconds: 600
@@ -66,6 +67,7 @@ antiAffinity: required
 affinity: {}
 # Replaces the chart's constraint, which spreads the pods evenly over zones.
 topologySpreadConstraints: []
+# The chart adds kubernetes.io/os: linux and kubernetes.io/arch: amd64, unless they are set here.
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
@@ -144,6 +146,9 @@ rbac:
   create: true
 podDisruptionBudget:
   enabled: true
+  # Makes upgrades wait for the budget too, without a time limit. It needs Kubernetes 1.30, and permission to create a
+  # ValidatingAdmissionPolicy, which belongs to no namespace.
+  guardUpgrades: false
 serviceMonitor:
   enabled: false
   interval: 30s

@@ -127,9 +127,9 @@ spec:
   {{- with $pool.priorityClassName }}
   priorityClassName: {{ quote . }}
   {{- end }}
-  {{- with merge (ternary (dict) (dict "topology.kubernetes.io/zone" $pool.zone) (empty $pool.zone)) $pool.nodeSelector }}
-  nodeSelector: {{- toYaml . | nindent 4 }}
-  {{- end }}
+  {{- $zone := ternary (dict) (dict "topology.kubernetes.io/zone" $pool.zone) (empty $pool.zone) }}
+  {{- $platform := dict "kubernetes.io/os" "linux" "kubernetes.io/arch" "amd64" }}
+  nodeSelector: {{- merge $zone $pool.nodeSelector $platform | toYaml | nindent 4 }}
   {{- with $pool.tolerations }}
   tolerations: {{- toYaml . | nindent 4 }}
   {{- end }}

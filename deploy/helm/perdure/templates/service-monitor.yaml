@@ -18,6 +18,8 @@ spec:
     - port: node
       path: /metrics
       interval: {{ quote .Values.serviceMonitor.interval }}
+      # The operator would replace the label `service` with the name of the Kubernetes Service.
+      honorLabels: true
       {{- with .Values.tls.nodeSecret }}
       scheme: https
       tlsConfig:

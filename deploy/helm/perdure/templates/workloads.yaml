@@ -16,7 +16,8 @@ spec:
   serviceName: {{ include "perdure.fullname" $ }}-nodes
   # No pod is ready without its peers, so they must start together. Updates still go one by one.
   podManagementPolicy: Parallel
-  updateStrategy: {type: RollingUpdate}
+  # With the partition, a broken pod that is deleted during an update comes back with the new spec.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
   # A scale-down that was interrupted may leave the only copy of some records on its volumes.
   persistentVolumeClaimRetentionPolicy: {whenScaled: Retain, whenDeleted: Retain}
   volumeClaimTemplates:
