@@ -1,5 +1,6 @@
 #include "engine/backup/message_recorder.h"
 
+#include <algorithm>
 #include <string>
 
 #include "engine/base/bytes.h"
@@ -17,6 +18,12 @@ PartitionId receiver_of(const std::string& outbox_row) {
   return row->to;
 }
 
+tables::PartitionRow stored_partition_row(tables::Store& store) {
+  const std::string* const bytes = store.get(tables::partition_row_key());
+  return bytes != nullptr ? wire::decode<tables::PartitionRow>(*bytes).value()
+                          : tables::PartitionRow();
+}
+
 template <class See>
 Result<void> for_each_row(tables::Store& store, tables::Kind kind, See see) {
   const tables::KeyRange range = tables::all_of(kind);
@@ -31,12 +38,9 @@ Result<void> for_each_row(tables::Store& store, tables::Kind kind, See see) {
 }  // namespace
 
 MessageRecorder::MessageRecorder(tables::Store& store) : store_(store) {
-  const std::string* const bytes = store.get(tables::partition_row_key());
-  if (bytes == nullptr) return;
-  const Result<tables::PartitionRow> row = wire::decode<tables::PartitionRow>(*bytes);
-  CHECK(row.has_value());
-  timeline_.first = timeline_.last = row->applied;
-  timeline_.next_seq = row->outbox_next;
+  const tables::PartitionRow row = stored_partition_row(store);
+  timeline_.first = timeline_.last = row.applied;
+  timeline_.next_seq = row.outbox_next;
 }
 
 Result<void> MessageRecorder::load_earlier_messages() {
@@ -56,6 +60,14 @@ void MessageRecorder::applied(Lsn lsn, const wire::Record& record,
                               const processor::Changes& changes) {
   CHECK(lsn == timeline_.last.next());
   timeline_.last = lsn;
+  // A message that the timeline lacks would not constrain the cut.
+  const auto is_message = [](const processor::Change& change) {
+    return std::holds_alternative<processor::OutboxGrew>(change);
+  };
+  const auto new_messages =
+      static_cast<std::size_t>(std::ranges::count_if(changes.list, is_message));
+  CHECK(timeline_.next_seq + timeline_.sent.size() + new_messages ==
+        stored_partition_row(store_).outbox_next);
   if (changes.verdict != processor::Verdict::applied) return;
   if (const auto* source = std::get_if<wire::SourceProducer>(&record.producer)) {
     timeline_.received.push_back({.lsn = lsn, .peer = source->partition, .seq = source->seq});

@@ -193,7 +193,12 @@ void RaftMetadata::compact_if_due() {
   const std::size_t due = std::max(options_.snapshot_after_bytes, 2 * state_.bytes());
   if (!compacting_ && bytes_since_snapshot_ >= due && raft_.may_compact()) {
     bytes_since_snapshot_ = 0;
-    compacting_ = Compaction{.snapshot = raft_.snapshot_of(state_.snapshot()), .at = std::nullopt};
+    std::string snapshot = state_.snapshot();
+    // The entries that it replaces are trimmed, so it must have all their effects.
+    MetadataState restored;
+    CHECK(restored.apply(snapshot) && restored == state_);
+    compacting_ =
+        Compaction{.snapshot = raft_.snapshot_of(std::move(snapshot)), .at = std::nullopt};
     tell_size();
   }
   if (!compacting_ || compacting_->at) return;

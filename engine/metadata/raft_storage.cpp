@@ -46,7 +46,6 @@ Result<std::optional<raft::Saved>> RaftStorage::load() {
   TRY(snapshot, missing_is_corrupt(load_snapshot()));
   const Index after = snapshot ? snapshot->last : Index(0);
   TRY(entries, missing_is_corrupt(load_entries(after, snapshot ? snapshot->term : Term(0))));
-  snapshot_last_ = after;
   if (last_ballot_ == Offset(0) && !snapshot && entries.empty()) {
     return std::optional<raft::Saved>();
   }
@@ -95,7 +94,6 @@ Result<std::vector<raft::Entry>> RaftStorage::load_entries(Index after, Term ter
   std::vector<raft::Entry> entries;
   const auto found = wal_.find(loglets_.entries);
   if (!found) return entries;
-  last_entry_ = Index(found->last.raw());
   for (Offset at(after.raw()); at < found->last;) {
     TRY(records, wal_.read(loglets_.entries, at.next(), found->last,
                            knob("metadata.read_bytes", read_bytes)));
@@ -134,17 +132,11 @@ Result<wal::Position> RaftStorage::save(const raft::Ballot& ballot) {
 
 Result<wal::Position> RaftStorage::append(Term after, const std::vector<raft::Entry>& entries) {
   wal::Position position;
-  bool overwrites = false;
   for (const raft::Entry& entry : entries) {
     const EntryRow row{.entry = entry, .previous_term = std::exchange(after, entry.term)};
-    overwrites = overwrites || entry.index <= last_entry_;
     TRY(at, put(loglets_.entries, Offset(entry.index.raw()), wire::encode(row)));
     position = at;
-    last_entry_ = std::max(last_entry_, entry.index);
   }
-  // A frame that was written over frees its segment; this one sees that the segment stays
-  // until what replaced it is durable.
-  if (overwrites) TRY_VOID(wal_.trim(loglets_.entries, Offset(snapshot_last_.raw())));
   return position;
 }
 
@@ -169,7 +161,6 @@ Result<wal::Position> RaftStorage::keep(const raft::Snapshot& snapshot) {
   }
   const Offset before = std::exchange(keeping_, std::nullopt)->before;
   if (before > Offset(0)) TRY_VOID(wal_.trim(loglets_.snapshots, before));
-  snapshot_last_ = snapshot.last;
   if (snapshot.last > Index(0)) {
     TRY_VOID(wal_.trim(loglets_.entries, Offset(snapshot.last.raw())));
   }

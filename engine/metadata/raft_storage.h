@@ -67,8 +67,6 @@ class RaftStorage {
   const RaftLoglets loglets_;
   std::optional<Keeping> keeping_;  // a snapshot of which some parts are written
   Offset last_ballot_, last_part_;
-  Index last_entry_;     // the highest that ever was, still ours or not
-  Index snapshot_last_;  // entries up to it are trimmed
 };
 
 }  // namespace perdure::metadata
