@@ -160,7 +160,7 @@ set(arguments_of_cluster --seconds 22 --seed 1)
 set(arguments_of_service_limit --seed 1)
 set(arguments_of_log_servers --seconds 10 --seed 1)
 set(cluster_scripts separate_nodes cluster cluster_verbs moved_server one_list operator_verbs log_verbs log_servers tls
-                    access monitoring schedules scrub leaving service_limit shards)
+                    access monitoring schedules scrub leaving service_limit waiters shards)
 if(NOT PERDURE_SANITIZE)  # These measure or limit the server's memory, which a sanitizer multiplies.
   list(APPEND cluster_scripts host_limits overload)
 endif()

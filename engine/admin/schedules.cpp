@@ -198,8 +198,9 @@ OrRefused<Reply> start_by_hand(const Call& call) {
     return std::unexpected(Refused{
         .status = 409, .message = "Cannot start the schedule's target: " + callee.error().detail});
   }
-  const wire::ScheduledRun run =
-      schedule::plan_run(*callee, call.needs.clock.wall(), call.needs.random);
+  wire::ScheduledRun run =
+      schedule::plan_triggered_run(*callee, call.needs.clock.wall(), call.needs.random);
+  call.needs.schedules->begin_trace(call.parameter(), run);
   TRY_VOID(submit_to_schedule(
       call, {.body = wire::TriggerSchedule{
                  .name = call.parameter(), .run = run, .payload = std::move(stored.payload)}}));

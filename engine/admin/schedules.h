@@ -26,6 +26,8 @@ class Schedules {
   // Waits until the partition of `name` takes the commands of schedules, and returns the number of
   // schedules that it has.
   virtual Result<std::size_t> prepare_to_create(std::string_view name, Instant deadline) = 0;
+  // Gives the run a trace context, if tracing is on.
+  virtual void begin_trace(const std::string& /*schedule*/, wire::ScheduledRun& /*run*/) {}
 };
 
 MaybeReply list_schedules(Call& call);

@@ -9,6 +9,8 @@
 namespace perdure::flow {
 namespace {
 
+constexpr PartitionId all_unscoped{UINT32_MAX};
+
 // A service and a scope may have the same name.
 std::string cluster_rate_counter(const std::string& subject) { return "cluster:" + subject; }
 
@@ -23,10 +25,14 @@ void Permits::put(const tables::PermitRow& row) {
     if (is_new) group->second.subjects = subjects_of(request.group);
     if (group->second.waiting.empty()) group->second.last_turn = ++turns_;
     ++group->second.permits;
-    group->second.waiting[wire::partition_of(request.id.partition_key, partitions_)].emplace(
-        ++received_, Request{.name = name, .schema_version = request.schema_version});
+    const PartitionId source = request.waiting_since != WallTime()
+                                   ? all_unscoped
+                                   : wire::partition_of(request.id.partition_key, partitions_);
+    const Place place(request.waiting_since, ++received_);
+    group->second.waiting[source].emplace(
+        place, Request{.name = name, .schema_version = request.schema_version});
     ++waiting_;
-    permit = permits_.emplace(name, Permit{.group = group, .arrival = received_}).first;
+    permit = permits_.emplace(name, Permit{.group = group, .source = source, .place = place}).first;
   }
   if (!row.is_granted || permit->second.is_granted) return;
   stop_waiting(name);
@@ -52,10 +58,9 @@ void Permits::erase(const wire::InvocationId& id, std::uint64_t ticket) {
 void Permits::stop_waiting(const Name& name) {
   const Permit& permit = permits_.at(name);
   Group& group = permit.group->second;
-  const auto source =
-      group.waiting.find(wire::partition_of(name.second.partition_key, partitions_));
+  const auto source = group.waiting.find(permit.source);
   CHECK(source != group.waiting.end());
-  const std::size_t erased = source->second.erase(permit.arrival);
+  const std::size_t erased = source->second.erase(permit.place);
   CHECK(erased == 1);
   if (source->second.empty()) group.waiting.erase(source);
   --waiting_;
@@ -85,23 +90,42 @@ bool Permits::has_capacity(const Groups::value_type& group, const wire::FlowRule
   return true;
 }
 
+// Invocations that have run before still take turns with new ones.
+Permits::Groups::value_type& Permits::longest_waiting(Groups::value_type& in_turn,
+                                                      const wire::FlowRules& rules, WallTime now) {
+  const auto first_place = [](const Groups::value_type& entry) {
+    return entry.second.waiting.at(all_unscoped).begin()->first;
+  };
+  Groups::value_type* longest = &in_turn;
+  for (Groups::value_type& other : groups_) {
+    if (other.first.is_start == in_turn.first.is_start &&
+        other.second.waiting.contains(all_unscoped) && first_place(other) < first_place(*longest) &&
+        has_capacity(other, rules, now)) {
+      longest = &other;
+    }
+  }
+  return *longest;
+}
+
 std::optional<Permits::Name> Permits::grant_next(Groups::value_type& entry,
                                                  const wire::Schema& schema, WallTime now) {
   Group& group = entry.second;
   if (group.waiting.empty()) return std::nullopt;
   auto source = group.waiting.upper_bound(group.last_served);
   if (source == group.waiting.end()) source = group.waiting.begin();
-  const auto [arrival, request] = *source->second.begin();
+  if (!has_capacity(entry, schema.flow, now)) return std::nullopt;
+  const auto& [served, of_served] =
+      source->first == all_unscoped ? longest_waiting(entry, schema.flow, now) : entry;
+  const auto [place, request] = *of_served.waiting.at(source->first).begin();
   const Name name = request.name;
-  if (request.schema_version > schema.version && arrival > confirmed_) {
+  if (request.schema_version > schema.version && place.second > confirmed_) {
     PROBE("flow.permit_requested_by_newer_schema");
     doubts_schema_ = true;
     return std::nullopt;
   }
-  if (!has_capacity(entry, schema.flow, now)) return std::nullopt;
-  for (const std::string& subject : group.subjects) {
+  for (const std::string& subject : of_served.subjects) {
     const wire::ClusterLimit* limit = cluster_limit_for(schema.flow, subject);
-    if (limit == nullptr || !limit->limits.rate || !entry.first.is_start) continue;
+    if (limit == nullptr || !limit->limits.rate || !served.is_start) continue;
     rates_.take(cluster_rate_counter(subject), *limit->limits.rate, now);
   }
   group.last_served = source->first;

@@ -6,6 +6,8 @@
 //     granted permits than their limit. It takes all three at once, so requests cannot deadlock.
 //   - A grant counts from the moment it is decided until its row is erased.
 //   - Groups take turns, and within a group the requesting partitions do.
+//   - The requests without a scope count as one partition. Their turn goes to the invocation that
+//     has waited longest, in whichever group.
 #pragma once
 
 #include <array>
@@ -55,10 +57,11 @@ class Permits {
     Name name;
     std::uint64_t schema_version = 0;
   };
+  using Place = std::pair<WallTime, std::uint64_t>;  // RequestPermit::waiting_since, and received()
   struct Group {
     std::array<std::string, 3> subjects;
     // By arrival. By ticket, a backlog would overtake a later invocation of another scope.
-    std::map<PartitionId, std::map<std::uint64_t, Request>> waiting;
+    std::map<PartitionId, std::map<Place, Request>> waiting;
     PartitionId last_served;
     std::uint64_t last_turn = 0;
     std::size_t permits = 0;
@@ -66,13 +69,16 @@ class Permits {
   using Groups = std::map<wire::PermitGroup, Group>;
   struct Permit {
     Groups::iterator group;
-    std::uint64_t arrival = 0;  // by received()
+    PartitionId source;
+    Place place;
     bool is_granted = false;
   };
 
   bool has_capacity(const Groups::value_type& group, const wire::FlowRules& rules, WallTime now);
   std::optional<Name> grant_next(Groups::value_type& group, const wire::Schema& schema,
                                  WallTime now);
+  Groups::value_type& longest_waiting(Groups::value_type& in_turn, const wire::FlowRules& rules,
+                                      WallTime now);
   void stop_waiting(const Name& name);
   void count_granted(Permit& permit);
 

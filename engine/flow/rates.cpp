@@ -68,6 +68,10 @@ void Rates::take(const std::string& counter, const wire::Rate& rate, WallTime no
   set(counter, from_us + step_us(rate));
 }
 
+void Rates::give_back(const std::string& counter, const wire::Rate& rate) {
+  set(counter, full_at_us_.at(counter) - step_us(rate));
+}
+
 void Rates::flush(WallTime now, std::vector<wire::Command>& commands) {
   for (const std::string& counter : std::exchange(changed_, {})) {
     commands.push_back(

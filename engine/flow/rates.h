@@ -29,6 +29,8 @@ class Rates {
                                         WallTime now);
   // Precondition: it is not blocked.
   void take(const std::string& counter, const wire::Rate& rate, WallTime now);
+  // Undoes a take() of the latest decision.
+  void give_back(const std::string& counter, const wire::Rate& rate);
 
   // Appends a MarkRate for each counter that has changed, and erases some that have long been full.
   void flush(WallTime now, std::vector<wire::Command>& commands);

@@ -32,6 +32,27 @@ bool is_one_queue(const wire::Target& target) {
   return !target.scope.empty() && target.service_type == wire::ServiceType::service;
 }
 
+// Only an object in a scope has other queues, which could use the lock meanwhile.
+bool has_unused_lock(const tables::Lane& lane, const tables::WaitingRow& row) {
+  return row.handler_type == wire::HandlerType::exclusive && !lane.scope.empty() &&
+         !lane.has_started && !lane.lacks_lock;
+}
+
+// What the whole scope lacks, the object's other queues lack too.
+bool is_of_limit_key(const std::string& resource, const std::string& scope) {
+  return resource.starts_with(slots_of(scope + '/')) || resource.starts_with(rate_of(scope + '/'));
+}
+
+// Under a traffic split, the limit of one deployment must not hold up the other's share.
+bool needs_lane_of_deployment(const wire::Schema& schema, const tables::Lane& lane,
+                              const wire::PermitGroup& group) {
+  if (lane.deployment || !lane.paused_queue.empty() || schema.flow.cluster_limits.empty())
+    return false;
+  const wire::Service* const service = schema.find_service(lane.service);
+  return service != nullptr && service->split &&
+         cluster_limit_for(schema.flow, subject_of(group.deployment)) != nullptr;
+}
+
 }  // namespace
 
 struct Scheduler::Round {
@@ -105,6 +126,11 @@ void Scheduler::erase_slot(const wire::InvocationId& id) {
 }
 
 void Scheduler::applied() {
+  for (const auto& [ticket, taken] : std::exchange(refundable_, {})) {
+    if (!decided_.contains(ticket)) continue;
+    rates_.give_back(taken.first, taken.second);
+    open(taken.first);
+  }
   for (const auto& [ticket, slot] : std::exchange(decided_, {})) count(slot, false);
 }
 
@@ -135,6 +161,14 @@ std::vector<std::pair<wire::InvocationId, std::string>> Scheduler::running() con
   std::vector<std::pair<wire::InvocationId, std::string>> result;
   for (const auto& [id, slot] : slots_) {
     if (!slot.requesting) result.emplace_back(id, slot.scope);
+  }
+  return result;
+}
+
+std::vector<wire::InvocationId> Scheduler::requesting() const {
+  std::vector<wire::InvocationId> result;
+  for (const auto& [id, slot] : slots_) {
+    if (slot.requesting) result.push_back(id);
   }
   return result;
 }
@@ -272,17 +306,28 @@ std::string Scheduler::try_dispatch(LaneState& state, Round& round) {
   const wire::PermitGroup group =
       group_of(round.schema, head.row.id, target, lane.deployment, !lane.has_started);
   const GroupLimits limits = limits_of(rules, group);
-  if (limits.is_paused) return until_resumed;
+  const bool may_release_lock =
+      feature_level_ >= wire::release_8 && has_unused_lock(lane, head.row);
   wire::Dispatch dispatch{.id = head.row.id, .ticket = head.ticket};
-  if (is_queue_paused(rules, head.row.id, target)) {
-    PROBE("flow.head_of_lane_is_paused");
-    if (is_one_queue(target) || !lane.paused_queue.empty()) return until_resumed;
+  const auto set_aside = [&dispatch](std::string name, bool releases_lock) {
     dispatch.action = wire::DispatchAction::set_aside;
-    dispatch.paused_queue = wire::queue_id(head.row.id, target);
+    dispatch.paused_queue = std::move(name);
+    dispatch.releases_lock = releases_lock;
+  };
+  if (needs_lane_of_deployment(round.schema, lane, group)) {
+    set_aside(group.deployment.text(), /*releases_lock=*/false);
+  } else if (limits.is_paused) {
+    return until_resumed;
+  } else if (is_queue_paused(rules, head.row.id, target)) {
+    PROBE("flow.head_of_lane_is_paused");
+    std::string queue = wire::queue_id(head.row.id, target);
+    if (is_one_queue(target) || (lane.paused_queue == queue && !may_release_lock))
+      return until_resumed;
+    set_aside(std::move(queue), may_release_lock);
+  } else if (std::string missing = missing_for(lane, group, limits, round); !missing.empty()) {
+    if (!may_release_lock || !is_of_limit_key(missing, lane.scope)) return missing;
+    set_aside(lane.paused_queue, /*releases_lock=*/true);
   } else {
-    if (std::string missing = missing_for(lane, group, limits, round); !missing.empty()) {
-      return missing;
-    }
     take_slot(lane, head, limits.needs_permit() ? std::optional(group) : std::nullopt, round);
     if (limits.needs_permit()) dispatch.action = wire::DispatchAction::request_permit;
     // A scope never has more requests ahead of the others than can be granted at once.
@@ -315,6 +360,8 @@ void Scheduler::take_slot(const tables::Lane& lane, const Entry& head,
     const wire::LimitRule* rule = rule_for(round.schema.flow, counter);
     if (rule == nullptr || !rule->limits.rate || lane.has_started) continue;
     rates_.take(rate_of(counter), *rule->limits.rate, round.now);
+    if (lane.lacks_lock)
+      refundable_.emplace(head.ticket, std::pair(rate_of(counter), *rule->limits.rate));
   }
   tables::SlotRow slot{.ticket = head.ticket,
                        .scope = lane.scope,
@@ -397,6 +444,10 @@ void Scheduler::check_against(const tables::AllRows& rows, const wire::Schema& s
   for (const auto& [name, lane] : lanes_) {
     entries += lane.entries.size();
     IMPLIES(!lane.entries.empty(), lane.waits_in != nullptr);
+    if (feature_level_ < wire::release_8 || lane.entries.empty() || lane.waits_in == &ready_)
+      continue;
+    IMPLIES(is_of_limit_key(lane.resource, lane.lane.scope),
+            !has_unused_lock(lane.lane, lane.entries.back().row));
   }
   CHECK(entries == entries_);
 

@@ -29,6 +29,7 @@
 #include "engine/flow/turns.h"
 #include "engine/tables/all_rows.h"
 #include "engine/tables/flow.h"
+#include "engine/wire/features.h"
 #include "engine/wire/schema.h"
 
 namespace perdure::flow {
@@ -61,7 +62,8 @@ class Scheduler {
     std::uint64_t last_added = 0;  // when it was asked for
   };
 
-  Scheduler(Rates& rates, const Bounds& bounds) : rates_(rates), bounds_(bounds) {}
+  Scheduler(Rates& rates, const Bounds& bounds, std::uint32_t feature_level = wire::release_6)
+      : rates_(rates), bounds_(bounds), feature_level_(feature_level) {}
 
   // --- rows; a lane is named by tables::lane_prefix() ---
   void found(std::string_view lane);  // It has rows from before this leader.
@@ -92,6 +94,7 @@ class Scheduler {
   std::size_t lanes() const { return lanes_.size(); }
   std::size_t slots() const { return slots_.size(); }
   std::vector<std::pair<wire::InvocationId, std::string>> running() const;  // with their scopes
+  std::vector<wire::InvocationId> requesting() const;
 
   // For the simulator. Precondition: every decision is applied.
   void check_against(const tables::AllRows& rows, const wire::Schema& schema) const;
@@ -134,6 +137,7 @@ class Scheduler {
 
   Rates& rates_;
   const Bounds bounds_;
+  const std::uint32_t feature_level_;
   Lanes lanes_;
   std::size_t entries_ = 0;
   Turns ready_;
@@ -147,6 +151,8 @@ class Scheduler {
   std::map<wire::InvocationId, tables::SlotRow> slots_;
   std::map<std::uint64_t, tables::SlotRow> decided_;  // and not applied yet, by ticket
   std::map<std::string, std::size_t> usage_;          // by resource
+  // What the decided heads of held queues have taken. It is returned if the lock is not free.
+  std::multimap<std::uint64_t, std::pair<std::string, wire::Rate>> refundable_;
   std::uint64_t turns_ = 0;
   std::uint64_t schema_version_ = 0;
   WallTime last_now_;

@@ -63,7 +63,12 @@ struct KafkaCommit {
 
 struct KafkaWatermarks {
   std::int64_t low = 0;   // the oldest offset that is retained
-  std::int64_t high = 0;  // the offset that the next record will get
+  std::int64_t high = 0;  // the offset that the next record will get, also in a transaction
+};
+
+struct KafkaTopic {
+  std::string id;  // empty if the topic does not exist, or its brokers have no ids
+  std::int32_t partitions = INT32_MAX;  // 0 if it does not exist
 };
 
 class KafkaConsumer {
@@ -112,12 +117,18 @@ class KafkaConsumer {
   virtual void pause(std::int32_t partition) = 0;
   virtual void resume(std::int32_t partition) = 0;
 
-  // These three ask the brokers. Errors: failed, timed_out, cancelled.
+  // These ask the brokers. Errors: failed, timed_out, cancelled.
   virtual Result<void> commit(std::span<const KafkaCommit>, Instant deadline) = 0;
   // Returns nothing if the group has no offset for the partition.
   virtual Result<std::optional<KafkaCommit>> committed(std::int32_t partition,
                                                        Instant deadline) = 0;
   virtual Result<KafkaWatermarks> watermarks(std::int32_t partition, Instant deadline) = 0;
+  // The offset of the first record whose timestamp is not before that time, if there is one.
+  virtual Result<std::optional<std::int64_t>> offset_at(std::int32_t /*partition*/,
+                                                        WallTime /*time*/, Instant /*deadline*/) {
+    return std::nullopt;
+  }
+  virtual Result<KafkaTopic> describe(Instant /*deadline*/) { return KafkaTopic(); }
 
   // Leaves the group, and waits for that until the deadline, also in a cancelled fiber. No other
   // fiber may be inside the consumer, and only the destructor may follow.

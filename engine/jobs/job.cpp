@@ -54,16 +54,31 @@ void cancel(StoredJob& stored, WallTime now) {
   stored.job.state = admin::JobState::cancelled;
   stored.job.finished_at = now;
   stored.page = {};
+  stored.deferred.clear();
 }
 
 bool begin_page(StoredJob& stored, std::uint64_t step, std::vector<wire::InvocationId> ids,
-                Position cursor, WallTime now) {
+                Position cursor, WallTime now, std::span<const wire::InvocationId> deferred) {
   if (stored.step != step || !stored.is_running()) return false;
   CHECK(stored.page.ids.empty());
   CHECK(!stored.cursor || std::pair(stored.cursor->created_at, stored.cursor->id.text()) <
                               std::pair(cursor.created_at, cursor.id.text()));
   stored.cursor = cursor;
+  stored.deferred.insert(stored.deferred.end(), deferred.begin(), deferred.end());
+  CHECK(stored.deferred.size() <= deferred_max);
   stored.page = {.ids = std::move(ids), .request_time = now};
+  ++stored.step;
+  return true;
+}
+
+bool begin_deferred_page(StoredJob& stored, std::uint64_t step, std::size_t size, WallTime now) {
+  if (stored.step != step || !stored.is_running()) return false;
+  CHECK(stored.page.ids.empty());
+  PROBE("jobs.deferred_page");
+  std::vector<wire::InvocationId>& deferred = stored.deferred;
+  const auto end = deferred.begin() + static_cast<std::ptrdiff_t>(std::min(size, deferred.size()));
+  stored.page = {.ids = {deferred.begin(), end}, .request_time = now};
+  deferred.erase(deferred.begin(), end);
   ++stored.step;
   return true;
 }
@@ -107,6 +122,8 @@ bool end(StoredJob& stored, std::uint64_t step, std::string_view error, WallTime
   if (stored.step != step || !stored.is_running()) return false;
   CHECK(stored.page.ids.empty());
   stored.job.state = error.empty() ? admin::JobState::done : admin::JobState::failed;
+  IMPLIES(error.empty(), stored.deferred.empty());
+  stored.deferred.clear();
   stored.job.error = shortened(error);
   stored.job.finished_at = now;
   ++stored.step;

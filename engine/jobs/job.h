@@ -11,6 +11,9 @@
 // partition applies a request id once. The cursor moves when the page is stored, so no later page
 // repeats an id.
 //
+// A job that ends invocations defers those that others may wait for, or the waiters would start one
+// after the other. Their ids are stored with the cursor that passes them, and make the last pages.
+//
 // A partition rejects a request whose time is more than ten minutes from its own. The page gets a
 // new time only if no other runner has had it, because that runner may have been in time.
 #pragma once
@@ -29,6 +32,7 @@ namespace perdure::jobs {
 inline constexpr std::string_view jobs_key = "jobs";  // in the metadata store
 inline constexpr std::size_t running_max = 4;
 inline constexpr std::size_t kept_max = 20;  // including those that run
+inline constexpr std::size_t deferred_max = 2000;
 inline constexpr std::size_t errors_kept = 5;
 inline constexpr std::size_t message_bytes_max = 300;
 
@@ -56,10 +60,12 @@ struct StoredJob {
   std::optional<Position> cursor;  // the end of the latest page
   Page page;
   std::uint64_t step = 0;  // counts a runner's transitions, and so fences its predecessor
+  std::vector<wire::InvocationId> deferred = {};  // needs `release_8`
   static constexpr auto fields = wire::list(
       wire::field(1, "job", &StoredJob::job), wire::field(2, "key_hash", &StoredJob::key_hash),
       wire::field(3, "newest", &StoredJob::newest), wire::field(4, "cursor", &StoredJob::cursor),
-      wire::field(5, "page", &StoredJob::page), wire::field(6, "step", &StoredJob::step));
+      wire::field(5, "page", &StoredJob::page), wire::field(6, "step", &StoredJob::step),
+      wire::field(7, "deferred", &StoredJob::deferred));
 
   bool is_running() const { return job.state == admin::JobState::running; }
 };
@@ -95,7 +101,8 @@ void cancel(StoredJob& stored, WallTime now);
 // The transitions of a runner, which last saw the job at `step`. Each returns false, and changes
 // nothing, if another runner has moved the job on or the job does not allow it any more.
 bool begin_page(StoredJob& stored, std::uint64_t step, std::vector<wire::InvocationId> ids,
-                Position cursor, WallTime now);
+                Position cursor, WallTime now, std::span<const wire::InvocationId> deferred = {});
+bool begin_deferred_page(StoredJob& stored, std::uint64_t step, std::size_t size, WallTime now);
 bool resume_page(StoredJob& stored, std::uint64_t step);
 bool finish_page(StoredJob& stored, std::uint64_t step, std::span<const Outcome> outcomes);
 // An empty `error` means that the job is done.

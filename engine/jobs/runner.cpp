@@ -104,21 +104,35 @@ Result<void> Runner::run_until_interrupted(StoredJob stored) {
     if (!matches && !is_final(matches.error())) return std::unexpected(matches.error());
     if (!matches) return end_job(stored, "the filter failed: " + matches.error().detail);
     TRY_VOID(run_listed(stored, *matches));
-    if (matches->size() < size) return end_job(stored, "");
+    if (matches->size() < size) break;
   }
+  while (!stored.deferred.empty()) {
+    TRY_VOID(advance(stored, [&](StoredJob& job) {
+      return begin_deferred_page(job, stored.step, page_size(stored), world.clock.wall());
+    }));
+    TRY_VOID(run_stored_page(stored));
+  }
+  return end_job(stored, "");
 }
 
 Result<void> Runner::run_listed(StoredJob& stored, std::span<const Match> matches) {
   while (!matches.empty()) {
     if (!parts_.leads()) return fail(Code::retry_elsewhere, "another node leads");
-    const std::span<const Match> page = matches.first(std::min(matches.size(), page_size(stored)));
-    matches = matches.subspan(page.size());
-    std::vector<wire::InvocationId> ids;
-    for (const Match& match : page) {
-      if (!is_own_restart(stored, match)) ids.push_back(match.position.id);
+    const bool may_defer = parts_.may_defer && parts_.may_defer();
+    std::vector<wire::InvocationId> ids, deferred;
+    Position cursor;
+    for (; !matches.empty() && ids.size() < page_size(stored); matches = matches.subspan(1)) {
+      const Match& match = matches.front();
+      cursor = match.position;
+      if (may_defer && match.holds_others_back &&
+          stored.deferred.size() + deferred.size() < deferred_max) {
+        deferred.push_back(cursor.id);
+      } else if (!is_own_restart(stored, match)) {
+        ids.push_back(cursor.id);
+      }
     }
     TRY_VOID(advance(stored, [&](StoredJob& job) {
-      return begin_page(job, stored.step, ids, page.back().position, parts_.world.clock.wall());
+      return begin_page(job, stored.step, ids, cursor, parts_.world.clock.wall(), deferred);
     }));
     parts_.world.trace.event(io::Level::debug, "jobs.page.stored", {{"invocations", ids.size()}});
     TRY_VOID(run_stored_page(stored));

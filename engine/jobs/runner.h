@@ -21,6 +21,7 @@ class Runner {
     metadata::Metadata& metadata;
     admin::Needs admin;
     std::function<bool()> leads;
+    std::function<bool()> may_defer = {};  // Every node knows `wire::release_8`.
   };
 
   explicit Runner(Parts parts);

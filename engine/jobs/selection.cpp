@@ -1,6 +1,8 @@
 #include "engine/jobs/selection.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "engine/base/probe.h"
 #include "engine/io/clock.h"
@@ -31,6 +33,21 @@ std::string time_literal(WallTime time) { return "'" + wire::instant_text(time, 
 
 WallTime time_in(const nlohmann::json& row, const std::string& column) {
   return WallTime(std::chrono::milliseconds(row.value(column, std::int64_t{0})));
+}
+
+// A caller must end before its callee, whose failure it would otherwise handle.
+void mark_holders(const nlohmann::json& rows, std::vector<Match>& matches) {
+  const auto waits = [](const nlohmann::json& row) {
+    const std::string status = row.value("status", "");
+    return status == "pending" || status == "ready";
+  };
+  if (std::ranges::none_of(rows, waits)) return;
+  std::set<std::string> callers;
+  for (const nlohmann::json& row : rows) callers.insert(row.value("invoked_by_id", ""));
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    matches[i].holds_others_back = !waits(rows[i]) && rows[i].value("status", "") != "scheduled" &&
+                                   !callers.contains(rows[i].value("id", ""));
+  }
 }
 
 Result<nlohmann::json> rows_in(std::string_view answer) {
@@ -64,7 +81,8 @@ Selection::Selection(io::World& world, admin::Queries& queries, admin::Action ac
       queries_(queries),
       condition_(std::move(condition)),
       from_where_(" FROM sys_invocation WHERE (" + condition_ + "\n) AND status " +
-                  (is_for_completed(action) ? "=" : "!=") + " 'completed'") {}
+                  (is_for_completed(action) ? "=" : "!=") + " 'completed'"),
+      ends_invocations_(action == admin::Action::kill || action == admin::Action::cancel) {}
 
 Result<Census> Selection::count() {
   // "a) OR (b" parses between parentheses, where it would escape the other conditions.
@@ -79,8 +97,9 @@ Result<Census> Selection::count() {
 
 Result<std::vector<Match>> Selection::list(WallTime newest, const std::optional<Position>& after,
                                            std::size_t size) {
-  std::string sql = "SELECT id, CAST(created_at AS BIGINT) AS created, restarted_from" +
-                    from_where_ + " AND created_at <= " + time_literal(newest);
+  std::string sql = "SELECT id, CAST(created_at AS BIGINT) AS created, restarted_from";
+  if (ends_invocations_) sql += ", status, invoked_by_id";
+  sql += from_where_ + " AND created_at <= " + time_literal(newest);
   if (after) {
     PROBE("jobs.listing_continued");
     const std::string time = time_literal(after->created_at);
@@ -96,6 +115,7 @@ Result<std::vector<Match>> Selection::list(WallTime newest, const std::optional<
     matches.push_back({.position = {.created_at = time_in(row, "created"), .id = id},
                        .restarted_from = origin ? std::optional(*origin) : std::nullopt});
   }
+  if (ends_invocations_) mark_holders(rows, matches);
   return matches;
 }
 

@@ -30,6 +30,8 @@ struct Census {
 struct Match {
   Position position;
   std::optional<wire::InvocationId> restarted_from;
+  // Ending it may let another match of the listing start, and it is not the caller of any.
+  bool holds_others_back = false;
 };
 
 // The invocations that match a condition and that an action can apply to. All functions park.
@@ -51,6 +53,7 @@ class Selection {
   admin::Queries& queries_;
   const std::string condition_;
   const std::string from_where_;
+  const bool ends_invocations_;
 };
 
 }  // namespace perdure::jobs

@@ -28,6 +28,7 @@ Consumer::Consumer(const Needs& needs, wire::Subscription subscription,
       world_(needs.world),
       subscription_(std::move(subscription)),
       properties_(std::move(properties)),
+      topic_(world_.fibers),
       polling_(world_.fibers) {}
 
 void Consumer::start() {
@@ -61,6 +62,9 @@ Result<void> Consumer::poll() {
   committing_ = std::make_unique<io::Group>(world_.fibers);
   committing_->start("kafka.committer", [this] {
     while (world_.fibers.sleep_until(world_.fibers.now() + commit_interval)) commit(commit_timeout);
+  });
+  committing_->start("kafka.topic", [this] {
+    topic_.run(*client_, [this](const Result<io::KafkaTopic>& topic) { topic_described(topic); });
   });
   const std::size_t bytes_max =
       std::min(knob("kafka.poll_bytes_max", poll_bytes_max), needs_.options.buffer_bytes);
@@ -102,6 +106,20 @@ Result<void> Consumer::handle(io::KafkaConsumer::Event& event) {
   return {};
 }
 
+void Consumer::topic_described(const Result<io::KafkaTopic>& topic) {
+  constexpr std::string_view undescribed = "cannot look up the topic: ";
+  if (topic) {
+    was_described_ = true;
+    if (error_.starts_with(undescribed)) error_.clear();
+    for (const auto& [partition, reader] : readers_) reader->topic_described(*topic);
+    return;
+  }
+  // An error of the client says more. Brokers that never describe a topic may still deliver it.
+  const bool has_better_error = !status().error.empty() && !error_.starts_with(undescribed);
+  if (has_better_error || (!was_described_ && !readers_.empty())) return;
+  report(std::string(undescribed) + topic.error().detail);
+}
+
 Reader* Consumer::reader_of(std::int32_t partition) {
   const auto found = readers_.find(partition);
   return found == readers_.end() ? nullptr : found->second.get();
@@ -115,7 +133,8 @@ void Consumer::assign(std::int32_t partition) {
                                                        .client = *client_,
                                                        .partition = partition,
                                                        .reset = reset.value_or(Reset::error),
-                                                       .on_bytes_freed = [this] { regulate(); }});
+                                                       .on_bytes_freed = [this] { regulate(); },
+                                                       .topic = &topic_});
   (readers_[partition] = std::move(reader))->start();
   error_.clear();
   world_.trace.event(io::Level::info, "kafka.partition.assigned",

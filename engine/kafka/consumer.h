@@ -30,6 +30,7 @@ class Consumer {
   void run();
   Result<void> poll();
   Result<void> handle(io::KafkaConsumer::Event& event);
+  void topic_described(const Result<io::KafkaTopic>& topic);
   void assign(std::int32_t partition);
   void revoke(std::int32_t partition);
   Reader* reader_of(std::int32_t partition);
@@ -47,6 +48,8 @@ class Consumer {
   std::map<std::int32_t, std::unique_ptr<Reader>> readers_;
   std::vector<std::unique_ptr<Reader>> revoked_;    // cancelled, and not joined yet
   std::map<std::int32_t, std::int64_t> committed_;  // since each partition was assigned
+  TopicWatch topic_;
+  bool was_described_ = false;
   io::Group polling_;
   std::unique_ptr<io::Group> committing_;  // while client_ is open
   std::string error_;

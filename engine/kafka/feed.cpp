@@ -27,7 +27,8 @@ std::string commit_metadata(std::string_view subscription, std::uint64_t origin)
 
 Result<std::uint64_t> choose_origin(std::string_view subscription,
                                     const std::optional<io::KafkaCommit>& committed,
-                                    io::KafkaWatermarks watermarks, Reset reset) {
+                                    io::KafkaWatermarks watermarks, Reset reset,
+                                    std::optional<std::int64_t> at_subscribing) {
   if (committed) {
     if (const auto origin = origin_in(committed->metadata, subscription)) return *origin;
     // An offset below the low watermark is kept, so that the lost records are reported.
@@ -38,7 +39,8 @@ Result<std::uint64_t> choose_origin(std::string_view subscription,
   if (reset == Reset::error) {
     return fail(Code::invalid, "the group has no valid offset, and auto.offset.reset is 'error'");
   }
-  return static_cast<std::uint64_t>(reset == Reset::earliest ? watermarks.low : watermarks.high);
+  return static_cast<std::uint64_t>(
+      reset == Reset::earliest ? watermarks.low : at_subscribing.value_or(watermarks.high));
 }
 
 Feed::Feed(const Marks& marks) : destinations_(marks.size()) {
@@ -47,12 +49,19 @@ Feed::Feed(const Marks& marks) : destinations_(marks.size()) {
   origin_ = (*first)->origin;
   position_ = UINT64_MAX;
   for (std::size_t i = 0; i < marks.size(); ++i) {
-    const wire::TopicMark mark = marks[i].value_or(wire::TopicMark{.next = origin_});
-    destinations_[i].next = mark.next;
-    if (mark.anchor) anchors_[mark.anchor->offset] = mark.anchor->hash;
-    if (mark.next < position_) {
-      position_ = mark.next;
-      last_ = mark.anchor;
+    const wire::TopicMark own = marks[i].value_or(wire::TopicMark{.next = origin_});
+    if (own.anchor) anchors_[own.anchor->offset] = own.anchor->hash;
+    if (!own.topic_id.empty()) topic_id_ = own.topic_id;
+    const wire::TopicMark* reached = &own;
+    for (const std::optional<wire::TopicMark>& other : marks) {
+      if (other && other->none_from.size() == marks.size() && other->none_from[i] <= own.next &&
+          other->next > reached->next)
+        reached = &*other;
+    }
+    destinations_[i] = {.next = reached->next, .none_from = own.next};
+    if (reached->next < position_) {
+      position_ = reached->next;
+      last_ = reached->anchor;
     }
   }
 }
@@ -74,10 +83,16 @@ bool Feed::recognizes(wire::TopicAnchor record) const {
   return known == anchors_.end() || known->second == record.hash;
 }
 
+bool Feed::is_of_topic(const std::string& id) {
+  if (topic_id_.empty()) topic_id_ = id;
+  return id.empty() || id == topic_id_;
+}
+
 void Feed::add(wire::TopicAnchor record, PartitionId destination, std::string command) {
   skip(record);
   Destination& to = destinations_.at(destination.raw());
   if (record.offset < to.next) return;
+  to.none_from = record.offset + 1;
   bytes_ += command.size();
   to.waiting.push_back({.record = record, .command = std::move(command)});
 }
@@ -94,6 +109,10 @@ void Feed::flush() {
   for (Destination& each : destinations_) each.flush_to = position_;
 }
 
+void Feed::flush(PartitionId destination) {
+  destinations_.at(destination.raw()).flush_to = position_;
+}
+
 bool Feed::has_batch(PartitionId destination) const {
   const Destination& to = destinations_.at(destination.raw());
   return !to.in_flight && (!to.waiting.empty() || to.next < to.flush_to);
@@ -102,7 +121,8 @@ bool Feed::has_batch(PartitionId destination) const {
 Feed::Batch Feed::take(PartitionId destination, Limits limits) {
   CHECK(has_batch(destination));
   Destination& to = destinations_[destination.raw()];
-  Batch batch{.mark = {.origin = origin_}};
+  Batch batch{.mark = {.origin = origin_, .topic_id = topic_id_}};
+  for (const Destination& each : destinations_) batch.mark.none_from.push_back(each.none_from);
   while (!to.waiting.empty()) {
     const Waiting& next = to.waiting.front();
     const bool is_full = batch.offsets.size() >= limits.records ||

@@ -7,6 +7,7 @@
 // make that one disappear. These invariants prevent it, however many consumers run at once:
 //
 //     1. A feed starts at the lowest mark, and is given every record from there on, in order.
+//        A mark counts as high as another one that shows no record for its destination in between.
 //     2. A destination has at most one batch in flight, which is repeated until it is applied.
 //     3. A batch holds every record for its destination between the last mark and its own.
 //
@@ -33,9 +34,11 @@ namespace perdure::kafka {
 std::string commit_metadata(std::string_view subscription, std::uint64_t origin);
 
 // The first offset of a subscription that has no marks. Error: invalid, for Reset::error.
+// `at_subscribing` is where Reset::latest starts, if that is not the high watermark.
 Result<std::uint64_t> choose_origin(std::string_view subscription,
                                     const std::optional<io::KafkaCommit>& committed,
-                                    io::KafkaWatermarks watermarks, Reset reset);
+                                    io::KafkaWatermarks watermarks, Reset reset,
+                                    std::optional<std::int64_t> at_subscribing = {});
 
 class Feed {
  public:
@@ -67,6 +70,10 @@ class Feed {
   // False if a mark remembers a different record at this offset.
   bool recognizes(wire::TopicAnchor record) const;
 
+  // False if the marks are of a topic with another id. Marks without one take this id.
+  bool is_of_topic(const std::string& id);
+  bool knows_topic() const { return !topic_id_.empty(); }
+
   // Precondition of both: the offset is not below position().
   void add(wire::TopicAnchor record, PartitionId destination, std::string command);
   void skip(wire::TopicAnchor record);
@@ -76,6 +83,7 @@ class Feed {
   // Asks for a batch, perhaps an empty one, for every destination whose mark is behind position().
   // Without this, a destination that gets no records would hold back the next start.
   void flush();
+  void flush(PartitionId destination);
   bool has_batch(PartitionId destination) const;
   Batch take(PartitionId destination, Limits limits);  // Precondition: has_batch().
   void applied(PartitionId destination);
@@ -102,10 +110,12 @@ class Feed {
     std::deque<Waiting> waiting;
     std::optional<InFlight> in_flight;
     std::uint64_t flush_to = 0;
+    std::uint64_t none_from = 0;  // as in TopicMark
   };
 
   std::vector<Destination> destinations_;
   std::map<std::uint64_t, std::uint64_t> anchors_;  // hashes by offset
+  std::string topic_id_;
   std::uint64_t origin_ = 0;
   std::uint64_t position_ = 0;
   std::optional<wire::TopicAnchor> last_;  // the last record below position_

@@ -26,7 +26,8 @@ std::string_view header_value(const io::KafkaRecord& record, std::string_view na
 
 Result<void> set_scope(wire::Target& target, const io::KafkaRecord& record) {
   const std::string_view scope = header_value(record, "x-restate-scope");
-  const std::string_view limit_key = header_value(record, "x-restate-limit-key");
+  const std::string_view limit_key =
+      ignored_header_of(record).empty() ? header_value(record, "x-restate-limit-key") : "";
   if (scope.empty()) {
     if (limit_key.empty()) return {};
     return fail(Code::invalid, "the header x-restate-limit-key needs the header x-restate-scope");
@@ -34,9 +35,7 @@ Result<void> set_scope(wire::Target& target, const io::KafkaRecord& record) {
   if (const std::string wrong = wire::wrong_scope(scope); !wrong.empty()) {
     return fail(Code::invalid, "the header x-restate-scope is invalid: " + wrong);
   }
-  if (const std::string wrong = wire::wrong_limit_key(limit_key); !wrong.empty()) {
-    return fail(Code::invalid, "the header x-restate-limit-key is invalid: " + wrong);
-  }
+
   target.scope = scope;
   target.limit_key = wire::canonical_limit_key(limit_key);
   return {};
@@ -132,6 +131,20 @@ Result<wire::Invoke> invocation_of(const Sink& sink, std::uint32_t partition,
   invoke.retention = wire::retention_of(*service, *handler, sink.defaults, /*idempotent=*/false);
   invoke.trigger = wire::Trigger{.kind = wire::TriggerKind::subscription, .name = subscription.id};
   return invoke;
+}
+
+std::string ignored_header_of(const io::KafkaRecord& record) {
+  const std::string wrong = wire::wrong_limit_key(header_value(record, "x-restate-limit-key"));
+  return wrong.empty() ? wrong : "the header x-restate-limit-key is invalid: " + wrong;
+}
+
+io::Headers trace_headers_of(const io::KafkaRecord& record) {
+  io::Headers headers;
+  for (const char* name : {"traceparent", "tracestate"}) {
+    const std::string_view value = header_value(record, name);
+    if (!value.empty()) headers.push_back({name, std::string(value)});
+  }
+  return headers;
 }
 
 }  // namespace perdure::kafka

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "engine/io/http.h"
 #include "engine/io/kafka.h"
 #include "engine/wire/command.h"
 #include "engine/wire/schema.h"
@@ -25,5 +26,9 @@ wire::TopicAnchor anchor_of(const io::KafkaRecord& record);
 // The caller sets the random seed. Error: invalid, which says why the record cannot be delivered.
 Result<wire::Invoke> invocation_of(const Sink& sink, std::uint32_t partition,
                                    io::KafkaRecord record);
+
+// Why invocation_of() ignores one of the record's headers; empty if it does not.
+std::string ignored_header_of(const io::KafkaRecord& record);
+io::Headers trace_headers_of(const io::KafkaRecord& record);
 
 }  // namespace perdure::kafka

@@ -9,8 +9,10 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/io/http.h"
 #include "engine/io/kafka.h"
 #include "engine/io/world.h"
+#include "engine/wire/command.h"
 #include "engine/wire/schema.h"
 
 namespace perdure::kafka {
@@ -36,6 +38,11 @@ class Node {
   virtual bool may_consume() const = 0;  // false while the cluster is paused, for example
   virtual std::uint64_t partitions() const = 0;
   virtual bool leads(PartitionId partition) const = 0;  // this shard does, as far as it knows
+
+  // The trace context for the invocation of a record with these headers; empty if it has none.
+  virtual std::string begin_trace(const wire::Invoke& /*invoke*/, const io::Headers& /*headers*/) {
+    return {};
+  }
 
   // Returns once the record is applied. An overloaded leader refuses one that starts work.
   virtual Result<void> submit(PartitionId partition, const std::string& record, bool starts_work,

@@ -5,6 +5,7 @@
 
 #include "engine/base/knob.h"
 #include "engine/base/probe.h"
+#include "engine/io/clock.h"
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
 #include "engine/kafka/invocation.h"
@@ -18,6 +19,8 @@ using namespace std::chrono_literals;
 constexpr Duration reader_timeout = 10s;  // of one request to a broker or a partition
 constexpr Duration flush_interval = 5s;   // bounds what the next start reads again
 constexpr Duration blocked_retry = 30s;   // a change of the schema ends this wait early
+constexpr Duration topic_id_age_max = 1s;
+constexpr std::chrono::minutes producer_clock_lead_max = 1min;
 constexpr Duration restart_pause = 500ms;
 constexpr Duration resend_pause_min = 5ms;
 constexpr Duration resend_pause_max = 200ms;
@@ -73,20 +76,39 @@ Result<Feed::Marks> Reader::read_marks() {
   return marks;
 }
 
-Result<void> Reader::store_origin() {
+// Timestamps come from the producers, so they are the second choice.
+Result<std::optional<std::int64_t>> Reader::offset_at_subscribing(io::KafkaWatermarks watermarks) {
+  if (parts_.reset != Reset::latest) return std::nullopt;
+  if (parts_.topic != nullptr && parts_.topic->was_missing(parts_.partition)) return watermarks.low;
+  TRY(first, parts_.client.offset_at(parts_.partition, parts_.subscription.created_at, deadline()));
+  // One old record with a date in the future must not bring back all that follow it.
+  TRY(misdated, parts_.client.offset_at(parts_.partition,
+                                        world_.clock.wall() + producer_clock_lead_max, deadline()));
+  if (!first || first == misdated) return std::nullopt;
+  return std::min(*first, watermarks.high);
+}
+
+Result<void> Reader::store_origin(const std::string& topic_id) {
   TRY(committed, parts_.client.committed(parts_.partition, deadline()));
   TRY(watermarks, parts_.client.watermarks(parts_.partition, deadline()));
-  TRY(origin, choose_origin(parts_.subscription.id, committed, watermarks, parts_.reset));
-  return submit(origin_destination, {.mark = {.origin = origin, .next = origin}});
+  TRY(at_subscribing, offset_at_subscribing(watermarks));
+  TRY(origin,
+      choose_origin(parts_.subscription.id, committed, watermarks, parts_.reset, at_subscribing));
+  return submit(origin_destination,
+                {.mark = {.origin = origin, .next = origin, .topic_id = topic_id}});
 }
 
 Result<void> Reader::begin() {
+  // After a failure the id is compared later, before the first batch.
+  const io::KafkaTopic topic = parts_.topic != nullptr
+                                   ? parts_.topic->recent(0s).value_or(io::KafkaTopic())
+                                   : io::KafkaTopic();
   TRY(marks, read_marks());
   const auto has_marks = [&marks] {
     return std::ranges::any_of(marks, [](const auto& mark) { return mark.has_value(); });
   };
   if (!has_marks()) {
-    TRY_VOID(store_origin());
+    TRY_VOID(store_origin(topic.id));
     TRY(stored, read_marks());  // another consumer may have been first
     marks = std::move(stored);
   }
@@ -99,6 +121,8 @@ Result<void> Reader::begin() {
   error_.clear();
   high_watermark_ = static_cast<std::uint64_t>(watermarks.high);
   const auto low = static_cast<std::uint64_t>(watermarks.low);
+  topic_described(topic);
+  if (has_other_topic_) return {};
   const Feed::Range range = feed.check(watermarks);
   if (range == Feed::Range::replaced) {
     PROBE("kafka.topic_replaced");
@@ -139,7 +163,8 @@ Result<void> Reader::follow() {
       feed_->flush();
       send_batches();
     }
-    if (retry_at && feed_->is_idle() && (should_retry_ || now >= *retry_at)) return {};
+    if (retry_at && !has_other_topic_ && feed_->is_idle() && (should_retry_ || now >= *retry_at))
+      return {};
     if (now >= flush_at) {
       flush_at = now + flush_interval;
       if (is_reading_ && !is_throttled_) continue;
@@ -166,6 +191,17 @@ void Reader::accept(io::KafkaRecord record) {
   if (!feed_->recognizes(anchor)) return block_as_replaced(anchor.offset);
   if (anchor.offset < feed_->position()) return;
   const Options& options = parts_.needs.options;
+  const io::Headers trace_headers = trace_headers_of(record);
+  if (const std::string why = ignored_header_of(record); !why.empty()) {
+    world_.trace.count("kafka.headers.ignored");
+    if (!std::exchange(has_ignored_header_, true)) {
+      world_.trace.event(io::Level::warn, "kafka.header.ignored",
+                         {{"subscription", parts_.subscription.id},
+                          {"partition", partition_},
+                          {"offset", anchor.offset},
+                          {"why", wire::utf8_text(why.substr(0, reason_bytes_max))}});
+    }
+  }
   Result<wire::Invoke> invoke = invocation_of({.subscription = parts_.subscription,
                                                .schema = parts_.needs.node.schema(),
                                                .defaults = options.handler_defaults,
@@ -173,6 +209,7 @@ void Reader::accept(io::KafkaRecord record) {
                                               partition_, std::move(record));
   if (invoke) {
     invoke->random_seed = world_.random.draw("kafka.seed");
+    invoke->traceparent = parts_.needs.node.begin_trace(*invoke, trace_headers);
     const PartitionId destination =
         wire::partition_of(invoke->id.partition_key, has_sender_.size());
     feed_->add(anchor, destination, encode_command({.body = std::move(*invoke)}));
@@ -188,14 +225,35 @@ void Reader::accept(io::KafkaRecord record) {
 void Reader::reached_end(std::int64_t offset) {
   if (!is_reading_) return;
   high_watermark_ = static_cast<std::uint64_t>(offset);
-  feed_->advance(*high_watermark_);
   blocked_at_.reset();
+  if (*high_watermark_ <= feed_->position()) return;
+  // One mark must pass the gap soon, or its deletion would look like a loss.
+  feed_->advance(*high_watermark_);
+  feed_->flush(origin_destination);
+  send_batches();
 }
 
 void Reader::out_of_range() {
   is_reading_ = false;
   should_retry_ = true;
   changed_.notify_all();
+}
+
+void Reader::topic_described(const io::KafkaTopic& topic) {
+  if (!feed_ || feed_->is_of_topic(topic.id)) return;
+  PROBE("kafka.topic_has_another_id");
+  has_other_topic_ = true;
+  block_as_replaced(feed_->delivered());
+}
+
+// Returns once the records that were fetched are known to be of the marks' topic.
+Result<void> Reader::confirm_topic() {
+  while (parts_.topic != nullptr && feed_->knows_topic() &&
+         !parts_.topic->recent(topic_id_age_max)) {
+    TRY_VOID(world_.fibers.sleep_until(world_.fibers.now() + resend_pause_max));
+  }
+  if (has_other_topic_) return fail(Code::conflict, "the topic was created again");
+  return {};
 }
 
 bool Reader::may_skip(std::uint64_t offset) const {
@@ -265,7 +323,8 @@ void Reader::send_to(PartitionId destination) {
       .records = world_.trace.rarely("kafka.small_batches") ? 1 : options.batch_records,
       .bytes = knob("kafka.batch_bytes", options.batch_bytes)};
   while (feed_->has_batch(destination)) {
-    if (!submit(destination, feed_->take(destination, limits))) return;
+    Feed::Batch batch = feed_->take(destination, limits);
+    if (!confirm_topic() || !submit(destination, std::move(batch))) return;
     feed_->applied(destination);
     parts_.on_bytes_freed();
   }
@@ -301,7 +360,7 @@ Result<void> Reader::submit(PartitionId destination, Feed::Batch batch) {
 }
 
 std::optional<io::KafkaCommit> Reader::progress() const {
-  if (!feed_) return std::nullopt;
+  if (!feed_ || has_other_topic_) return std::nullopt;
   const std::uint64_t delivered = feed_->delivered();
   // An offset of a topic that was replaced would mislead the group's next subscription.
   if (blocked_at_ && *blocked_at_ < delivered) return std::nullopt;

@@ -15,6 +15,7 @@
 #include "engine/io/fibers.h"
 #include "engine/kafka/feed.h"
 #include "engine/kafka/needs.h"
+#include "engine/kafka/topic_watch.h"
 
 namespace perdure::kafka {
 
@@ -27,6 +28,7 @@ class Reader {
     std::int32_t partition = 0;
     Reset reset = Reset::latest;
     std::function<void()> on_bytes_freed;  // may not park
+    TopicWatch* topic = nullptr;           // null: ids are not compared
   };
   explicit Reader(Parts parts);
 
@@ -38,6 +40,7 @@ class Reader {
   void receive(io::KafkaConsumer::Records records);
   void reached_end(std::int64_t offset);
   void out_of_range();
+  void topic_described(const io::KafkaTopic& topic);
 
   void throttle(bool is_throttled);
   void retry_now();  // the schema has changed, which may end a block
@@ -51,7 +54,9 @@ class Reader {
   void run();
   Result<void> begin();
   Result<Feed::Marks> read_marks();
-  Result<void> store_origin();
+  Result<std::optional<std::int64_t>> offset_at_subscribing(io::KafkaWatermarks watermarks);
+  Result<void> store_origin(const std::string& topic_id);
+  Result<void> confirm_topic();
   Result<void> follow();
   void accept(io::KafkaRecord record);
   bool may_skip(std::uint64_t offset) const;
@@ -73,6 +78,8 @@ class Reader {
   bool is_reading_ = false;       // the client's position matches the feed's
   bool is_throttled_ = false;
   bool should_retry_ = false;
+  bool has_other_topic_ = false;  // Nothing is sent or committed any more.
+  bool has_ignored_header_ = false;
   std::optional<std::uint64_t> high_watermark_;
   std::optional<std::uint64_t> blocked_at_;
   std::string block_reason_;

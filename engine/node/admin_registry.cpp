@@ -115,7 +115,9 @@ void serve_schema_seen(io::World& world, rpc::Rpc& rpc, SchemaView& view) {
         if (request.size() != 8) return fail(Code::invalid, "a schema version must have 8 bytes");
         TRY_VOID(
             view.reached(get_be<std::uint64_t>(request), world.clock.steady() + spread_within));
-        return std::string();
+        std::string seen;
+        put_be(seen, view.current().version);
+        return seen;
       });
 }
 

@@ -4,19 +4,24 @@
 #include "engine/admin/schedules.h"
 #include "engine/cluster/cluster_state.h"
 #include "engine/io/fibers.h"
+#include "engine/processor/needs.h"
 #include "engine/query/source.h"
 
 namespace perdure::node {
 
 class AdminSchedules final : public admin::Schedules {
  public:
-  AdminSchedules(io::Fibers& fibers, query::Source& source, const cluster::ClusterState& state)
-      : fibers_(fibers), source_(source), state_(state) {}
+  AdminSchedules(io::Fibers& fibers, query::Source& source, const cluster::ClusterState& state,
+                 processor::Handlers* handlers = nullptr)
+      : fibers_(fibers), source_(source), state_(state), handlers_(handlers) {}
 
   bool is_enabled() const override;
   Result<std::optional<Stored>> get(std::string_view name, Instant deadline) override;
   Result<std::vector<wire::ScheduleRow>> list(Instant deadline) override;
   Result<std::size_t> prepare_to_create(std::string_view name, Instant deadline) override;
+  void begin_trace(const std::string& schedule, wire::ScheduledRun& run) override {
+    if (handlers_ != nullptr) handlers_->begin_trace(schedule, run);
+  }
 
  private:
   PartitionId partition_of(std::string_view name) const;
@@ -28,6 +33,7 @@ class AdminSchedules final : public admin::Schedules {
   io::Fibers& fibers_;
   query::Source& source_;
   const cluster::ClusterState& state_;
+  processor::Handlers* const handlers_;
 };
 
 }  // namespace perdure::node

@@ -59,6 +59,12 @@ processor::Handlers::FlowLoad InvokerHandlers::flow_load() const {
   return sum;
 }
 
+void InvokerHandlers::begin_trace(const std::string& schedule, wire::ScheduledRun& run) {
+  if (telemetry_)
+    run.traceparent =
+        telemetry_->begin_trace({run.id, run.target, {wire::TriggerKind::schedule, schedule}});
+}
+
 void InvokerHandlers::completed(const processor::Completed& change) {
   if (!telemetry_) return;
   using telemetry::InvokedBy;

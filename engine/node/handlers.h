@@ -52,6 +52,7 @@ class InvokerHandlers final : public processor::Handlers {
   }
   void completed(const processor::Completed& change) override;
   void drop_partition(PartitionId partition) override;
+  void begin_trace(const std::string& schedule, wire::ScheduledRun& run) override;
 
   const wire::Schema* schema() override { return schemas_ ? &schemas_->current() : nullptr; }
   const wire::EffectiveOptions* handler_defaults() const override { return &defaults_; }

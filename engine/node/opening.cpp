@@ -432,7 +432,8 @@ void open_administration(Rooms& r) {
       .world = r.world, .metadata = *r.metadata, .queries = *r.query_source, .is_enabled = [&r] {
         return r.state->nodes().features >= wire::release_3;
       }});
-  r.admin_schedules = std::make_unique<AdminSchedules>(r.world.fibers, *r.query_source, *r.state);
+  r.admin_schedules =
+      std::make_unique<AdminSchedules>(r.world.fibers, *r.query_source, *r.state, r.handlers.get());
   const admin::Needs needs{.clock = r.world.clock,
                            .fibers = r.world.fibers,
                            .random = r.world.random,
@@ -445,9 +446,11 @@ void open_administration(Rooms& r) {
                            .subscriptions = r.subscriptions.get()};
   if (r.store_of_metadata) {
     r.job_runner = std::make_unique<jobs::Runner>(jobs::Runner::Parts{
-        .world = r.world, .metadata = *r.metadata, .admin = needs, .leads = [&r] {
-          return r.store_of_metadata->leads();
-        }});
+        .world = r.world,
+        .metadata = *r.metadata,
+        .admin = needs,
+        .leads = [&r] { return r.store_of_metadata->leads(); },
+        .may_defer = [&r] { return r.state->nodes().features >= wire::release_8; }});
     r.job_runner->start();
   }
   r.admin = std::make_unique<admin::Admin>(

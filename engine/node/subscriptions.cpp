@@ -113,6 +113,11 @@ class ShardSubscriptions final : public Subscriptions, private kafka::Node {
     return found && found->leads();
   }
 
+  std::string begin_trace(const wire::Invoke& invoke, const io::Headers& headers) override {
+    CHECK(invoke.trigger.has_value());
+    return r_.telemetry->begin_trace({invoke.id, invoke.target, *invoke.trigger}, headers);
+  }
+
   Result<void> submit(PartitionId partition, const std::string& record, bool starts_work,
                       Instant deadline) override {
     ingress::Submission submission{.partition_key = wire::partition_start(partition, partitions()),

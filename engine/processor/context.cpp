@@ -8,6 +8,7 @@
 #include "engine/processor/fan_out.h"
 #include "engine/processor/flow_rows.h"
 #include "engine/processor/future.h"
+#include "engine/processor/held_queues.h"
 #include "engine/processor/history.h"
 #include "engine/processor/indexing.h"
 #include "engine/processor/payloads.h"
@@ -311,6 +312,7 @@ void Context::resume(Live& live) {
 void Context::leave_lock(Live& live) {
   if (!has_lock(live.row.target)) return;
   if (std::holds_alternative<tables::Scheduled>(live.row.status)) return;
+  if (leave_held_queue(*this, live)) return;
   const tables::ObjectName object = tables::object_of(live.id, live.row.target);
   const tables::Key key = tables::lock_key(object);
   if (queued(live)) {

@@ -97,6 +97,7 @@ class Context {
   // --- objects -----------------------------------------------------------------------------------
   void patch_state(const wire::PatchState&);
   void clear_state(const tables::ObjectName&);
+  void let_next_in(const tables::ObjectName&);  // Precondition: its lock has no holder.
 
   // --- timers ------------------------------------------------------------------------------------
   void add_timer(const tables::Timer&);
@@ -113,7 +114,6 @@ class Context {
   void append_frame(Live&, wire::MessageType, std::string_view payload,
                     std::string* buffer = nullptr);
   void leave_lock(Live&);
-  void let_next_in(const tables::ObjectName&);
   void keep(Live&, wire::Outcome&, WallTime kept_until);
 
   std::map<wire::InvocationId, Live> lives_;  // of this record; also what ended in it

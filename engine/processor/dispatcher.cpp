@@ -59,10 +59,13 @@ Result<bool> scan_flow_rows(const Dispatcher::Parts& parts, tables::KeyRange ran
 Dispatcher::Dispatcher(const Parts& parts, const tables::PartitionRow& row)
     : parts_(parts),
       may_have_rows_(row.last_ticket > 0 || parts.partition == tables::permit_partition),
+      feature_level_(row.features),
       changed_(parts.world.fibers),
       waiting_(row.waiting),
-      scheduler_(rates_, {.lane_entries = parts.bounds.lane_entries,
-                          .all_entries = parts.bounds.waiting_entries}),
+      scheduler_(
+          rates_,
+          {.lane_entries = parts.bounds.lane_entries, .all_entries = parts.bounds.waiting_entries},
+          row.features),
       permits_(rates_, row.partitions),
       callers_(parts.store, parts.handlers, scheduler_) {}
 
@@ -166,6 +169,38 @@ Result<void> Dispatcher::refill() {
   return {};
 }
 
+Result<void> Dispatcher::carry_out(std::vector<wire::Command> commands) {
+  io::Fibers& fibers = parts_.world.fibers;
+  while (true) {
+    // The commands are taken only if this succeeds.
+    const Result<Lsn> lsn =
+        parts_.proposer.propose(std::move(commands));  // NOLINT(bugprone-use-after-move)
+    if (lsn) return parts_.proposer.wait_applied(*lsn);
+    if (lsn.error().code != Code::retry_later) return std::unexpected(lsn.error());
+    TRY_VOID(fibers.sleep_until(fibers.now() + dispatch_pause));
+  }
+}
+
+// A request names a deployment. After a rollback, for example, the invocation needs another one.
+Result<void> Dispatcher::withdraw_outdated_requests() {
+  if (feature_level_ < wire::release_8 || parts_.proposer.is_cluster_paused()) return {};
+  if (std::exchange(requests_checked_by_, schema().version) == schema().version) return {};
+  std::vector<wire::Command> commands;
+  for (const wire::InvocationId& id : scheduler_.requesting()) {
+    TRY(bytes, parts_.store.read(tables::live_key(id)));
+    const auto row = flow_row<tables::InvocationRow>(bytes.value_or(""));
+    if (!row.flow || row.flow->stage != tables::FlowStage::requesting) continue;
+    const auto group = flow::group_of(schema(), id, row.target, row.deployment, /*is_start=*/false);
+    if (group.deployment == row.flow->deployment) continue;
+    commands.push_back(
+        {.body = wire::Dispatch{
+             .id = id, .ticket = row.flow->ticket, .action = wire::DispatchAction::set_aside}});
+    if (commands.size() >= parts_.bounds.dispatched)
+      TRY_VOID(carry_out(std::exchange(commands, {})));
+  }
+  return commands.empty() ? Result<void>() : carry_out(std::move(commands));
+}
+
 // Returns whether it has proposed a record.
 Result<bool> Dispatcher::decide() {
   // What a rate admitted during a pause would all start at its end.
@@ -184,17 +219,7 @@ Result<bool> Dispatcher::decide() {
   rates_.flush(now, commands);
   if (commands.empty()) return false;
   has_unapplied_decision_ = true;
-  while (true) {
-    // The commands are taken only if this succeeds.
-    const Result<Lsn> lsn =
-        parts_.proposer.propose(std::move(commands));  // NOLINT(bugprone-use-after-move)
-    if (lsn) {
-      TRY_VOID(parts_.proposer.wait_applied(*lsn));
-      break;
-    }
-    if (lsn.error().code != Code::retry_later) return std::unexpected(lsn.error());
-    TRY_VOID(world.fibers.sleep_until(world.fibers.now() + dispatch_pause));
-  }
+  TRY_VOID(carry_out(std::move(commands)));
   scheduler_.applied();
   has_unapplied_decision_ = false;
   if (dispatched > 0) world.trace.count("flow.dispatched", dispatched);
@@ -236,6 +261,7 @@ Result<void> Dispatcher::run() {
   Instant next_confirmation;
   while (true) {
     has_news_ = false;
+    TRY_VOID(withdraw_outdated_requests());
     TRY_VOID(refill());
     TRY(proposed, decide());
     parts_.handlers.report_flow(parts_.partition, {.waiting = waiting_,

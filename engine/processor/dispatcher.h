@@ -53,12 +53,16 @@ class Dispatcher {
   Result<void> load();
   Result<void> load_lanes();
   Result<void> refill();
+  Result<void> withdraw_outdated_requests();
   Result<bool> decide();
+  Result<void> carry_out(std::vector<wire::Command> commands);
   Instant next_look() const;
 
   const Parts parts_;
   const wire::Schema no_schema_;
   const bool may_have_rows_;  // from earlier leaders
+  const std::uint32_t feature_level_;
+  std::optional<std::uint64_t> requests_checked_by_;  // a version of the schema
   io::Event changed_;
   bool has_news_ = false;
   bool has_unapplied_decision_ = false;

@@ -45,6 +45,7 @@ void promise_entry_reads(Gather& gather, const wire::Entry& entry, const wire::T
 
 void get_promise(Context& context, Live& live, const wire::PromiseCommand& get) {
   if (!has_promises(live)) return;
+  forget_expired_run(context, live);
   const tables::Key key = key_of(live, get.key);
   tables::PromiseRow promise = read(context, key);
   if (promise.result.index() != 0) {
@@ -61,6 +62,7 @@ void get_promise(Context& context, Live& live, const wire::PromiseCommand& get) 
 
 void peek_promise(Context& context, Live& live, const wire::PromiseCommand& peek) {
   if (!has_promises(live)) return;
+  forget_expired_run(context, live);
   const tables::PromiseRow promise = read(context, key_of(live, peek.key));
   context.complete(live, peek_promise_completion, peek.result_completion_id,
                    as_result(promise.result));
@@ -68,6 +70,7 @@ void peek_promise(Context& context, Live& live, const wire::PromiseCommand& peek
 
 void complete_promise(Context& context, Live& live, const wire::CompletePromiseCommand& complete) {
   if (!has_promises(live)) return;
+  forget_expired_run(context, live);
   const tables::Key key = key_of(live, complete.key);
   tables::PromiseRow promise = read(context, key);
   if (promise.result.index() != 0) {

@@ -8,6 +8,7 @@
 #include "engine/base/probe.h"
 #include "engine/processor/commands.h"
 #include "engine/processor/gather.h"
+#include "engine/processor/held_queues.h"
 
 namespace perdure::processor {
 namespace {
@@ -78,7 +79,8 @@ void tell_slot_holders(Context& context, const Live& live) {
   }
 }
 
-void join_lane(Context& context, Live& live, std::string paused_queue = {}) {
+void join_lane(Context& context, Live& live, std::string paused_queue = {},
+               bool lacks_lock = false) {
   tables::FlowState& flow = flow_state(context, live);
   CHECK(flow.stage == FlowStage::idle);
   flow.stage = FlowStage::waiting;
@@ -87,6 +89,7 @@ void join_lane(Context& context, Live& live, std::string paused_queue = {}) {
   ++context.partition.waiting;
   flow.deployment = live.row.deployment;
   flow.paused_queue = std::move(paused_queue);
+  flow.lacks_lock = lacks_lock;
   flow.since = context.at;
   const wire::Target& target = live.row.target;
   put_watched(context, waiting_key_of(live.row),
@@ -116,6 +119,18 @@ void run_in_slot(Context& context, Live& live) {
   if (may_wait_for_callee(live.row)) context.changes.list.push_back(Called{.caller = live.id});
 }
 
+void set_aside(Context& context, Live& live, const wire::Dispatch& dispatch) {
+  const tables::FlowState& flow = flow_state(context, live);
+  const bool withdraws = flow.stage == FlowStage::requesting && context.uses(wire::release_8);
+  if (flow.stage != FlowStage::waiting && !withdraws) return;
+  PROBE("processor.set_aside");
+  PROBE_IF(withdraws, "processor.permit_request_withdrawn");
+  const bool lacks_lock = flow.lacks_lock || dispatch.releases_lock;
+  if (dispatch.releases_lock) release_lock(context, live);
+  leave_flow(context, live);
+  join_lane(context, live, dispatch.paused_queue, lacks_lock);
+}
+
 Live* with_ticket(Context& context, const wire::InvocationId& id, std::uint64_t ticket) {
   Live* live = context.live(id);
   if (live == nullptr || !live->row.flow || live->row.flow->ticket != ticket) return nullptr;
@@ -136,7 +151,7 @@ void run_or_enqueue(Context& context, Live& live) {
     if (may_wait_for_callee(row)) context.changes.list.push_back(Called{.caller = live.id});
     return;
   }
-  join_lane(context, live);
+  if (!wait_behind_held_head(context, live)) join_lane(context, live);
 }
 
 void leave_flow(Context& context, Live& live) {
@@ -206,6 +221,8 @@ void reads(Gather& gather, const wire::Enqueue& enqueue) { gather.looks_at_lock(
 void on(Context& context, const wire::Enqueue& enqueue) {
   Live* live = context.attempted(enqueue.id);
   if (live == nullptr || context.queued(*live)) return;
+  if (wait_behind_held_head(context, *live))
+    return context.changes.list.push_back(Stopped{.id = live->id});
   leave_flow(context, *live);
   if (!enqueue.retry_at) {
     // A pause may have come between its dispatch and its first attempt.
@@ -224,18 +241,18 @@ void on(Context& context, const wire::Enqueue& enqueue) {
   context.add_timer(retry_timer(*live, flow.retry_at));
 }
 
-void reads(Gather& gather, const wire::Dispatch& dispatch) {
-  gather.have(tables::live_key(dispatch.id));
-}
+void reads(Gather& gather, const wire::Dispatch& dispatch) { gather.looks_at_lock(dispatch.id); }
 
 void on(Context& context, const wire::Dispatch& dispatch) {
   Live* live = with_ticket(context, dispatch.id, dispatch.ticket);
-  if (live == nullptr || flow_state(context, *live).stage != FlowStage::waiting) return;
+  if (live == nullptr) return;
+  if (dispatch.action == wire::DispatchAction::set_aside)
+    return set_aside(context, *live, dispatch);
+  if (flow_state(context, *live).stage != FlowStage::waiting) return;
+  const bool lacks_lock = flow_state(context, *live).lacks_lock;
+  const WallTime waiting_since = flow_state(context, *live).since;
   leave_flow(context, *live);
-  if (dispatch.action == wire::DispatchAction::set_aside) {
-    PROBE("processor.set_aside");
-    return join_lane(context, *live, dispatch.paused_queue);
-  }
+  if (lacks_lock && !regain_lock(context, *live)) return;
   tables::FlowState& flow = flow_state(context, *live);
   flow.deployment = dispatch.deployment;
   if (dispatch.action == wire::DispatchAction::run) return run_in_slot(context, *live);
@@ -247,6 +264,8 @@ void on(Context& context, const wire::Dispatch& dispatch) {
                                         .deployment = dispatch.deployment,
                                         .is_start = !flow.has_started},
                               .schema_version = dispatch.schema_version};
+  if (context.uses(wire::release_8) && live->row.target.scope.empty())
+    request.waiting_since = waiting_since;
   put_slot(context, *live, request.group);
   send_to_permit_partition(context, {.body = std::move(request)});
 }

@@ -1,5 +1,5 @@
 // Moves an invocation between the stages of flow control (tables/flow.h). Nothing here reads a row
-// other than the invocation's own.
+// other than the invocation's own, and those of held_queues.h.
 #pragma once
 
 #include "engine/processor/context.h"

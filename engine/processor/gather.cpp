@@ -5,6 +5,7 @@
 #include "engine/base/match.h"
 #include "engine/processor/apply.h"
 #include "engine/processor/commands.h"
+#include "engine/processor/held_queues.h"
 #include "engine/tables/index.h"
 #include "engine/tables/payloads.h"
 #include "engine/tables/schedules.h"
@@ -41,6 +42,10 @@ void Gather::lock(const Id& id, const wire::Target& target, bool lets_go) {
   if (!has_lock(target)) return;
   const tables::ObjectName object = tables::object_of(id, target);
   const std::string* bytes = row(tables::lock_key(object));
+  if (may_have_held_queue(target)) {
+    have(tables::held_queue_key(object, target.limit_key));
+    lets_go = true;  // It may pass the lock on before it starts.
+  }
   if (lets_go) state_expiry().object_use(object);
   if (!bytes || !lets_go) return;
   const tables::LockView view(*bytes);
@@ -88,6 +93,11 @@ void Gather::leaves_index(const tables::EndedRow& ended) {
   have(tables::section_summary_key(bucket, tables::section_of(ended.index_block)));
 }
 
+void Gather::leaves_index_if_expired(const Id& id) {
+  const auto ended = decoded<tables::EndedRow>(row_in_memory(tables::ended_key(id)));
+  if (ended && ended->kept_until <= at_) leaves_index(*ended);
+}
+
 void Gather::ends(const Id& id) {
   have(tables::index_tail_key());
   const auto live = glance(id);
@@ -102,6 +112,7 @@ void Gather::begins(const Id& id, const wire::Target& target,
                     const std::optional<wire::Waiter>& waiter) {
   if (has_lock(target)) have(tables::lock_key(tables::object_of(id, target)));
   if (has_lock(target) && others_ > 0) state_expiry().object_use(tables::object_of(id, target));
+  if (may_have_held_queue(target)) lock(id, target, true);
   if (others_ > 0) begun_.push_back({.id = id, .target = &target});
   outcome_of(id);  // whether it is there still
   if (!waiter) return;

@@ -77,6 +77,7 @@ class Gather {
   void outcome_of(const Id& id);
   // The entries of an hour that is over go with their hour.
   void leaves_index(const tables::EndedRow& ended);
+  void leaves_index_if_expired(const Id& id);
 
   // --- to other invocations ----------------------------------------------------------------------
   void answered(const wire::Waiter& waiter);      // in any partition

@@ -12,6 +12,7 @@
 #include "engine/base/result.h"
 #include "engine/base/time.h"
 #include "engine/wire/ids.h"
+#include "engine/wire/schedule.h"
 
 namespace perdure::wire {
 struct Schema;
@@ -39,6 +40,8 @@ class Handlers {
   virtual void applied(const wire::InvocationId&) = 0;
   virtual void drop_partition(PartitionId) = 0;  // this node leads it no longer
   virtual void completed(const Completed&) {}    // after stop()
+  // Gives the run a trace context, if tracing is on.
+  virtual void begin_trace(const std::string& /*schedule*/, wire::ScheduledRun& /*run*/) {}
 
   // The latest schema that this node has seen, valid until the caller parks. Null: there is none.
   virtual const wire::Schema* schema() { return nullptr; }

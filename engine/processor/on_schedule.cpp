@@ -29,8 +29,8 @@ void write_schedule(Context& context, const wire::InvocationId& id, wire::Schedu
   context.changes.list.emplace_back(RowChanged{.key = key.str(), .value = std::move(bytes)});
 }
 
-wire::Invoke scheduled_invoke(const std::string& name, const wire::ScheduledRun& run,
-                              const wire::SchedulePayload& payload) {
+wire::Invoke scheduled_invoke(const Context& context, const std::string& name,
+                              const wire::ScheduledRun& run, const wire::SchedulePayload& payload) {
   wire::Invoke invoke{.id = run.id,
                       .target = run.target,
                       .headers = payload.headers,
@@ -38,6 +38,7 @@ wire::Invoke scheduled_invoke(const std::string& name, const wire::ScheduledRun&
                       .retention = run.retention,
                       .random_seed = run.random_seed,
                       .trigger = wire::Trigger{.kind = wire::TriggerKind::schedule, .name = name}};
+  if (context.uses(wire::release_8)) invoke.traceparent = run.traceparent;
   const WallTime tick = std::clamp(run.tick, WallTime(), wire::instant_text_max);
   invoke.headers.push_back({std::string(wire::schedule_name_header), name});
   invoke.headers.push_back(
@@ -110,7 +111,7 @@ void reads(Gather& gather, const wire::TriggerSchedule& trigger) {
 void on(Context& context, const wire::TriggerSchedule& trigger) {
   if (!context.uses(wire::release_6)) return;
   const wire::InvocationId id = wire::schedule_id(trigger.name);
-  wire::Invoke invoke = scheduled_invoke(trigger.name, trigger.run, trigger.payload);
+  wire::Invoke invoke = scheduled_invoke(context, trigger.name, trigger.run, trigger.payload);
   invoke.headers.push_back({std::string(wire::schedule_manual_header), "true"});
   if (auto row = read_schedule(context, id)) {
     invoke.waiter = note_run(id, *row, trigger.run);
@@ -133,7 +134,7 @@ void on(Context& context, const wire::AdvanceSchedule& advance) {
   const auto payload = wire::decode<wire::SchedulePayload>(*bytes);
   CHECK(payload.has_value());
   for (const wire::ScheduledRun& run : advance.runs) {
-    wire::Invoke invoke = scheduled_invoke(advance.name, run, *payload);
+    wire::Invoke invoke = scheduled_invoke(context, advance.name, run, *payload);
     invoke.waiter = note_run(id, *row, run);
     context.send_by_outbox(run.id, {.body = std::move(invoke)});
   }

@@ -46,8 +46,11 @@ void on(Context& context, const wire::MarkTopic& command) {
   const std::optional<wire::TopicMark> stored = stored_topic_mark(context.store, command);
   const bool proposes_origin = command.mark.next == command.mark.origin;
   if (stored && (proposes_origin || command.mark.next <= stored->next)) return;
+  const wire::TopicMark& mark = command.mark;
   context.store.put(tables::topic_mark_key(command.subscription, command.partition),
-                    wire::encode(command.mark));
+                    context.uses(wire::release_8)
+                        ? wire::encode(mark)
+                        : wire::encode(wire::TopicMark{mark.origin, mark.next, mark.anchor}));
 }
 
 void reads(Gather&, const wire::ForgetSubscription&) {}

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/probe.h"
 #include "engine/processor/gather.h"
 #include "engine/wire/scope.h"
 
@@ -35,6 +36,17 @@ void workflow_run(Gather& gather, const wire::InvocationId& handler, const wire:
   const wire::InvocationId run = run_of(handler, target);
   gather.have(tables::live_key(run));
   gather.have(tables::ended_key(run));
+  gather.leaves_index_if_expired(run);
+}
+
+void forget_expired_run(Context& context, const Live& handler) {
+  const wire::Target& target = handler.row.target;
+  if (!context.uses(wire::release_8) || target.handler_type != wire::HandlerType::shared) return;
+  const wire::InvocationId run = run_of(handler.id, target);
+  const std::optional<tables::EndedRow> ended = context.ended(run);
+  if (!ended || context.at < ended->kept_until) return;
+  PROBE("processor.promise_met_an_expired_run");
+  context.forget(run, *ended);
 }
 
 void schedule_expiry(Context& context, const Live& writer, const std::string& name,

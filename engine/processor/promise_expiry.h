@@ -22,6 +22,10 @@ namespace perdure::processor {
 // The id of the run of the workflow that `handler`, with this target, belongs to.
 wire::InvocationId run_of(const wire::InvocationId& handler, const wire::Target& target);
 
+// Call this before `handler` uses a promise. An expired run otherwise stays until the end of the
+// hour, and would take a new promise with it, too early or too late.
+void forget_expired_run(Context& context, const Live& handler);
+
 // Call this before `promise` is written for the command of `writer` with that completion id.
 void schedule_expiry(Context& context, const Live& writer, const std::string& name,
                      std::uint32_t completion_id, tables::PromiseRow& promise);

@@ -199,6 +199,7 @@ std::optional<wire::AdvanceSchedule> Schedules::plan(const std::string& key, Wal
                                 .missed = decision.missed};
   for (const WallTime tick : decision.starts) {
     advance.runs.push_back(schedule::plan_run(*callee, tick, world_.random));
+    handlers_.begin_trace(advance.name, advance.runs.back());
   }
   return advance;
 }

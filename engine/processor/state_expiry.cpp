@@ -47,6 +47,18 @@ void forget_service(Context& context, std::string_view service) {
   }
 }
 
+// Its invocations wait for the object, although they have left its lock.
+bool has_held_queue(Context& context, const tables::ObjectName& object) {
+  if (object.scope.empty()) return false;
+  bool is_found = false;
+  const tables::KeyRange range = tables::held_queue_range(object);
+  context.store.visit(range.from, range.to, [&is_found](std::string_view, const std::string&) {
+    is_found = true;
+    return false;
+  });
+  return is_found;
+}
+
 // Returns whether the state was deleted. An object that was last used after `cutoff` keeps it.
 bool expire_object(Context& context, std::string_view service, std::string_view object,
                    WallTime cutoff) {
@@ -65,6 +77,10 @@ bool expire_object(Context& context, std::string_view service, std::string_view 
   }
   const tables::ObjectName name = tables::object_in(object);
   CHECK(name.service == service);
+  if (has_held_queue(context, name)) {
+    queue_object(context, service, object, std::max(idle->last_used, context.at));
+    return false;
+  }
   const tables::KeyRange state = tables::state_range(name);
   context.store.erase_range(state.from, state.to);
   return true;
@@ -124,6 +140,10 @@ void on(Context& context, const wire::TrackObjects& command) {
 
 void reads(Gather& gather, const wire::ExpireState& command) {
   gather.state_expiry().command(command);
+  for (const std::string& key : command.objects) {
+    const tables::ObjectName object = tables::object_in(key);
+    if (!object.scope.empty()) gather.have_range(tables::held_queue_range(object));
+  }
 }
 
 void on(Context& context, const wire::ExpireState& command) {

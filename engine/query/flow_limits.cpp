@@ -160,7 +160,9 @@ class Counters {
           of_lane.push_back(&counters_[counter]);
         }
         const auto rule = blocking_rule(reading_.schema().flow, slots_, lane);
-        blocking = rule && lane.paused_queue.empty() ? &counters_[rule->counter] : nullptr;
+        blocking = rule && !flow::is_queue_paused(reading_.schema().flow, lane.paused_queue)
+                       ? &counters_[rule->counter]
+                       : nullptr;
         shared_queue = lane.scope + " " + lane.limit_key + " " + lane.service;
       }
       for (Waiters* waiters : of_lane) ++waiters->invocations;

@@ -189,30 +189,33 @@ struct Waits {
 class Inbox {
  public:
   Inbox(const Reading& reading, const Wanted& wanted)
-      : locks_(reading, wanted, tables::Kind::lock) {}
+      : locks_(reading, wanted, tables::Kind::lock),
+        held_(reading, wanted, tables::held_queue_kind) {}
 
   Result<bool> next() {
     while (true) {
-      std::optional<tables::LockItem> item;
-      if (last_) item = tables::LockView(*locks_.value).after(*last_);
-      if (!last_ || !item) {
-        TRY(found, locks_.next());
-        if (!found) return false;
-        row_.number = -1;
-        item = tables::LockView(*locks_.value).next();
+      ObjectRows& rows = is_past_locks_ ? held_ : locks_;
+      if (last_) last_ = tables::LockView(*rows.value).after(*last_);
+      if (!last_) {
+        TRY(found, rows.next());
+        if (!found && std::exchange(is_past_locks_, true)) return false;
+        if (!found) continue;
+        row_.number = (is_past_locks_ ? first_held_number : 0) - 1;
+        last_ = tables::LockView(*rows.value).next();
       }
-      last_ = item;
-      if (!item) continue;
-      if (item->kind != tables::Waiting::invocation) continue;
-      TRY(id, wire::InvocationId::from_bytes(item->bytes));
-      row_ = {.object = &locks_, .id = id, .number = row_.number + 1};
+      if (!last_ || last_->kind != tables::Waiting::invocation) continue;
+      TRY(id, wire::InvocationId::from_bytes(last_->bytes));
+      row_ = {.object = &rows, .id = id, .number = row_.number + 1};
       return true;
     }
   }
   const Waits& row() const { return row_; }
 
  private:
-  ObjectRows locks_;
+  static constexpr std::int64_t first_held_number = 1'000'000'000;
+
+  ObjectRows locks_, held_;
+  bool is_past_locks_ = false;
   std::optional<tables::LockItem> last_;
   Waits row_;
 };

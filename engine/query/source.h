@@ -45,6 +45,13 @@ struct Attempt {
       wire::field(12, "server", &Attempt::server));
 };
 
+struct ReplicaState {
+  PartitionId partition;
+  NodeId node;
+  bool should_lead = false;
+  std::optional<std::uint64_t> schema_version;  // absent: its shard did not say
+};
+
 class Source {
  public:
   using Rows = std::vector<std::pair<std::string, std::string>>;  // as engine/tables has them
@@ -73,6 +80,8 @@ class Source {
   virtual Result<Values> values(PartitionId, std::span<const std::string> keys, Instant deadline);
   // Parks. The Kafka consumers of all nodes that respond.
   virtual std::vector<wire::ConsumerStatus> kafka_consumers() { return {}; }
+  // Parks. The replicas that the placement gives to live nodes.
+  virtual std::vector<ReplicaState> replica_states() { return {}; }
 };
 
 }  // namespace perdure::query

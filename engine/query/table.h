@@ -170,6 +170,7 @@ extern const Table object_state, sys_inbox, sys_keyed_service_status, sys_locks,
 extern const Table sys_state_expiry, sys_traffic;
 extern const Table sys_deployment, sys_service, sys_schedule;
 extern const Table sys_subscription, sys_subscription_partition;
+extern const Table partition_state;
 extern const Table information_schema_columns, information_schema_tables;
 std::span<const Table> empty_tables();
 

@@ -131,6 +131,7 @@ std::vector<const Table*> tables() {
                                    &sys_vqueue_meta,
                                    &sys_vqueue_entry_status,
                                    &sys_scheduler,
+                                   &partition_state,
                                    &information_schema_tables,
                                    &information_schema_columns};
   return all;

@@ -1,5 +1,6 @@
 #include "engine/routing/query_source.h"
 
+#include "engine/base/bytes.h"
 #include "engine/base/knob.h"
 #include "engine/routing/read_check.h"
 #include "engine/tables/scan.h"
@@ -196,6 +197,39 @@ Result<std::string> QuerySource::ask(PartitionId partition, rpc::Verb verb,
     if (!may_pass || again >= deadline) return answer;
     TRY_VOID(parts_.world.fibers.sleep_until(again));
   }
+}
+
+std::vector<query::ReplicaState> QuerySource::replica_states() {
+  std::vector<query::ReplicaState> states;
+  std::map<io::ShardAddress, std::vector<std::size_t>> by_shard;
+  for (std::uint64_t number = 0; number < parts_.count; ++number) {
+    const PartitionId partition(number);
+    const cluster::PlanLine* const line = parts_.state.line_of(partition);
+    if (line == nullptr) continue;
+    for (const NodeId node : line->replicas) {
+      const auto shard = parts_.state.shard_of(node, partition);
+      if (!shard || !parts_.state.is_usable(node)) continue;
+      by_shard[*shard].push_back(states.size());
+      states.push_back({.partition = partition, .node = node, .should_lead = line->leader == node});
+    }
+  }
+  const auto version_on = [this](io::ShardAddress shard) -> std::optional<std::uint64_t> {
+    if (shard == parts_.world.peers.self()) return parts_.schema.current().version;
+    const std::string any_version(sizeof(std::uint64_t), '\0');
+    const auto seen = parts_.rpc.ask(shard, rpc::Verb::schema_seen, any_version,
+                                     parts_.world.fibers.now() + std::chrono::seconds(2));
+    if (!seen || seen->size() != any_version.size()) return std::nullopt;
+    return get_be<std::uint64_t>(*seen);
+  };
+  io::Group asking(parts_.world.fibers);
+  for (const auto& of_shard : by_shard) {
+    asking.start("query.replicas", [&] {
+      const std::optional<std::uint64_t> version = version_on(of_shard.first);
+      for (const std::size_t index : of_shard.second) states[index].schema_version = version;
+    });
+  }
+  asking.join();
+  return states;
 }
 
 Result<std::string> QuerySource::ask_once(PartitionId partition, rpc::Verb verb,

@@ -50,6 +50,7 @@ class QuerySource final : public query::Source, public admin::Queries {
   std::vector<wire::ConsumerStatus> kafka_consumers() override {
     return parts_.kafka_consumers ? parts_.kafka_consumers() : Source::kafka_consumers();
   }
+  std::vector<query::ReplicaState> replica_states() override;
   // --- admin::Queries ---
   Result<std::string> query(std::string_view sql, bool as_json, Instant deadline) override {
     return query_shard_.run(sql, as_json ? query::Format::json : query::Format::arrow, deadline);

@@ -64,6 +64,15 @@ wire::ScheduledRun plan_run(const Callee& callee, WallTime tick, io::Random& ran
   return run;
 }
 
+wire::ScheduledRun plan_triggered_run(const Callee& callee, WallTime now, io::Random& random) {
+  wire::ScheduledRun run = plan_run(callee, now, random);
+  wire::Target& target = run.target;
+  if (target.handler_type != wire::HandlerType::workflow) return run;
+  target.key += "-" + std::to_string(random.below("schedule.id", 1'000'000'000'000));
+  run.id = wire::workflow_id(target.service, target.key, target.scope);
+  return run;
+}
+
 std::string_view name_of(wire::Overlap overlap) {
   switch (overlap) {
     case wire::Overlap::allow: return "allow";

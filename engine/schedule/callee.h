@@ -22,6 +22,8 @@ Result<Callee> find_callee(const wire::ScheduleDefinition& definition, const wir
 
 // A workflow runs once for each key, so the time of the tick is appended to the key of a run.
 wire::ScheduledRun plan_run(const Callee& callee, WallTime tick, io::Random& random);
+// Triggers may share their time with each other and with a tick, so a random number follows it.
+wire::ScheduledRun plan_triggered_run(const Callee& callee, WallTime now, io::Random& random);
 
 // The words of the admin API and of SQL.
 std::string_view name_of(wire::Overlap overlap);

@@ -23,7 +23,8 @@ Lane lane_of(const wire::Target& target, const FlowState& state) {
           .handler = target.handler,
           .deployment = state.deployment,
           .has_started = state.has_started,
-          .paused_queue = state.paused_queue};
+          .paused_queue = state.paused_queue,
+          .lacks_lock = state.lacks_lock};
 }
 
 wire::Target target_of(const Lane& lane, const WaitingRow& row) {
@@ -51,6 +52,16 @@ Key permit_key(const wire::InvocationId& id, std::uint64_t ticket) {
 }
 
 Key rate_key(std::string_view counter) { return flow_key(rate_kind).append(counter); }
+
+Key held_queue_key(const ObjectName& object, std::string_view limit_key) {
+  return flow_key(held_queue_kind)
+      .append(std::string_view(lock_key(object)).substr(1))
+      .append(limit_key);
+}
+
+KeyRange held_queue_range(const ObjectName& object) {
+  return range_of_prefix(held_queue_key(object, ""));
+}
 
 Kind kind_of(std::string_view key) {
   CHECK(!key.empty());

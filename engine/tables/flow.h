@@ -1,6 +1,7 @@
 // The rows of flow control (docs/design/flow_control.md). They need `release_6`.
 //
 //   kind  name     key after the kind            value
+//   1a    held     object, limit key             as in lock.h; needs `release_8`
 //   22    waiting  lane, ticket u64              WaitingRow
 //   23    slot     invocation id                 SlotRow
 //   24    permit   invocation id, ticket u64     PermitRow (only in `permit_partition`)
@@ -47,6 +48,7 @@ struct FlowState {
   // What it has called, directly or not, since it last had no open call. Without their keys.
   std::vector<wire::Target> callees;
   bool has_unknown_callee = false;  // It has attached to an invocation, or `callees` is full.
+  bool lacks_lock = false;          // while `waiting`: as in Lane
   static constexpr auto fields = wire::list(
       wire::field(1, "stage", &FlowState::stage), wire::field(2, "ticket", &FlowState::ticket),
       wire::field(3, "has_started", &FlowState::has_started),
@@ -55,7 +57,8 @@ struct FlowState {
       wire::field(6, "paused_queue", &FlowState::paused_queue),
       wire::field(7, "since", &FlowState::since), wire::field(8, "retry_at", &FlowState::retry_at),
       wire::field(9, "callees", &FlowState::callees),
-      wire::field(10, "has_unknown_callee", &FlowState::has_unknown_callee));
+      wire::field(10, "has_unknown_callee", &FlowState::has_unknown_callee),
+      wire::field(11, "lacks_lock", &FlowState::lacks_lock));
 };
 
 // A first-in, first-out queue of invocations to which the same limits apply.
@@ -63,13 +66,16 @@ struct Lane {
   std::string scope, limit_key, service, handler;
   std::optional<wire::DeploymentId> deployment;  // pinned
   bool has_started = false;
-  std::string paused_queue;  // If set, the lane waits while this queue is paused.
+  // If set, its entries were set aside, for the paused queue or the limited deployment of this id.
+  std::string paused_queue;
+  bool lacks_lock = false;  // Its entries are the heads of held queues (processor/held_queues.h).
   static constexpr auto fields = wire::list(
       wire::field(1, "scope", &Lane::scope), wire::field(2, "limit_key", &Lane::limit_key),
       wire::field(3, "service", &Lane::service), wire::field(4, "handler", &Lane::handler),
       wire::field(5, "deployment", &Lane::deployment),
       wire::field(6, "has_started", &Lane::has_started),
-      wire::field(7, "paused_queue", &Lane::paused_queue));
+      wire::field(7, "paused_queue", &Lane::paused_queue),
+      wire::field(8, "lacks_lock", &Lane::lacks_lock));
 };
 Lane lane_of(const wire::Target& target, const FlowState& state);
 
@@ -110,6 +116,8 @@ Key waiting_key(std::string_view lane_prefix, std::uint64_t ticket);
 Key slot_key(const wire::InvocationId& id);
 Key permit_key(const wire::InvocationId& id, std::uint64_t ticket);
 Key rate_key(std::string_view counter);
+Key held_queue_key(const ObjectName& object, std::string_view limit_key);
+KeyRange held_queue_range(const ObjectName& object);
 
 // Back from keys that these functions made.
 Kind kind_of(std::string_view key);

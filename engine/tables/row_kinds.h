@@ -28,6 +28,7 @@
   CONSTANT(chunk_times, 0x17, release_4)        \
   CONSTANT(state_ttl, 0x18, release_6)          \
   CONSTANT(idle, 0x19, release_6)               \
+  CONSTANT(held_queue, 0x1a, release_8)         \
   ENUMERATOR(outbox, 0x20, release_1)           \
   ENUMERATOR(timer, 0x21, release_1)            \
   CONSTANT(waiting, 0x22, release_6)            \

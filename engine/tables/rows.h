@@ -91,7 +91,9 @@ struct Scheduled {
 };
 struct Active {                 // queued or running: the lock row knows
   std::uint64_t queued_at = 0;  // its position in the lock row, if it ever waited there
-  static constexpr auto fields = wire::list(wire::field(1, "queued_at", &Active::queued_at));
+  bool is_held = false;         // That position is in the row of its held queue instead.
+  static constexpr auto fields = wire::list(wire::field(1, "queued_at", &Active::queued_at),
+                                            wire::field(2, "is_held", &Active::is_held));
 };
 struct Suspended {
   wire::Future awaiting;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/io/clock.h"
+#include "engine/telemetry/attributes.h"
 
 namespace perdure::telemetry {
 
@@ -20,6 +21,27 @@ void Telemetry::start() {
 
 void Telemetry::stop() {
   if (tracer_) tracer_->exporter().stop();
+}
+
+std::string Telemetry::begin_trace(const Triggered& invocation, const io::Headers& headers) {
+  const std::optional<TraceContext> parent = context_of_request(headers);
+  if (!tracer_) return parent ? parent->stored() : std::string();
+  const TraceContext context = tracer_->new_context(parent);
+  if (!context.sampled) return context.stored();
+  const wire::Target& target = invocation.target;
+  const bool is_record = invocation.trigger.kind == wire::TriggerKind::subscription;
+  Span span{
+      .context = context,
+      .parent = parent ? parent->span : 0,
+      .name = span_name(is_record ? "ingress_kafka" : "schedule", target.service, target.handler),
+      .kind = is_record ? SpanKind::consumer : SpanKind::producer,
+      .start = tracer_->now(),
+      .attributes =
+          invocation_attributes(invocation.id, target.service, target.handler, target.key)};
+  span.attributes.push_back(
+      {is_record ? "restate.subscription.id" : "perdure.schedule", invocation.trigger.name});
+  tracer_->finish(std::move(span));
+  return context.stored();
 }
 
 void Telemetry::stored(const wire::InvocationId& id, std::string_view frames) {

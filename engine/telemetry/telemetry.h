@@ -19,6 +19,7 @@
 #include "engine/telemetry/options.h"
 #include "engine/telemetry/series.h"
 #include "engine/telemetry/tracer.h"
+#include "engine/wire/invocation.h"
 
 namespace perdure::telemetry {
 
@@ -34,6 +35,16 @@ class Telemetry {
 
   void start();
   void stop();
+
+  // An invocation that no request starts.
+  struct Triggered {
+    const wire::InvocationId& id;
+    const wire::Target& target;
+    const wire::Trigger& trigger;
+  };
+  // Records its first span, below the context in `headers` if there is one. Returns the context
+  // that the invocation stores; empty if it has none.
+  std::string begin_trace(const Triggered& invocation, const io::Headers& headers = {});
 
   void stored(const wire::InvocationId& id, std::string_view frames);
   void completed(const Completion& completion);

@@ -35,7 +35,10 @@ std::optional<TraceContext> parse_traceparent(std::string_view text) {
     return std::nullopt;
   }
   if ((*high == 0 && *low == 0) || *span == 0) return std::nullopt;
-  return TraceContext{.trace = {*high, *low}, .span = *span, .sampled = (*flags & 1) != 0};
+  return TraceContext{.trace = {*high, *low},
+                      .span = *span,
+                      .sampled = (*flags & 1) != 0,
+                      .has_random_id = (*flags & 2) != 0};
 }
 
 std::string tracestate_of(const io::Headers& headers) {
@@ -72,7 +75,7 @@ std::string hex_of(std::uint64_t number) {
 
 std::string TraceContext::stored() const {
   std::string text = "00-" + hex_of(trace.high) + hex_of(trace.low) + "-" + hex_of(span);
-  text += sampled ? "-01" : "-00";
+  text.append("-0").push_back(hex_digits[(sampled ? 1 : 0) + (has_random_id ? 2 : 0)]);
   if (!state.empty()) text.append(",").append(state);
   return text;
 }

@@ -30,7 +30,8 @@ struct TraceContext {
   TraceId trace;
   SpanId span = 0;
   bool sampled = false;
-  std::string state = {};  // the tracestate header
+  std::string state = {};      // the tracestate header
+  bool has_random_id = false;  // the flag of Trace Context Level 2
 
   std::string stored() const;
   friend bool operator==(const TraceContext&, const TraceContext&) = default;

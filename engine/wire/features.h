@@ -16,8 +16,10 @@
 //     6   release_6: scopes, flow control, schedules, state expiry, traffic splits, Kafka
 //         subscriptions, and serverless deployments
 //     7   release_7: a client's request is remembered if its invocation is removed early; write
-//     marks
-//         and backup claims reveal old copies of a data directory
+//         marks and backup claims reveal old copies of a data directory
+//     8   release_8: held queues of objects; permits by arrival, and withdrawn requests for them;
+//         topic ids and complete marks; deferred invocations of jobs; traces of schedules; a
+//         promise command removes an expired workflow
 //
 //     a node starts ──► its entry says what its build knows
 //     all of them know 2 ──► the nodes configuration says: 2 is in use   (membership/nodes.h)
@@ -31,7 +33,7 @@
 
 namespace perdure::wire {
 
-inline constexpr std::uint32_t features_known = 7;  // by this build
+inline constexpr std::uint32_t features_known = 8;  // by this build
 
 // Those that somebody asks for, by name.
 inline constexpr std::uint32_t release_1 = 1;
@@ -43,5 +45,6 @@ inline constexpr std::uint32_t release_4 = 4;
 inline constexpr std::uint32_t release_5 = 5;
 inline constexpr std::uint32_t release_6 = 6;
 inline constexpr std::uint32_t release_7 = 7;
+inline constexpr std::uint32_t release_8 = 8;
 
 }  // namespace perdure::wire

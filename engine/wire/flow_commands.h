@@ -33,7 +33,8 @@ struct Enqueue {
 enum class DispatchAction : std::uint8_t {
   run = 0,
   request_permit = 1,
-  set_aside = 2,  // Its queue is paused: it moves to a lane of that queue alone.
+  // It moves to another lane. From `release_8` on, this also withdraws a request for a permit.
+  set_aside = 2,
 };
 
 // The leader takes an invocation out of its lane.
@@ -43,12 +44,14 @@ struct Dispatch {
   DispatchAction action = DispatchAction::run;
   DeploymentId deployment;           // that it will run on, by the leader's schema
   std::uint64_t schema_version = 0;  // of that schema
-  std::string paused_queue;          // for `set_aside`
+  std::string paused_queue;          // for `set_aside`: as in tables::Lane
+  bool releases_lock = false;        // for `set_aside`; needs `release_8`
   static constexpr auto fields =
       list(field(1, "id", &Dispatch::id), field(2, "ticket", &Dispatch::ticket),
            field(3, "action", &Dispatch::action), field(4, "deployment", &Dispatch::deployment),
            field(5, "schema_version", &Dispatch::schema_version),
-           field(6, "paused_queue", &Dispatch::paused_queue));
+           field(6, "paused_queue", &Dispatch::paused_queue),
+           field(7, "releases_lock", &Dispatch::releases_lock));
 };
 
 // What decides which cluster limits apply to an invocation.
@@ -68,10 +71,12 @@ struct RequestPermit {
   std::uint64_t ticket = 0;
   PermitGroup group;
   std::uint64_t schema_version = 0;  // A leader with an older schema may not know the limit yet.
+  WallTime waiting_since = {};       // only without a scope; needs `release_8`
   static constexpr auto fields =
       list(field(1, "id", &RequestPermit::id), field(2, "ticket", &RequestPermit::ticket),
            field(3, "group", &RequestPermit::group),
-           field(4, "schema_version", &RequestPermit::schema_version));
+           field(4, "schema_version", &RequestPermit::schema_version),
+           field(5, "waiting_since", &RequestPermit::waiting_since));
 };
 
 struct GrantPermit {

@@ -62,9 +62,14 @@ struct TopicMark {
   std::uint64_t origin = 0;           // the subscription's first offset
   std::uint64_t next = 0;             // every record for it below this offset was applied
   std::optional<TopicAnchor> anchor;  // the last record below `next`, whichever its destination
+  // These two are not stored below `release_8`.
+  std::string topic_id = {};
+  // By destination: the topic has no record for it from this offset up to `next`.
+  std::vector<std::uint64_t> none_from = {};
   static constexpr auto fields =
       list(field(1, "origin", &TopicMark::origin), field(2, "next", &TopicMark::next),
-           field(3, "anchor", &TopicMark::anchor));
+           field(3, "anchor", &TopicMark::anchor), field(4, "topic_id", &TopicMark::topic_id),
+           field(5, "none_from", &TopicMark::none_from));
 };
 
 // The first command of a record whose other commands are the Invokes made of Kafka records. Those

@@ -96,10 +96,12 @@ struct ScheduledRun {
   Retention retention;
   std::uint64_t random_seed = 0;
   WallTime tick;
+  std::string traceparent = {};  // ignored below `release_8`
   static constexpr auto fields = list(
       field(1, "id", &ScheduledRun::id), field(2, "target", &ScheduledRun::target),
       field(3, "retention", &ScheduledRun::retention),
-      field(4, "random_seed", &ScheduledRun::random_seed), field(5, "tick", &ScheduledRun::tick));
+      field(4, "random_seed", &ScheduledRun::random_seed), field(5, "tick", &ScheduledRun::tick),
+      field(6, "traceparent", &ScheduledRun::traceparent));
 };
 
 // Creates a schedule, or replaces its definition.

@@ -25,12 +25,14 @@ namespace perdure::net::kafka {
 
 // A request to the brokers. Its caller may stop waiting at any time.
 struct BrokerRequest {
-  enum class Kind { commit, committed, watermarks };
-  using Reply = std::variant<std::monostate, io::KafkaCommit, io::KafkaWatermarks>;
+  enum class Kind { commit, committed, watermarks, offset_at, describe };
+  using Reply = std::variant<std::monostate, io::KafkaCommit, io::KafkaWatermarks, std::int64_t,
+                             io::KafkaTopic>;
 
   Kind kind = Kind::commit;
   std::vector<io::KafkaCommit> commits;
   std::int32_t partition = 0;
+  WallTime time;
   std::chrono::steady_clock::time_point deadline;
 
   // These two are under the channel's mutex.

@@ -84,6 +84,11 @@ void Client::on_error(rd_kafka_t* /*handle*/, int error, const char* text, void*
     const std::scoped_lock lock(client.mutex_);
     if (!client.last_failure_.empty()) problem = client.last_failure_;
   }
+  // The library blames a version of Kafka from 2016 for any broker that is silent.
+  if (const std::size_t at = problem.find("ApiVersionRequest failed: Local: Timed out");
+      at != std::string::npos) {
+    problem.replace(at, std::string::npos, "the Kafka brokers have not answered");
+  }
   client.report(problem, error == RD_KAFKA_RESP_ERR__FATAL);
 }
 

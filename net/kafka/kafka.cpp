@@ -76,6 +76,18 @@ class Consumer final : public io::KafkaConsumer {
     return std::get<io::KafkaWatermarks>(reply);
   }
 
+  Result<std::optional<std::int64_t>> offset_at(std::int32_t partition, WallTime time,
+                                                Instant deadline) override {
+    TRY(reply, ask({.kind = BrokerRequest::Kind::offset_at, .partition = partition, .time = time},
+                   deadline));
+    const auto offset = std::get<std::int64_t>(reply);
+    return offset < 0 ? std::nullopt : std::optional(offset);
+  }
+  Result<io::KafkaTopic> describe(Instant deadline) override {
+    TRY(reply, ask({.kind = BrokerRequest::Kind::describe}, deadline));
+    return std::get<io::KafkaTopic>(std::move(reply));
+  }
+
   void close(Instant deadline) override {
     {
       const std::scoped_lock lock(channel_->mutex);

@@ -1,82 +1,14 @@
 #include "net/kafka/member.h"
 
-#include <algorithm>
-#include <chrono>
-#include <span>
 #include <utility>
+
+#include "net/kafka/look_up.h"
+#include "net/kafka/partition_list.h"
 
 namespace perdure::net::kafka {
 namespace {
 
 using Reply = BrokerRequest::Reply;
-using PartitionList = std::unique_ptr<rd_kafka_topic_partition_list_t,
-                                      DestroyWith<::rd_kafka_topic_partition_list_destroy>>;
-
-PartitionList empty_list() { return PartitionList(::rd_kafka_topic_partition_list_new(1)); }
-
-std::span<rd_kafka_topic_partition_t> elements(const rd_kafka_topic_partition_list_t* list) {
-  if (list == nullptr) return {};
-  return {list->elems, static_cast<std::size_t>(list->cnt)};
-}
-
-// Fails if the call or any of its partitions has failed.
-Result<void> outcome(rd_kafka_resp_err_t error, const rd_kafka_topic_partition_list_t* list) {
-  for (const rd_kafka_topic_partition_t& partition : elements(list)) {
-    if (error == RD_KAFKA_RESP_ERR_NO_ERROR) error = partition.err;
-  }
-  if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
-  return fail(error == RD_KAFKA_RESP_ERR__TIMED_OUT ? Code::timed_out : Code::failed,
-              ::rd_kafka_err2str(error));
-}
-
-int milliseconds_left(const BrokerRequest& request) {
-  const auto left = std::chrono::ceil<std::chrono::milliseconds>(request.deadline -
-                                                                 std::chrono::steady_clock::now());
-  return static_cast<int>(std::max<std::int64_t>(left.count(), 1));
-}
-
-Result<Reply> look_up_committed(const Client& client, const BrokerRequest& request) {
-  const PartitionList list = empty_list();
-  ::rd_kafka_topic_partition_list_add(list.get(), client.channel().topic.c_str(),
-                                      request.partition);
-  TRY_VOID(outcome(::rd_kafka_committed(client.handle(), list.get(), milliseconds_left(request)),
-                   list.get()));
-  const rd_kafka_topic_partition_t& found = elements(list.get()).front();
-  if (found.offset < 0) return Reply();
-  io::KafkaCommit commit{.partition = request.partition, .offset = found.offset};
-  if (found.metadata != nullptr) {
-    commit.metadata.assign(static_cast<const char*>(found.metadata), found.metadata_size);
-  }
-  return Reply(std::move(commit));
-}
-
-// `which` is RD_KAFKA_OFFSET_BEGINNING or RD_KAFKA_OFFSET_END, which the protocol takes as times.
-Result<std::int64_t> look_up_offset(const Client& client, const BrokerRequest& request,
-                                    std::int64_t which) {
-  const PartitionList list = empty_list();
-  ::rd_kafka_topic_partition_list_add(list.get(), client.channel().topic.c_str(), request.partition)
-      ->offset = which;
-  TRY_VOID(
-      outcome(::rd_kafka_offsets_for_times(client.handle(), list.get(), milliseconds_left(request)),
-              list.get()));
-  const std::int64_t offset = elements(list.get()).front().offset;
-  if (offset < 0) return fail(Code::failed, "the partition's leader returned no offset");
-  return offset;
-}
-
-Result<Reply> look_up(const Client& client, const BrokerRequest& request) {
-  {
-    const std::scoped_lock lock(client.channel().mutex);
-    if (request.abandoned || client.channel().closing) {
-      return fail(Code::cancelled, "the request is no longer needed");
-    }
-  }
-  if (request.kind == BrokerRequest::Kind::committed) return look_up_committed(client, request);
-  TRY(low, look_up_offset(client, request, RD_KAFKA_OFFSET_BEGINNING));
-  TRY(high, look_up_offset(client, request, RD_KAFKA_OFFSET_END));
-  return Reply(io::KafkaWatermarks{.low = low, .high = high});
-}
-
 void on_rebalance(rd_kafka_t* handle, rd_kafka_resp_err_t kind,
                   rd_kafka_topic_partition_list_t* list, void* opaque) {
   Client& client = Client::of(opaque);

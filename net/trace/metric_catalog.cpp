@@ -47,6 +47,8 @@ constexpr MetricInfo known_counters[] = {
     {"kafka.batches.retried", "Batches of Kafka records that were sent to a partition again."},
     {"kafka.commits.failed", "Commits of offsets to Kafka that failed."},
     {"kafka.errors", "Errors that Kafka clients reported."},
+    {"kafka.headers.ignored",
+     "Records that were read with an invalid limit key, and go on without it."},
     {"kafka.pauses", "Times that a topic partition was paused because its buffer was full."},
     {"kafka.records.delivered", "Kafka records that a partition applied or already had."},
     {"kafka.records.skipped", "Undeliverable offsets passed at an operator's request."},

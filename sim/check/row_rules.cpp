@@ -459,6 +459,17 @@ std::string RowRules::of_ended(const Id& id, const tables::EndedRow& ended) cons
 std::string RowRules::of_lock(const std::string& key) const {
   const auto found = at_lock_.find(key);
   std::set<Id> expected = found == at_lock_.end() ? std::set<Id>() : found->second;
+  const tables::KeyRange held = tables::held_queue_range(tables::object_in(key));
+  for (auto at = rows_.lower_bound(held.from); at != rows_.lower_bound(held.to); ++at) {
+    const tables::LockView queue(at->second);
+    const Id head = queue.holder().value_or(Id());
+    if (!expected.contains(head)) return "has a held queue without a live head";
+    if (live(head)->flow && live(head)->flow->lacks_lock) expected.erase(head);
+    for (auto item = queue.next(); item; item = queue.after(*item)) {
+      if (expected.erase(Id::from_bytes(item->bytes).value()) == 0)
+        return "has an invocation in a held queue that is not waiting for it";
+    }
+  }
   const std::string* const bytes = row(key);
   if (bytes == nullptr) {
     return expected.empty()

@@ -23,6 +23,15 @@ std::string lane_name(const FlowChecker::Invocation& invocation) {
   return tables::lane_prefix(tables::lane_of(invocation.target, invocation.flow));
 }
 
+// Under a traffic split, or after a release, it need not run on its service's stable deployment.
+std::vector<FlowCounter> counters_on(const FlowChecker::Invocation& invocation,
+                                     wire::DeploymentId deployment) {
+  std::vector<FlowCounter> counters = invocation.counters;
+  std::erase_if(counters, [](const FlowCounter& each) { return each.name.starts_with('/'); });
+  counters.push_back({true, "/" + deployment.text()});
+  return counters;
+}
+
 bool is_flow_decision(const wire::Command& command) {
   return std::holds_alternative<wire::Dispatch>(command.body) ||
          std::holds_alternative<wire::GrantPermit>(command.body) ||
@@ -89,7 +98,7 @@ void FlowChecker::follow_invocation(const CommittedRecord& committed, const Id& 
   Invocation& invocation = invocations_.at(id);
   Partition& partition = partitions_[committed.partition];
   if (live_.contains(id) && !invocation.has_run && row && row->deployment && !row->flow) {
-    check_unlimited_start(committed, id, invocation);
+    check_unlimited_start(committed, id, invocation, *row->deployment);
   }
   count_in(partition, id, invocation, false);
   const tables::FlowState before =
@@ -118,12 +127,12 @@ void FlowChecker::follow_invocation(const CommittedRecord& committed, const Id& 
 }
 
 void FlowChecker::check_unlimited_start(const CommittedRecord& committed, const Id& id,
-                                        const Invocation& started) {
+                                        const Invocation& started, wire::DeploymentId deployment) {
   const LimitHistory::Versions versions = limits_.since(started.oldest_version);
   if (limits_.is_always_paused(id, started.target, versions)) {
     return report("flow-paused", committed, id.text() + " has started during a pause");
   }
-  for (const FlowCounter& counter : started.counters) {
+  for (const FlowCounter& counter : counters_on(started, deployment)) {
     if (!limits_.highest_concurrency(counter, versions) &&
         !limits_.constant_rate(counter, versions))
       continue;
@@ -158,11 +167,13 @@ void FlowChecker::check_dispatch(const CommittedRecord& committed, const wire::D
   if (dispatch.action == wire::DispatchAction::set_aside) {
     return universe_.recorder.count("check.flow.set_aside", 1);
   }
+  if (before.flow.lacks_lock && !holds_slot(find(dispatch.id)->flow))
+    return;  // The lock was taken.
   const LimitHistory::Versions version = {dispatch.schema_version, dispatch.schema_version};
   if (limits_.is_always_paused(dispatch.id, before.target, version)) {
     return report("flow-paused", committed, id + " was dispatched during a pause");
   }
-  for (const FlowCounter& counter : before.counters) {
+  for (const FlowCounter& counter : counters_on(before, dispatch.deployment)) {
     const std::optional<std::uint32_t> limit = limits_.highest_concurrency(counter, version);
     if (counter.is_cluster_wide) {
       const bool is_new = !before.has_run && !before.flow.has_started;
@@ -190,13 +201,11 @@ void FlowChecker::follow_permit(const CommittedRecord& committed, const std::str
       bytes == committed.rows.end() ? std::string_view() : bytes->second);
   const bool is_granted = row && row->is_granted;
   if (is_granted == granted_.contains(permit)) return;
-  for (const FlowCounter& counter : holder->counters) {
+  if (is_granted) granted_[permit] = counters_on(*holder, row->request.group.deployment);
+  for (const FlowCounter& counter : granted_.at(permit)) {
     if (counter.is_cluster_wide) is_granted ? ++used_[counter] : --used_[counter];
   }
-  if (is_granted) {
-    granted_.insert(permit);
-    return check_grant(committed, row->request);
-  }
+  if (is_granted) return check_grant(committed, row->request);
   granted_.erase(permit);
   if (runs_on_permit(holder->flow) && holder->flow.ticket == permit.second) {
     report("flow-limit", committed, permit.first.text() + " still runs, but its permit was freed");
@@ -207,7 +216,7 @@ void FlowChecker::check_grant(const CommittedRecord& committed,
                               const wire::RequestPermit& request) {
   const Invocation& holder = invocations_.at(request.id);
   const LimitHistory::Versions versions = limits_.since(request.schema_version);
-  for (const FlowCounter& counter : holder.counters) {
+  for (const FlowCounter& counter : counters_on(holder, request.group.deployment)) {
     if (!counter.is_cluster_wide) continue;
     const std::optional<std::uint32_t> limit = limits_.highest_concurrency(counter, versions);
     if (limit && used_[counter] > *limit) {

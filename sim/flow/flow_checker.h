@@ -65,7 +65,7 @@ class FlowChecker {
 
   void follow_invocation(const CommittedRecord& committed, const Id& id);
   void check_unlimited_start(const CommittedRecord& committed, const Id& id,
-                             const Invocation& started);
+                             const Invocation& started, wire::DeploymentId deployment);
   void count_in(Partition& partition, const Id& id, const Invocation& invocation, bool is_added);
   void check_dispatch(const CommittedRecord& committed, const wire::Dispatch& dispatch,
                       const Invocation& before);
@@ -82,7 +82,7 @@ class FlowChecker {
   std::set<Id> live_;
   std::map<PartitionId, Partition> partitions_;
   std::map<FlowCounter, std::size_t> used_;  // slots, or permits if the counter is cluster-wide
-  std::set<Permit> granted_;
+  std::map<Permit, std::vector<FlowCounter>> granted_;
 };
 
 }  // namespace perdure::sim

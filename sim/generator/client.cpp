@@ -359,7 +359,7 @@ void Client::read_on_follower(const DeclaredHandler& declared) {
     return step.kind() == Step::GET || step.kind() == Step::KEYS;
   };
   const auto holds_back = [&](const wire::ClusterLimit& limit) {
-    return limit.subject.starts_with(service);
+    return limit.subject.starts_with(service) || limit.subject.starts_with('/');  // a deployment
   };
   if (declared.handler.reads().empty() || !std::ranges::all_of(declared.handler.step(), reads) ||
       std::ranges::any_of(schema().flow.cluster_limits, holds_back)) {

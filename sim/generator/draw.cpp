@@ -236,6 +236,7 @@ class Generator {
       target.clear_idempotency_key();
     }
     if (has_scopes_ && one_in(8)) target.set_scope(one_of({"red", "blue"}));  // the same names
+    if (!target.scope().empty() && one_in(3)) target.set_limit_key(one_of({"", "east", "west"}));
     operation.set_bytes(size());
     if (operation.kind() == Operation::SEND && one_in(3)) operation.set_delay_ms(scaled(1, 5000));
   }
@@ -307,7 +308,8 @@ class Generator {
     if (limits.is_null() || one_in(2)) limits["concurrency"] = 1 + below(3);
     const bool removes = !is_setup_ && one_in(4);
     if (has_scopes_ && one_in(2)) {
-      nlohmann::json rule = {{"pattern", one_of({"*", "red", "red/*", "*/east", "red/east/*"})}};
+      nlohmann::json rule = {
+          {"pattern", one_of({"*", "red", "red/*", "*/east", "*/*", "red/east/*"})}};
       if (!removes) rule["limits"] = limits;
       nlohmann::json rules = nlohmann::json::array({rule});
       std::string wider = rule["pattern"];
@@ -318,6 +320,7 @@ class Generator {
     }
     std::string path = "/limits/services/" + target_.service();
     if (one_in(3)) path += "/handlers/" + target_.handler();
+    if (one_in(5)) path = "/limits/deployments/{v2}";
     removes ? add_admin("DELETE " + path) : add_admin("PUT " + path, limits);
   }
 

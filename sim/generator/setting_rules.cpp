@@ -34,7 +34,8 @@ std::string limits_text(const nlohmann::json& limits) {
 std::optional<Values> asked_by(std::string_view request, const nlohmann::json& body) {
   const std::string path(request.substr(request.find(' ') + 1));
   if (request.starts_with("GET ")) return Values();
-  if (path.starts_with("/limits/services/")) return Values{{path, limits_text(body)}};
+  if (path.starts_with("/limits/services/") || path.starts_with("/limits/deployments/"))
+    return Values{{path, limits_text(body)}};
   if (path.starts_with("/limits/rules")) {
     Values rules;
     for (const nlohmann::json& rule : body) {
@@ -76,7 +77,10 @@ Values settings_in(const wire::Schema& schema, std::optional<wire::DeploymentId>
     settings["/vqueues/" + queue + "/pause"] = "paused";
   for (const wire::ClusterLimit& limit : schema.flow.cluster_limits) {
     std::string subject = limit.subject;
-    if (subject.starts_with('/')) continue;  // a deployment
+    if (subject.starts_with('/')) {
+      settings["/limits/deployments" + subject] = limits_text(limit.limits);
+      continue;
+    }
     if (subject.contains('/')) subject.insert(subject.find('/'), "/handlers");
     settings["/limits/services/" + subject] = limits_text(limit.limits);
     if (limit.is_paused) settings["/services/" + subject + "/pause"] = "paused";

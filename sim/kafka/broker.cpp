@@ -77,6 +77,21 @@ class Broker::Client final : public io::KafkaConsumer {
     return watermarks;
   }
 
+  Result<std::optional<std::int64_t>> offset_at(std::int32_t partition, WallTime time,
+                                                Instant /*deadline*/) override {
+    TRY_VOID(travel());
+    for (const io::KafkaRecord& record : log_of(partition).records) {
+      if (record.timestamp >= time.time_since_epoch().count()) return record.offset;
+    }
+    return std::nullopt;
+  }
+
+  Result<io::KafkaTopic> describe(Instant /*deadline*/) override {
+    TRY_VOID(travel());
+    return io::KafkaTopic{.id = std::to_string(broker_.topic_id_),
+                          .partitions = static_cast<std::int32_t>(broker_.partitions_.size())};
+  }
+
   void close(Instant /*deadline*/) override {
     if (broker_.is_up() && group_.members.erase(id_) > 0) ++group_.generation;
   }
@@ -210,7 +225,13 @@ void Broker::delete_records(std::int32_t partition) {
   log.watermarks.low = log.watermarks.high;
 }
 
+void Broker::add_partition() {
+  partitions_.emplace_back();
+  for (auto& [name, group] : groups_) ++group.generation;
+}
+
 void Broker::delete_topic() {
+  ++topic_id_;
   std::ranges::fill(partitions_, Partition());
   for (auto& [name, group] : groups_) group.commits.clear();
 }

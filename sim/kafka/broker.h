@@ -35,6 +35,7 @@ class Broker final : public io::Kafka {
   std::int64_t committed(const std::string& group, std::int32_t partition);  // -1: none
   // The record gets the partition's high watermark as its offset.
   void append(std::int32_t partition, io::KafkaRecord record);
+  void add_partition();
   void append_gap(std::int32_t partition);
   void delete_records(std::int32_t partition);  // as retention would
   void delete_topic();                          // It is created again, without records or commits.
@@ -63,6 +64,7 @@ class Broker final : public io::Kafka {
   std::vector<Partition> partitions_;
   std::map<std::string, Group> groups_;
   std::uint64_t members_ = 0;  // that ever joined
+  std::uint64_t topic_id_ = 1;
   Nanos down_until_ = 0;
   Nanos rebalance_delay_max_ = 0;
   bool is_flaky_ = false;

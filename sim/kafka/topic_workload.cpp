@@ -133,7 +133,9 @@ class TopicWorkload::Operator {
     const bool is_audited = !workload_.is_restored_ || ids_.size() == workload_.groups_.size();
     if (is_audited) {
       if (!until("liveness.stuck", [this] { return ids_.size() == 2 || set_up(); })) return;
-      if (!catches_up() || !survives_retention() || !notices_new_topic()) return;
+      if (!catches_up() || !reads_new_partition() || !misses_nothing_after_restart() ||
+          !survives_retention() || !notices_new_topic())
+        return;
       workload_.experiment_->universe().recorder.count("check.kafka.audits", 1);
     }
     for (const auto& [group, id] : ids_) {
@@ -146,8 +148,8 @@ class TopicWorkload::Operator {
   std::string cluster_body(std::string_view secret) {
     return fmt::format(
         R"({{"name":"sim","properties":{{"bootstrap.servers":"b:{}","sasl.password":"{}",)"
-        R"("auto.offset.reset":"earliest"}}}})",
-        ++cluster_revision_, secret);
+        R"("auto.offset.reset":"{}"}}}})",
+        ++cluster_revision_, secret, reset_);
   }
 
   Answered ask_any(int port, std::string method, std::string target, std::string body = {}) {
@@ -214,7 +216,8 @@ class TopicWorkload::Operator {
   void skip(Group& group, std::int32_t partition, std::int64_t offset) {
     const auto& records = broker_.partitions()[static_cast<std::size_t>(partition)].records;
     const auto record = std::ranges::find(records, offset, &io::KafkaRecord::offset);
-    if (record != records.end() && record->headers.empty()) {
+    if (record != records.end() &&
+        (record->headers.empty() || record->headers.front().value != "a")) {
       return workload_.report("kafka-blocked", "at a record that can be delivered: " + last_seen_);
     }
     std::erase_if(group.unskipped[partition], [&](std::int64_t each) { return each <= offset; });
@@ -252,6 +255,41 @@ class TopicWorkload::Operator {
     return until("liveness.stuck", [this] { return attend(); }) && has_ledgers();
   }
 
+  bool restart_consumers() {
+    return until("liveness.stuck", [this] {
+      return admin("PATCH", "/kafka-clusters/sim", cluster_body("***")).has_value();
+    });
+  }
+
+  // Its records come before any consumer does, and their timestamps are older than the
+  // subscription.
+  bool reads_new_partition() {
+    Dice dice = workload_.experiment_->dice("kafka.new_partition");
+    if (dice.below(2) == 0) return true;
+    reset_ = "latest";
+    if (!restart_consumers() || !wait(std::chrono::seconds(30)) || !catches_up()) return false;
+    const auto added = static_cast<std::int32_t>(broker_.partitions().size());
+    broker_.add_partition();
+    for (int i = 0; i < 3; ++i) workload_.produce(dice, added, /*is_deliverable=*/true);
+    return catches_up();
+  }
+
+  // Only delivered records are deleted, so no partition may block.
+  bool misses_nothing_after_restart() {
+    Dice dice = workload_.experiment_->dice("kafka.restart");
+    if (dice.below(2) == 0 || !workload_.has_complete_marks()) return true;
+    workload_.produce(dice, 0, /*is_deliverable=*/true);
+    if (!catches_up()) return false;
+    broker_.delete_records(0);
+    if (!restart_consumers() || !wait(std::chrono::seconds(5))) return false;
+    for (const Group& group : workload_.groups_) {
+      if (!status_of(group).value_or("").contains("Kafka deleted")) continue;
+      workload_.report("kafka-blocked", "although nothing was lost: " + last_seen_);
+      return false;
+    }
+    return true;
+  }
+
   // Records are deleted before any consumer sees them. check_commit() notices a silent skip.
   bool survives_retention() {
     Dice dice = workload_.experiment_->dice("kafka.retention");
@@ -277,14 +315,11 @@ class TopicWorkload::Operator {
     const std::int64_t old_end = broker_.partitions()[0].watermarks.high;
     const bool is_longer = dice.below(2) == 0;
     workload_.is_topic_replaced_ = true;
-    if (is_longer) {
-      // A consumer that is still reading could not tell, so each must be replaced first.
-      broker_.restart(std::chrono::seconds(20));
-      const auto is_updated = [this] {
-        return admin("PATCH", "/kafka-clusters/sim", cluster_body("***")).has_value();
-      };
-      if (!until("liveness.stuck", is_updated) || !wait(std::chrono::seconds(10))) return false;
-    }
+    // The id is trusted for a second. Consumers go on, or are replaced meanwhile.
+    if (is_longer) broker_.restart(std::chrono::seconds(20));
+    if (is_longer && dice.below(2) == 0 &&
+        (!restart_consumers() || !wait(std::chrono::seconds(10))))
+      return false;
     broker_.delete_topic();
     for (std::int64_t i = 0; i < (is_longer ? old_end + 5 : old_end - 1); ++i) {
       broker_.append(0, {.key = "k0-0", .value = "new"});
@@ -307,6 +342,7 @@ class TopicWorkload::Operator {
   const std::vector<std::string> nodes_;
   std::map<std::string, std::string> ids_;  // of subscriptions, by group
   std::string last_seen_;
+  std::string_view reset_ = "earliest";
   std::uint64_t cluster_revision_ = world_.fibers.now().time_since_epoch().count() % 50'000;
   bool is_registered_ = false;
   bool has_cluster_ = false;
@@ -397,6 +433,8 @@ void TopicWorkload::produce(Dice& dice, std::int32_t partition, bool is_delivera
     (is_deliverable ? group.unapplied : group.unskipped)[partition].insert(offset);
   }
   if (is_deliverable) {
+    if (dice.below(8) == 0)
+      record.headers.push_back({.name = "x-restate-limit-key", .value = "not valid"});
     ledgers_[*record.key].push_back(record.value);
     ledgers_[std::string(topic::relayed)].push_back(record.value);
   } else {
@@ -443,6 +481,13 @@ void TopicWorkload::check_commit(const std::string& group, const io::KafkaCommit
   };
   if (!is_restored_) check(expected.unapplied[commit.partition], "applied");
   check(expected.unskipped[commit.partition], "skipped");
+}
+
+bool TopicWorkload::has_complete_marks() const {
+  return std::ranges::all_of(std::views::values(rows_), [](const auto* rows) {
+    const std::string& row = rows->at(tables::partition_row_key().str());
+    return wire::decode<tables::PartitionRow>(row).value().features >= wire::release_8;
+  });
 }
 
 std::size_t TopicWorkload::marks() const {

@@ -2,10 +2,10 @@
 // record into a ledger. The handlers keep no results, so only the marks can prevent a repetition.
 //
 //     kafka-exactly-once   a ledger has a record twice or out of order, or never gets it
-//     kafka-commit         an offset is committed above a record that is neither applied nor
-//     skipped kafka-blocked        a partition is blocked without a cause, or is not blocked
-//     despite one kafka-secret         the admin API shows a password kafka-marks          a
-//     deleted subscription's marks stay
+//     kafka-commit         an offset is committed above a record that is not applied or skipped
+//     kafka-blocked        a partition is blocked without a cause, or is not blocked despite one
+//     kafka-secret         the admin API shows a password
+//     kafka-marks          a deleted subscription's marks stay
 #pragma once
 
 #include <cstdint>
@@ -53,6 +53,7 @@ class TopicWorkload {
   void run_on(std::string host, std::function<void(io::World&)> client);
   void produce(Dice& dice, std::int32_t partition, bool is_deliverable);
   void disturb_broker(Dice& dice);
+  bool has_complete_marks() const;
   void follow(const CommittedRecord& committed);
   void check_commit(const std::string& group, const io::KafkaCommit& commit);
   void report(std::string check, std::string detail);

@@ -40,7 +40,8 @@ const wire::SelfProducer* leader_of(const Transition& transition) {
 // effect when the pause ends.
 bool is_held_back(const Transition& transition) {
   const bool has_left_pause =
-      transition.before.stage == Stage::paused && transition.after.waits_for_slot;
+      transition.before.stage == Stage::paused &&
+      (transition.after.waits_for_slot || transition.after.waits_for_lock());
   return (has_left_pause || has_command<wire::Enqueue>(transition)) &&
          transition.after.commands <= 1;
 }

@@ -37,7 +37,7 @@ struct InvocationState {
   WallTime due;                  // while scheduled
   WallTime kept_until;           // once completed; 1970 if nothing is kept
   wire::Outcome outcome;
-  bool waits_for_slot = false;  // of flow control; it has its object's lock, if it needs one
+  bool waits_for_slot = false;  // of flow control
 
   bool is_live() const { return stage != Stage::absent && stage != Stage::completed; }
   bool waits_for_lock() const { return stage == Stage::queued && !waits_for_slot; }

@@ -155,6 +155,9 @@ void Timeline::follow_rows(const CommittedRecord& committed, const Id& id) {
   invocation.service = row->target.service;
   const bool is_exclusive = row->target.handler_type == wire::HandlerType::exclusive;
   invocation.lock = is_exclusive ? tables::lock_key(tables::object_of(id, row->target)).str() : "";
+  if (is_exclusive)
+    invocation.held_queue =
+        tables::held_queue_key(tables::object_of(id, row->target), row->target.limit_key).str();
   const std::string* lock = row_at(committed, invocation.lock);
   const bool holds_lock = lock != nullptr && tables::LockView(*lock).held_by(id);
   state.stage = stage_of(*row, is_exclusive && !holds_lock);
@@ -184,6 +187,8 @@ void Timeline::check_turn(const CommittedRecord& committed, const Id& id, Lsn qu
     const InvocationState& state = waiting.states.back();
     if (!state.waits_for_lock() || state.entered >= queued_at) continue;
     if (waiting.lock != invocations_[id].lock) continue;
+    // A held queue lets others pass. The reference model checks the order within it.
+    if (row_at(committed, waiting.held_queue) != nullptr) continue;
     fail("invocation-lifecycle", committed,
          fmt::format("{} got its object before {}, which was queued earlier", id.text(),
                      other.text()));

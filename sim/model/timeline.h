@@ -66,6 +66,7 @@ class Timeline final : public HandlerWatch {
   };
   struct Invocation {
     std::string service, lock;  // `lock` is the key of its object's lock row, if it needs one
+    std::string held_queue;     // the key of that row, which need not exist
     std::vector<InvocationState> states = {{}};
     std::vector<Generation> generations;
     std::map<std::string, std::vector<Nanos>, std::less<>> requests;

@@ -122,3 +122,24 @@ test("with an unsupported protocol, the server warns and only passes the context
   assert.equal(await world.stopServer(), 0);
   assert.deepEqual(collector.requests, []);
 });
+
+test("the flag of a random trace id is passed on", async (t) => {
+  const { world } = await start(t);
+  const seen = await world.call<Seen>("/Shop/order", undefined, { traceparent: `00-${traceId}-${clientSpan}-03` });
+  assert.match(seen.traceparent ?? "", /-03$/);
+});
+
+test("a schedule's tick and its trigger each begin a trace", async (t) => {
+  const { collector, world } = await start(t);
+  await world.adminCall("PUT", "/schedules/often", { target: "Stock/tea/reserve", every: "1s" });
+  await world.adminCall("PUT", "/schedules/never", { target: "Stock/tea/reserve", every: "365d" });
+  await world.adminCall("POST", "/schedules/never/trigger");
+  for (const name of ["often", "never"]) {
+    const traceOf = (spans: ReceivedSpan[]) => {
+      const root = spans.find((span) => span.tags["perdure.schedule"] === name);
+      return outline(spans.filter((span) => span.traceId === root?.traceId));
+    };
+    const spans = await received(collector, (all) => traceOf(all).length >= 3);
+    assert.deepEqual(traceOf(spans), ["schedule Stock/reserve", "  invoke Stock/reserve", "    attempt Stock/reserve"]);
+  }
+});

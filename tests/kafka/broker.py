@@ -80,6 +80,7 @@ class Broker:
             "ssl.keystore.location": key_store,
             "log.dirs": self.data,
             "log.cleaner.dedupe.buffer.size": 4 << 20,
+            "log.retention.ms": -1,  # Some records have old timestamps.
             "num.partitions": PARTITIONS,
             "group.initial.rebalance.delay.ms": 0,
             "group.min.session.timeout.ms": 1000,
@@ -116,6 +117,14 @@ class Broker:
         if self._process is not None:
             self._process.kill()
             self._process.wait()
+
+    def send_signal(self, number: int) -> None:
+        assert self._process is not None
+        self._process.send_signal(number)
+
+    def change_topic(self, topic: str, *operation: object) -> None:
+        program = Path(__file__).resolve().parent / "broker/TopicAdmin.java"
+        subprocess.run([*self._java, program, self.address, topic, *map(str, operation)], check=True)
 
     def codecs(self, topic: str) -> set[str]:
         """Return the compression of the first stored batch of each partition that has one."""

@@ -22,7 +22,7 @@ QUICK_GROUP = {"session.timeout.ms": "4000", "heartbeat.interval.ms": "200", "au
 
 def request(node: Any, port: str, method: str, path: str, body: object = None) -> Any:
     data = None if body is None else json.dumps(body).encode()
-    headers = {} if body is None else {"content-type": "application/json"}
+    headers = {} if body is None else {"content-type": "application/json", "accept": "application/json"}
     try:
         with urllib.request.urlopen(urllib.request.Request(node.url(port, path), data, headers, method=method),
                                     timeout=WAIT_SECONDS_MAX) as response:

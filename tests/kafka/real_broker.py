@@ -7,6 +7,7 @@ import shutil
 import time
 from pathlib import Path
 
+import positions
 from broker import PASSWORD, USER, Broker, download_jars
 from client import Producer
 from harness import Sequences, add_cluster, eventually, request, servers, status, subscribe
@@ -135,6 +136,9 @@ def main():
     with Broker(download_jars(arguments.folder / "jars"), arguments.folder / "broker") as broker, \
             servers(arguments.server, arguments.service, str(nodes)) as (node,):
         add_cluster(node, "plain", {"bootstrap.servers": broker.address})
+        for script in positions.SCRIPTS:
+            for sentence, holds in script(node, broker):
+                require(holds, sentence)
         crashes(node, broker, arguments.records, random.Random(arguments.seed))
         compression(node, broker)
         transactions(node, broker)

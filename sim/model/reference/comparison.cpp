@@ -87,6 +87,10 @@ class Comparison {
     if (!std::ranges::equal(range(tables::state_range(stored)), object.state, same_value)) {
       return "its state";
     }
+    if (!name.scope.empty() && !object.state.empty() &&
+        !decoded<tables::PartitionRow>(*row(tables::partition_row_key())).has_scopes) {
+      return "whether queries must look for it in a scope";
+    }
     Rows promises;
     for (const auto& [key, promise] : object.promises) {
       promises[tables::promise_key(stored, key).str()] =
@@ -98,6 +102,15 @@ class Comparison {
       last_used = decoded<tables::IdleRow>(*idle).last_used;
     }
     if (last_used != object.last_used) return "the time of its last use";
+    const auto same_queue = [&stored](const auto& row, const auto& held) {
+      const auto& [limit_key, ids] = held;
+      const Object as_lock{.holder = ids.front(), .queue = {ids.begin() + 1, ids.end()}};
+      return tables::state_key_in(row.first, stored) == limit_key &&
+             lock(as_lock, tables::LockView(row.second)).empty();
+    };
+    if (!std::ranges::equal(range(tables::held_queue_range(stored)), object.held_queues,
+                            same_queue))
+      return "its held queues";
     const std::string* lock_row = row(tables::lock_key(stored));
     return lock(object, tables::LockView(lock_row != nullptr ? *lock_row : std::string_view()));
   }
@@ -237,7 +250,8 @@ class Comparison {
 
 void add_owner_of(std::string_view key, Effects& changed) {
   using enum tables::Kind;
-  switch (tables::kind_of(key)) {
+  const tables::Kind kind = tables::kind_of(key);
+  switch (kind == tables::held_queue_kind ? lock : kind) {
     case live:
     case ended:
     case journal: changed.invocations.insert(tables::id_in_live(key)); break;

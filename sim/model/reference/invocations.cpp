@@ -92,6 +92,7 @@ void Model::create(const wire::Invoke& request) {
 }
 
 void Model::admit(Invocation& invocation) {
+  invocation.admission = ++last_admission_;
   invocation.status = Status::active;
   if (invocation.target().handler_type == wire::HandlerType::exclusive) {
     Object& locked = object(object_of(invocation.target()));

@@ -82,6 +82,9 @@ class Model {
   Object& object(const ObjectName& name);
   bool waits_for_lock(const Invocation& invocation);
   void release_lock(const Invocation& invocation);
+  void pass_lock_on(const ObjectName& name);
+  bool joins_held_queue(const Invocation& invocation);
+  void check_turn(const Invocation& invocation);
   void patch(const wire::PatchState& command);
   void note_use(const ObjectName& name);
   void use_state(Invocation& invocation, const wire::Entry& entry);
@@ -93,6 +96,7 @@ class Model {
   // slots.cpp
   void ask_for_slot(Invocation& invocation);
   void join_lane(Invocation& invocation);
+  void set_aside(Invocation& invocation, bool releases_lock);
   void give_slot(Invocation& invocation);
   void release_slot(Invocation& invocation);
   void end_backoff(Invocation& invocation);
@@ -110,7 +114,7 @@ class Model {
   State state_;
   Epoch epoch_;
   std::uint32_t feature_level_ = 0;
-  std::uint64_t leader_seq_ = 0, last_message_ = 0, last_ticket_ = 0;
+  std::uint64_t leader_seq_ = 0, last_message_ = 0, last_ticket_ = 0, last_admission_ = 0;
   std::map<PartitionId, std::uint64_t> source_seqs_;
   std::set<std::pair<WallTime, wire::Uuid>> requests_;
   std::set<std::tuple<WallTime, Id, std::uint64_t>> removed_requests_;  // with their seeds

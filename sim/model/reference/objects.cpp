@@ -35,7 +35,23 @@ void Model::release_lock(const Invocation& invocation) {
   std::erase_if(locked.queue, [&invocation](const auto& waiting) {
     return std::holds_alternative<Id>(waiting) && std::get<Id>(waiting) == invocation.id();
   });
-  if (locked.holder != invocation.id()) return;
+  bool was_head = false;
+  if (const auto held = locked.held_queues.find(invocation.target().limit_key);
+      held != locked.held_queues.end()) {
+    was_head = held->second.front() == invocation.id();
+    std::erase(held->second, invocation.id());
+    if (held->second.empty()) {
+      locked.held_queues.erase(held);
+    } else if (was_head) {
+      locked.queue.emplace_back(held->second.front());
+    }
+  }
+  if (locked.holder == invocation.id() || (was_head && !locked.holder))
+    pass_lock_on(object_of(invocation.target()));
+}
+
+void Model::pass_lock_on(const ObjectName& name) {
+  Object& locked = object(name);
   for (locked.holder.reset(); !locked.holder && !locked.queue.empty(); locked.queue.pop_front()) {
     if (const Id* next = std::get_if<Id>(&locked.queue.front())) {
       locked.holder = *next;
@@ -43,7 +59,30 @@ void Model::release_lock(const Invocation& invocation) {
       patch(std::get<wire::PatchState>(locked.queue.front()));
     }
   }
-  if (!locked.holder) note_use(object_of(invocation.target()));
+  if (!locked.holder) note_use(name);
+}
+
+bool Model::joins_held_queue(const Invocation& invocation) {
+  if (invocation.target().handler_type != wire::HandlerType::exclusive) return false;
+  auto& queues = object(object_of(invocation.target())).held_queues;
+  const auto held = queues.find(invocation.target().limit_key);
+  if (held == queues.end() || held->second.front() == invocation.id()) return false;
+  held->second.push_back(invocation.id());
+  pass_lock_on(object_of(invocation.target()));
+  return true;
+}
+
+// Wherever they have waited, the invocations of one queue run in the order of their admission.
+void Model::check_turn(const Invocation& invocation) {
+  const wire::Target& target = invocation.target();
+  if (target.handler_type != wire::HandlerType::exclusive) return;
+  for (const auto& [id, other] : state_.live) {
+    if (other.status == Status::scheduled || other.admission >= invocation.admission) continue;
+    require(other.target().handler_type != target.handler_type ||
+                other.target().limit_key != target.limit_key ||
+                object_of(other.target()) != object_of(target),
+            target.service, "starts an invocation before an earlier one of its queue");
+  }
 }
 
 // --- state ---
@@ -148,6 +187,10 @@ void Model::on(const wire::ExpireState& command) {
     Object& idle = object(object_named(key));
     if (idle.holder) idle.last_used.reset();
     if (!idle.last_used || now < *idle.last_used + command.ttl.duration) continue;
+    if (!idle.held_queues.empty()) {
+      note_use(object_named(key));
+      continue;
+    }
     idle.state.clear();
     idle.last_used.reset();
   }
@@ -167,6 +210,12 @@ void Model::use_promise(Invocation& invocation, const wire::Entry& entry) {
   const auto answer = [&](wire::MessageType type, wire::NotificationResult result) {
     complete(invocation, type, command.result_completion_id, std::move(result));
   };
+  const Id run = wire::workflow_id(workflow.service, workflow.key, workflow.scope);
+  if (feature_level_ >= wire::release_8 && state_.retained.contains(run) &&
+      state_.retained.at(run).until <= record_->at) {
+    effects_.invocations.insert(run);
+    forget(run);
+  }
   std::map<std::string, Promise>& promises = object(workflow).promises;
   const wire::Outcome known =
       promises.contains(command.key) ? promises[command.key].result : wire::Outcome();

@@ -30,6 +30,7 @@ void Model::on(const wire::MarkTopic& command) {
   if (command.mark.next != command.mark.origin && command.mark.next > mark.next) {
     mark = command.mark;
   }
+  if (feature_level_ < wire::release_8) mark = {mark.origin, mark.next, mark.anchor};
 }
 
 void Model::on(const wire::ForgetSubscription& command) {
@@ -139,6 +140,7 @@ void Model::start_run(const std::string& name, const wire::ScheduledRun& run,
                        .retention = run.retention,
                        .random_seed = run.random_seed,
                        .trigger = wire::Trigger{wire::TriggerKind::schedule, name}};
+  if (feature_level_ >= wire::release_8) request.traceparent = run.traceparent;
   request.headers.push_back({"x-perdure-schedule", name});
   request.headers.push_back({"x-perdure-schedule-time", wire::instant_text(run.tick, 3, "Z")});
   if (is_manual) request.headers.push_back({"x-perdure-schedule-manual", "true"});

@@ -37,6 +37,7 @@ struct NamedSignal {
 struct Invocation {
   wire::Invoke request;
   Lsn born, resumed;
+  std::uint64_t admission = 0;  // rises within a partition
   WallTime created;
   Status status = Status::active;
   wire::Future awaiting;  // while suspended
@@ -54,6 +55,7 @@ struct Invocation {
 
   Slot slot = Slot::unlimited;
   std::uint64_t ticket = 0;
+  WallTime in_lane_since;
   bool has_had_slot = false, has_permit = false;
 
   const Id& id() const { return request.id; }
@@ -93,7 +95,8 @@ struct Object {
   std::map<std::string, Promise> promises;
   std::optional<Id> holder;
   std::deque<std::variant<Id, wire::PatchState>> queue;
-  std::optional<WallTime> last_used;  // while its time to live is running
+  std::map<std::string, std::deque<Id>> held_queues;  // by limit key; none is empty
+  std::optional<WallTime> last_used;                  // while its time to live is running
 };
 
 struct Timer {
@@ -119,6 +122,7 @@ struct OutgoingMessage {
 struct Permit {
   wire::RequestPermit request;
   bool is_granted = false;
+  Lsn received;
 };
 
 struct Schedule {

@@ -1,7 +1,7 @@
 // Drives the permits of cluster limits from text. A request is named by its ticket, and there are
 // four partitions. script_rules.h has further commands.
 //
-//   request SERVICE/HANDLER [from=2] [count=3] [started] [schema=5] [ticket=90]
+//   request SERVICE/HANDLER [from=2] [count=3] [started] [schema=5] [ticket=90] [since=7]
 //   decide      release 1 2      failover      confirm (the schema is up to date)
 #include <map>
 #include <memory>
@@ -59,7 +59,8 @@ class Driver {
                      .group = {.service = target.substr(0, target.find('/')),
                                .handler = target.substr(target.find('/') + 1),
                                .is_start = !tests::has_word(c, "started")},
-                     .schema_version = tests::number(c, "schema")};
+                     .schema_version = tests::number(c, "schema"),
+                     .waiting_since = WallTime(std::chrono::seconds(tests::number(c, "since")))};
       leader_->permits.put(row);
     }
     return std::to_string(first) +

@@ -2,6 +2,7 @@
 // named by its ticket. A lane keeps two entries in memory. script_rules.h has further commands.
 //
 //   add SCOPE[/LIMIT_KEY] [service=Svc] [count=3] [started]     "-" is no scope
+//                                                      The service Cart has an exclusive handler.
 //   decide [attempts=16] [others=4] [max=2] [hold]     `hold` leaves the record unapplied
 //   apply                                              applies the record that was held
 //   end 1 2      kill 3      granted 4      failover
@@ -33,7 +34,7 @@ class Driver {
  private:
   struct Leader {
     Rates rates;
-    Scheduler scheduler{rates, {.lane_entries = 2, .all_entries = 100}};
+    Scheduler scheduler{rates, {.lane_entries = 2, .all_entries = 100}, wire::features_known};
   };
 
   std::string add(const tests::Command& c) {
@@ -49,10 +50,24 @@ class Driver {
     const std::uint64_t first = last_ticket_ + 1;
     for (std::uint64_t i = 0; i < tests::number(c, "count", 1); ++i) {
       waiting_[++last_ticket_] = lane;
-      leader_->scheduler.added(lane, {.ticket = last_ticket_, .row = {.id = id_of(last_ticket_)}});
+      leader_->scheduler.added(lane, {.ticket = last_ticket_, .row = row_of(last_ticket_)});
     }
     return std::to_string(first) +
            (first == last_ticket_ ? "" : " to " + std::to_string(last_ticket_)) + "\n";
+  }
+
+  tables::WaitingRow row_of(std::uint64_t ticket) const {
+    const bool is_object = tables::lane_in(waiting_.at(ticket)).value().service == "Cart";
+    return {.id = id_of(ticket),
+            .handler_type = is_object ? wire::HandlerType::exclusive : wire::HandlerType::plain};
+  }
+
+  std::string release_lock(std::uint64_t ticket, tables::Lane lane) {
+    lane.lacks_lock = true;
+    const std::string& name = waiting_[++last_ticket_] = tables::lane_prefix(lane);
+    leader_->scheduler.added(name, {.ticket = last_ticket_, .row = row_of(last_ticket_)});
+    return " " + std::to_string(ticket) + "(releases its lock, and is " +
+           std::to_string(last_ticket_) + ")";
   }
 
   void change(const std::string& verb, std::uint64_t ticket) {
@@ -77,7 +92,7 @@ class Driver {
         if (lane != refill->lane || ticket < refill->from_ticket) continue;
         is_all = entries.size() < refill->entries_max;
         if (!is_all) break;
-        entries.push_back({.ticket = ticket, .row = {.id = id_of(ticket)}});
+        entries.push_back({.ticket = ticket, .row = row_of(ticket)});
       }
       leader_->scheduler.refilled(*refill, std::move(entries), is_all);
     }
@@ -131,6 +146,7 @@ class Driver {
     if (!waiting_.contains(dispatch.ticket)) return "";
     const tables::Lane lane = tables::lane_in(waiting_.at(dispatch.ticket)).value();
     change("kill", dispatch.ticket);
+    if (dispatch.releases_lock) return release_lock(dispatch.ticket, lane);
     tables::SlotRow& slot = slots_[dispatch.ticket];
     slot = {.ticket = dispatch.ticket, .scope = lane.scope, .limit_key = lane.limit_key};
     if (dispatch.action == wire::DispatchAction::request_permit) {

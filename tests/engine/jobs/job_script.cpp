@@ -1,6 +1,7 @@
 // Drives one job from text. Invocations are numbers, and times are in seconds.
 //
-//   begin step=0 ids=1,2,3 now=10
+//   begin step=0 ids=1,2,3 now=10 [defer=4,5]
+//   deferred step=2 size=1 now=10
 //   resume step=1
 //   finish step=1 [succeeded=1,2] [skipped=…] [failed=…] [wrong_time=3 time=900]
 //   end step=2 [error]
@@ -68,8 +69,10 @@ class Driver {
       const std::vector<wire::InvocationId> ids = ids_in(c, "ids");
       const WallTime created(std::chrono::seconds(ids.back().partition_key));
       return begin_page(stored_, step, ids, {.created_at = created, .id = ids.back()},
-                        time_in(c, "now"));
+                        time_in(c, "now"), ids_in(c, "defer"));
     }
+    if (c.verb == "deferred")
+      return begin_deferred_page(stored_, step, tests::number(c, "size"), time_in(c, "now"));
     if (c.verb == "resume") return resume_page(stored_, step);
     if (c.verb == "finish") return finish_page(stored_, step, outcomes_in(c));
     if (c.verb == "end") return end(stored_, step, tests::has_word(c, "error") ? "error" : "", {});

@@ -3,6 +3,7 @@
 //
 //     origin [committed=N [origin=N] [other]] low=N high=N [earliest|error]
 //     start origin=N MARK...        one mark per destination: "-", "NEXT" or "NEXT@ANCHOR"
+//     restart                       from the marks that were applied
 //     check low=N high=N
 //     add OFFSET... to=N            skip OFFSET        advance OFFSET        flush
 //     recognizes OFFSET hash=N      take to=N [records=N] [bytes=N]          applied to=N
@@ -68,22 +69,28 @@ std::string check(const Feed& feed, const Command& command) {
   return "seek " + std::to_string(feed.seek_offset(watermarks_of(command))) + "\n";
 }
 
-std::string take(Feed& feed, PartitionId to, const Command& command) {
+struct Destinations {
+  Feed::Marks stored, in_flight;
+};
+
+std::string take(Feed& feed, Destinations& marks, PartitionId to, const Command& command) {
   if (!feed.has_batch(to)) return "nothing\n";
   const Feed::Batch batch = feed.take(
       to, {.records = number(command, "records", 100), .bytes = number(command, "bytes", 100)});
+  marks.in_flight.at(to.raw()) = batch.mark;
   std::string text = "[" + batch.commands + "] mark " + std::to_string(batch.mark.next);
   if (batch.mark.anchor) text += "@" + std::to_string(batch.mark.anchor->offset);
   return text + "\n";
 }
 
-std::string answer(std::optional<Feed>& feed, const Command& command) {
+std::string answer(std::optional<Feed>& feed, Destinations& marks, const Command& command) {
   if (command.verb == "origin") return origin(command);
-  if (command.verb == "start") feed.emplace(marks_of(command));
+  if (command.verb == "start") marks = {marks_of(command), marks_of(command)};
+  if (command.verb == "start" || command.verb == "restart") feed.emplace(marks.stored);
   if (!feed) return "no feed\n";
   const PartitionId to(number(command, "to"));
   if (command.verb == "check") return check(*feed, command);
-  if (command.verb == "take") return take(*feed, to, command);
+  if (command.verb == "take") return take(*feed, marks, to, command);
   if (command.verb == "recognizes") {
     return tests::yes_or_no(feed->recognizes(
         {.offset = std::stoull(command.words.at(0)), .hash = number(command, "hash")}));
@@ -94,7 +101,10 @@ std::string answer(std::optional<Feed>& feed, const Command& command) {
     if (command.verb == "advance") feed->advance(std::stoull(word));
   }
   if (command.verb == "flush") feed->flush();
-  if (command.verb == "applied") feed->applied(to);
+  if (command.verb == "applied") {
+    feed->applied(to);
+    marks.stored.at(to.raw()) = marks.in_flight.at(to.raw());
+  }
   return "position " + std::to_string(feed->position()) + ", commit " +
          std::to_string(feed->delivered()) + ", " + std::to_string(feed->bytes()) + " bytes" +
          (feed->is_idle() ? ", idle\n" : "\n");
@@ -104,6 +114,7 @@ std::string answer(std::optional<Feed>& feed, const Command& command) {
 
 int main(int argc, char** argv) {
   std::optional<Feed> feed;
+  Destinations marks;
   return tests::script_main(argc, argv,
-                            [&](const Command& command) { return answer(feed, command); });
+                            [&](const Command& command) { return answer(feed, marks, command); });
 }

@@ -18,7 +18,8 @@ TEST(TraceContext, ReadsATraceparent) {
                               .span = 0xb7ad6b7169203331,
                               .sampled = true};
   EXPECT_EQ(parsed("00-" + valid_ids + "-01"), expected);
-  EXPECT_EQ(parsed("00-" + valid_ids + "-03"), expected);
+  EXPECT_EQ(parsed("00-" + valid_ids + "-05"), expected);
+  EXPECT_EQ(parsed("00-" + valid_ids + "-03")->stored(), "00-" + valid_ids + "-03");
   EXPECT_EQ(parsed("cc-" + valid_ids + "-01-a-later-version"), expected);
   EXPECT_FALSE(parsed("00-" + valid_ids + "-02")->sampled);
   EXPECT_EQ(expected.stored(), "00-" + valid_ids + "-01");
