@@ -50,7 +50,7 @@ test("every key is matched exactly, whatever it contains", async () => {
   }
   assert.equal((await listInvocations({ filter: { search: "O''B" } }, 10)).length, 1);
   const listed = await listKeys("Ledger", undefined);
-  assert.deepEqual(listed.map((row) => row.service_key).sort(), keys.sort());
+  assert.deepEqual(listed.map((row) => row.service_key), keys.sort());
   assert.deepEqual(await listKeys("Ledger", listed[3].cursor), listed.slice(4));
 });
 
@@ -62,7 +62,9 @@ test("a scope's objects are listed and changed apart from others", async () => {
   assert.equal((await listEntries({ service: "Ledger", key: "twin" }, undefined)).length, 1);
   const twins = (await listKeys("Ledger", undefined)).filter((row) => (row.scope ?? row.service_key) === "twin");
   assert.equal(twins.length, 2);
-  assert.deepEqual((await listKeys("Ledger", twins[0].cursor)).slice(0, 2), twins);
+  const all = await listKeys("Ledger", undefined);
+  for (let runSize = 2; runSize < all.length; runSize++)
+    assert.equal((await listKeys("Ledger", undefined, undefined, runSize)).length, all.length);
   assert.deepEqual(
     (await listKeysInScope("Ledger", "twin", undefined)).map((row) => row.service_key),
     ["twin"],

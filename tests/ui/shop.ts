@@ -151,6 +151,14 @@ const tools = restate.service({
       throw new restate.TerminalError(message);
     },
     sleep: async (ctx: restate.Context) => ctx.sleep({ hours: 1 }),
+    // Each attempt gives its step another name, so the replay does not match the journal.
+    drift: restate.handlers.handler(
+      { retryPolicy: { initialInterval: 50, exponentiationFactor: 10_000, maxInterval: { minutes: 5 } } },
+      async (ctx: restate.Context) => {
+        await ctx.run(`step ${attempts.get(ctx.request().id) ?? 0}`, () => 1);
+        failFirst(1, ctx.request().id, "once more");
+      },
+    ),
     broadcast: async (ctx: restate.Context, count: number) => {
       for (let i = 0; i < count; i++) ctx.serviceSendClient(mail).send({ to: `reader ${i}`, template: "reminder" });
     },

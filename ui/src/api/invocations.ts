@@ -22,7 +22,8 @@ const summaryColumns = (
 const COLUMNS = `${summaryColumns(10_000)}, target_service_ty, idempotency_key, invoked_by_id, restarted_from,
   pinned_deployment_id, last_attempt_deployment_id, last_attempt_server, trace_id, journal_size, scheduled_start_at, running_at,
   next_retry_at, retry_count, last_failure_related_command_name, completion_retention, suspended_waiting_future_json,
-  last_awaiting_on_future_json, scope, limit_key, inboxed_at, invoked_by_subscription_id, invoked_by_schedule`;
+  last_awaiting_on_future_json, scope, limit_key, vqueue_id, inboxed_at, invoked_by_subscription_id,
+  invoked_by_schedule`;
 
 export const listInvocations = (view: ListView, limit: number, signal?: AbortSignal) =>
   selectWithStatus<InvocationSummary>(

@@ -20,6 +20,8 @@ export interface Schedule {
   paused: boolean;
   next_runs: string[];
   last_run?: ScheduleRun;
+  /** The unfinished runs that later ticks wait for, or are skipped for. */
+  running: ScheduleRun[];
   queued: number;
   started: number;
   skipped: number;

@@ -7,6 +7,7 @@ import { request } from "./http.ts";
 import { select, selectExact } from "./sql.ts";
 
 export const STATE_PAGE_SIZE = 50;
+export const SORTED_KEYS_MAX = 10_000;
 /** A change replaces the object's whole state, which the browser must read and send. */
 const EDITABLE_BYTES_MAX = 1024 * 1024;
 const APPLY_POLLS = 20;
@@ -36,23 +37,41 @@ export interface KeyRow {
   cursor: string;
   scope: string | null;
   service_key: string | null;
+  /** The service has too many keys to sort them all at once. */
+  isInRuns?: boolean;
 }
 
-/** Lists unscoped keys and scopes in the order of their hashes, in which the server can stop after one page. */
-export async function listKeys(service: string, after: string | undefined, signal?: AbortSignal): Promise<KeyRow[]> {
+/** Scopes come before keys. */
+const labelOf = (row: Omit<KeyRow, "cursor">) => (row.service_key === null ? `0${row.scope ?? ""}` : `1${row.service_key}`);
+
+/**
+ * Lists unscoped keys and scopes. The server can stop early only in the order of their hashes, so this reads `runSize` of
+ * them in that order, and sorts each such run. A cursor has the run's first hash and the last label that was listed.
+ */
+export async function listKeys(
+  service: string,
+  after: string | undefined,
+  signal?: AbortSignal,
+  runSize = SORTED_KEYS_MAX,
+): Promise<KeyRow[]> {
+  const [, from = "0", lastLabel = ""] = /^(\d+):(.*)$/s.exec(after ?? "") ?? [];
   const table = await selectExact(
     `SELECT DISTINCT partition_key, scope, CASE WHEN scope IS NULL THEN service_key END AS unscoped_key FROM state
-     WHERE service_name = ${sqlText(service)}${after ? ` AND partition_key > ${BigInt(after)}` : ""}
-     ORDER BY partition_key LIMIT ${STATE_PAGE_SIZE + 1}`,
+     WHERE service_name = ${sqlText(service)} AND partition_key >= ${from} ORDER BY partition_key LIMIT ${runSize + 1}`,
     signal,
   );
-  const rows = table.toArray() as { partition_key: bigint; scope: string | null; unscoped_key: string | null }[];
-  return rows.map(({ partition_key: hash, scope, unscoped_key }, index) => ({
-    // A scope has the same hash as the key of its name, and the next page must not skip that twin.
-    cursor: String(rows.at(index + 1)?.partition_key === hash ? hash - 1n : hash),
-    scope,
-    service_key: unscoped_key,
-  }));
+  const read = table.toArray() as { partition_key: bigint; scope: string | null; unscoped_key: string | null }[];
+  const nextRun = read.at(runSize)?.partition_key;
+  const isInRuns = from !== "0" || nextRun !== undefined;
+  const rows: KeyRow[] = read
+    .filter((row) => row.partition_key !== nextRun) // A scope has the same hash as the key of its name.
+    .map(({ scope, unscoped_key }) => ({ scope, service_key: unscoped_key, isInRuns }))
+    .filter((row) => labelOf(row) > lastLabel)
+    .map((row) => ({ ...row, cursor: `${from}:${labelOf(row)}` }))
+    .sort((one, other) => (one.cursor < other.cursor ? -1 : 1));
+  if (rows.length <= STATE_PAGE_SIZE && nextRun !== undefined)
+    rows.push(...(await listKeys(service, `${nextRun}:`, signal, runSize)));
+  return rows.slice(0, STATE_PAGE_SIZE + 1);
 }
 
 export async function listKeysInScope(

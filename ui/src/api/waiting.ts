@@ -1,5 +1,6 @@
 // Follows waits from invocation to invocation.
 import type { Invocation } from "../model/invocation.ts";
+import { sqlText } from "../model/quote.ts";
 import { blockers, deadlocks, mayWaitForKey, type Waiter, type WaitGraph, waitOf } from "../model/waiting.ts";
 import { getInvocations } from "./invocations.ts";
 import { loadSteps } from "./journal.ts";
@@ -8,6 +9,8 @@ import { lockHolder, ofObject } from "./state.ts";
 
 const INVOCATIONS_FOLLOWED_MAX = 40;
 const QUEUES_EXAMINED_MAX = 20;
+/** From this `sys_inbox.sequence_number` on, an invocation is in a queue that a limit holds back. */
+const FIRST_HELD_NUMBER = 1_000_000_000;
 export const QUEUE_POSITION_MAX = 1000;
 
 const objectOf = (invocation: Invocation) => ({
@@ -16,10 +19,20 @@ const objectOf = (invocation: Invocation) => ({
   scope: invocation.scope ?? undefined,
 });
 
+async function holderOf(invocation: Invocation, signal?: AbortSignal): Promise<string | undefined> {
+  const object = objectOf(invocation);
+  const queued = await select(
+    `SELECT id FROM sys_inbox WHERE ${ofObject(object)} AND id = ${sqlText(invocation.id)}
+     AND sequence_number < ${FIRST_HELD_NUMBER} LIMIT 1`,
+    signal,
+  );
+  return queued.length > 0 ? lockHolder(object, signal) : invocation.id;
+}
+
 async function loadWaiter(invocation: Invocation, signal?: AbortSignal): Promise<Waiter> {
   const isInHandler = invocation.status === "running" || invocation.status === "suspended";
   const steps = isInHandler ? await loadSteps(invocation, signal) : [];
-  const holder = mayWaitForKey(invocation) ? await lockHolder(objectOf(invocation), signal) : undefined;
+  const holder = mayWaitForKey(invocation) ? await holderOf(invocation, signal) : undefined;
   return { invocation, wait: waitOf(invocation, steps, holder) };
 }
 

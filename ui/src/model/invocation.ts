@@ -41,6 +41,7 @@ export interface Invocation extends InvocationSummary {
   target_service_ty: "service" | "virtual_object" | "workflow";
   scope: string | null;
   limit_key: string | null;
+  vqueue_id: string | null;
   idempotency_key: string | null;
   invoked_by_subscription_id: string | null;
   invoked_by_schedule: string | null;

@@ -178,9 +178,12 @@ export function eventOf(row: {
   };
 }
 
-/** Splits `sys_invocation.last_failure`, in which the stack trace follows the first line. */
+/**
+ * Splits `sys_invocation.last_failure`, in which the stack trace follows the message. That is the first line, except in a
+ * journal mismatch, whose further lines show the difference.
+ */
 export function splitFailure(text: string): Failure {
-  const end = text.indexOf("\n");
+  const end = /^\[570\b/.test(text) ? text.search(/\n\s+at |\nTraceback /) : text.indexOf("\n");
   return end < 0
     ? { message: text }
     : { message: text.slice(0, end), stack: text.slice(end + 1).trimEnd() || undefined };

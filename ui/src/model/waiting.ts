@@ -66,9 +66,12 @@ export const isGuess = (invocation: Invocation): boolean =>
   invocation.status === "running" && invocation.last_awaiting_on_future_json === null;
 
 export const mayWaitForKey = (invocation: Invocation): boolean =>
-  invocation.status === "pending" && invocation.inboxed_at !== null;
+  invocation.status === "pending" && invocation.inboxed_at !== null && invocation.target_service_key !== null;
 
-/** `holder` is the invocation that holds the key of a pending one. A completed invocation waits for nothing. */
+/**
+ * `holder` is the invocation that holds the key of a pending one, or that one itself if it is not queued for its key.
+ * A completed invocation waits for nothing.
+ */
 export function waitOf(invocation: Invocation, steps: readonly Step[], holder?: string): Wait | undefined {
   const future = invocation.suspended_waiting_future_json ?? invocation.last_awaiting_on_future_json;
   const awaited = () =>

@@ -135,7 +135,7 @@ export function InvocationPage() {
       <Timeline invocation={invocation} steps={steps} events={events} />
       <div className="columns">
         <div className="stack">
-          {steps.length > 0 && (
+          {(steps.length > 0 || !isCompleted(invocation.status)) && (
             <Card title="Input">
               <EntryView invocation={invocation} index={0} label="the input" />
             </Card>

@@ -7,6 +7,7 @@ import { useCluster } from "../../api/monitoring.ts";
 import { loadWaitGraph, QUEUE_POSITION_MAX, queuedAhead } from "../../api/waiting.ts";
 import { ChangeButton } from "../../components/actions.tsx";
 import { Problem } from "../../components/layout.tsx";
+import { PauseOr, usePauseOf } from "../../components/pauses.tsx";
 import { FailureView } from "../../components/Payload.tsx";
 import { Copyable, InvocationLink, STATUS_TONES, StatusTag, When } from "../../components/values.tsx";
 import { clip, formatCount, formatTime, plural } from "../../model/format.ts";
@@ -129,10 +130,10 @@ function phrase(wait: Wait, invocation: Invocation, graph: WaitGraph): ReactNode
     case "retry":
       return <>a retry{wait.at !== null && <>, due {due(wait.at)}</>}</>;
     case "capacity":
-      return "a free slot within the limits on concurrent attempts";
+      return <PauseOr invocation={invocation}>a free slot within the limits on concurrent attempts</PauseOr>;
     case "limit":
       return (
-        <>
+        <PauseOr invocation={invocation}>
           its turn under the limits of{" "}
           {invocation.scope ? (
             <>
@@ -141,7 +142,7 @@ function phrase(wait: Wait, invocation: Invocation, graph: WaitGraph): ReactNode
           ) : (
             "its service or deployment"
           )}
-        </>
+        </PauseOr>
       );
     case "resume":
       return "an operator to resume it";
@@ -262,13 +263,15 @@ function lastFailure(invocation: Invocation, events: JournalEvent[]): Failure | 
   return { ...splitFailure(invocation.last_failure), step: invocation.last_failure_related_command_name ?? undefined };
 }
 
-function CapacityAdvice() {
+function CapacityAdvice({ invocation }: { invocation: Invocation }) {
+  const paused = usePauseOf(invocation);
   if (useCluster().data?.status.paused)
     return (
       <>
         The cluster is paused, and has no slots until <code>perdure cluster resume</code>.
       </>
     );
+  if (paused) return null;
   return (
     <>
       If this lasts, look for a deployment that hangs, or raise <code>--concurrent-invocations-max</code>.
@@ -303,7 +306,7 @@ function remark(
   if (failure) return <>The previous attempt failed{where}.</>;
   if (wait.kind === "code")
     return "No step is open. The handler is computing, or it awaits an awakeable or a signal, which appears here once it suspends.";
-  if (wait.kind === "capacity") return <CapacityAdvice />;
+  if (wait.kind === "capacity") return <CapacityAdvice invocation={invocation} />;
   if (wait.kind !== "key" || ahead === undefined) return null;
   return ahead === 0
     ? "It is next in the key's queue."

@@ -2,6 +2,9 @@ import { TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { CalendarClock } from "lucide-react";
 import { useState } from "react";
+import { Link } from "react-router";
+import { getInvocations, listInvocations } from "../../api/invocations.ts";
+import { useLive } from "../../api/live.ts";
 import {
   deleteSchedule,
   loadScheduleForm,
@@ -13,16 +16,52 @@ import {
 import { ChangeButton, ConfirmDialog, useChange } from "../../components/actions.tsx";
 import { Pager } from "../../components/inputs.tsx";
 import { Card, Empty, Facts, Loaded, Page, Problem } from "../../components/layout.tsx";
-import { InvocationLink, Tag, When } from "../../components/values.tsx";
+import { InvocationLink, Tag, type Tone, When } from "../../components/values.tsx";
 import { clip, formatCount } from "../../model/format.ts";
+import { links } from "../../model/links.ts";
+import { sqlText } from "../../model/quote.ts";
 import { EMPTY_FORM } from "../../model/schedule.ts";
+import { InvocationTable } from "../invocations/InvocationTable.tsx";
 import { ScheduleDialog } from "./ScheduleDialog.tsx";
 
 const PAGE_SIZE = 20;
+const RECENT_COUNT = 8;
 
-function StateTag({ schedule }: { schedule: Schedule }) {
-  const active = schedule.error ? (["red", "Held"] as const) : (["green", "Active"] as const);
-  const [tone, label] = schedule.paused ? (["orange", "Paused"] as const) : active;
+function stateOf(schedule: Schedule, isBlocked: boolean): [Tone, string] {
+  if (schedule.paused) return ["orange", "Paused"];
+  if (schedule.error) return ["red", "Held"];
+  return isBlocked ? ["red", "Blocked"] : ["green", "Active"];
+}
+
+function usePausedRun({ running }: Schedule) {
+  const ids = running.slice(0, RECENT_COUNT).map((run) => run.invocation_id);
+  const runs = useLive(["schedule runs", ids], (signal) => getInvocations(ids, signal));
+  return runs.data?.find((run) => run.status === "paused");
+}
+
+/** Its query may read every invocation of the service, so it runs only on request. */
+function RecentRuns({ schedule }: { schedule: Schedule }) {
+  const [isOpen, setOpen] = useState(false);
+  const filter = { service: schedule.target.split("/")[0], where: `invoked_by_schedule = ${sqlText(schedule.name)}` };
+  const runs = useLive(["recent", filter], (signal) => listInvocations({ filter }, RECENT_COUNT, signal), {
+    every: false,
+    enabled: isOpen,
+  });
+  return (
+    <details onToggle={(event) => setOpen(event.currentTarget.open)}>
+      <summary>Recent runs</summary>
+      {isOpen && (
+        <Loaded query={runs}>
+          {(rows) => (rows.length ? <InvocationTable invocations={rows} /> : <p className="muted">None is retained.</p>)}
+        </Loaded>
+      )}
+      <Link to={links.invocations(filter)}>All runs</Link>
+    </details>
+  );
+}
+
+function StateTag({ schedule, isBlocked }: { schedule: Schedule; isBlocked: boolean }) {
+  const [tone, label] = stateOf(schedule, isBlocked);
   return (
     <Tag tone={tone}>
       <i className="dot" />
@@ -67,6 +106,7 @@ function ScheduleCard({ schedule }: { schedule: Schedule }) {
     setSchedulePaused(name, !paused).then(() => (paused ? "Schedule resumed" : "Schedule paused")),
   );
   const edit = useMutation({ mutationFn: () => loadScheduleForm(name) });
+  const pausedRun = usePausedRun(schedule);
   const buttons = [
     ["Run now", trigger],
     [paused ? "Resume" : "Pause", pause],
@@ -75,7 +115,7 @@ function ScheduleCard({ schedule }: { schedule: Schedule }) {
   return (
     <Card
       title={name}
-      note={<StateTag schedule={schedule} />}
+      note={<StateTag schedule={schedule} isBlocked={pausedRun !== undefined} />}
       actions={
         <>
           {buttons.map(([label, action], i) => (
@@ -90,7 +130,13 @@ function ScheduleCard({ schedule }: { schedule: Schedule }) {
       }
     >
       <div className="stack">
+        {pausedRun && (
+          <p>
+            Its run <InvocationLink id={pausedRun.id} /> is paused. No tick starts another until that one ends.
+          </p>
+        )}
         <ScheduleFacts schedule={schedule} />
+        {schedule.started > 0 && <RecentRuns schedule={schedule} />}
         <Problem error={schedule.error ? new Error(schedule.error) : null} />
         <Problem error={trigger.error ?? pause.error ?? edit.error} />
       </div>

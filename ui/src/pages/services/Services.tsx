@@ -4,6 +4,7 @@ import { type Count, countInvocations, listInvocations, total } from "../../api/
 import { useLive } from "../../api/live.ts";
 import { type Service, SERVICE_TYPES, useServices } from "../../api/registry.ts";
 import { Card, DataTable, Empty, Loaded, Page } from "../../components/layout.tsx";
+import { PausedTag } from "../../components/pauses.tsx";
 import { Tag, type Tone } from "../../components/values.tsx";
 import type { Filter } from "../../model/filter.ts";
 import { clip, formatCount, shortId } from "../../model/format.ts";
@@ -58,7 +59,8 @@ function ServiceList({ services }: { services: Service[] }) {
       {services.map((service) => (
         <tr key={service.name}>
           <td className="main-cell">
-            <Link to={links.service(service.name)}>{service.name}</Link> {!service.public && <Tag>Private</Tag>}
+            <Link to={links.service(service.name)}>{service.name}</Link> {!service.public && <Tag>Private</Tag>}{" "}
+            <PausedTag service={service} />
           </td>
           <td>{SERVICE_TYPES[service.ty]}</td>
           <td className="fill-cell muted">{clip(service.handlers.map((handler) => handler.name).join(", "))}</td>
@@ -79,7 +81,7 @@ function ServiceDetail({ service }: { service: Service }) {
       title={service.name}
       heading={
         <>
-          {service.name} <Tag tone="teal">{SERVICE_TYPES[service.ty]}</Tag>
+          {service.name} <Tag tone="teal">{SERVICE_TYPES[service.ty]}</Tag> <PausedTag service={service} />
         </>
       }
       parent={PARENT}

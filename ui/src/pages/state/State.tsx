@@ -3,16 +3,12 @@ import { Database, MousePointerClick, Search } from "lucide-react";
 import { Link, useNavigate, useSearchParams } from "react-router";
 import { useLive } from "../../api/live.ts";
 import { useServices } from "../../api/registry.ts";
-import { type KeyRow, listKeys, listKeysInScope, STATE_PAGE_SIZE } from "../../api/state.ts";
+import { listKeys, listKeysInScope, SORTED_KEYS_MAX, STATE_PAGE_SIZE } from "../../api/state.ts";
 import { AppliedInput, Pager, useCursors } from "../../components/inputs.tsx";
 import { Card, Empty, Loaded, Page } from "../../components/layout.tsx";
-import { clip } from "../../model/format.ts";
+import { clip, formatCount } from "../../model/format.ts";
 import { links } from "../../model/links.ts";
 import { ObjectState } from "./ObjectState.tsx";
-
-/** Scopes come before keys. */
-const labelOf = (row: KeyRow) => (row.service_key === null ? `0${row.scope ?? ""}` : `1${row.service_key}`);
-const byLabel = (one: KeyRow, other: KeyRow) => (labelOf(one) < labelOf(other) ? -1 : 1);
 
 function Keys({ service, scope, chosen }: { service: string; scope?: string; chosen: string | null }) {
   const { after, pager } = useCursors();
@@ -22,7 +18,11 @@ function Keys({ service, scope, chosen }: { service: string; scope?: string; cho
     { every: 5000 },
   );
   return (
-    <Card title="Keys with state" flush>
+    <Card
+      title="Keys with state"
+      note={keys.data?.at(0)?.isInRuns && `Sorted ${formatCount(SORTED_KEYS_MAX)} at a time`}
+      flush
+    >
       <Loaded query={keys}>
         {(rows) => (
           <>
@@ -34,7 +34,6 @@ function Keys({ service, scope, chosen }: { service: string; scope?: string; cho
             <ul className="choices">
               {rows
                 .slice(0, STATE_PAGE_SIZE)
-                .sort(byLabel)
                 .map(({ scope: rowScope, service_key: key }) => (
                   <li key={`${rowScope ?? ""}/${key ?? ""}`}>
                     <Link
