@@ -1,6 +1,7 @@
 #include "engine/processor/outbox.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/knob.h"
 #include "engine/base/probe.h"
@@ -151,15 +152,16 @@ void Outbox::start_lanes(io::Group& group) {
   }
 }
 
+// Takes at most `count` messages, and lowers `count` to the number taken.
 std::string Outbox::record_of(const Lane& lane, std::size_t& count) const {
+  const std::size_t most = std::exchange(count, 0);
   wire::Record record;
   wire::SourceProducer source{.partition = self_};
   std::size_t bytes = 0;
   for (const std::uint64_t seq : lane.seqs) {
     const Message& message = window_.at(seq);
     bytes += message.bytes;
-    if (count > 0 && (count == bounds_.outbox_batch ||
-                      bytes > knob("processor.outbox_batch_bytes", batch_bytes)))
+    if (count > 0 && (count == most || bytes > knob("processor.outbox_batch_bytes", batch_bytes)))
       break;
     record.commands.push_back(message.command);
     source.seqs.push_back(seq);
@@ -175,8 +177,9 @@ std::string Outbox::record_of(const Lane& lane, std::size_t& count) const {
 void Outbox::serve(PartitionId to) {
   Lane& lane = lanes_[to];
   Duration pause = pause_min;
+  std::size_t batch = bounds_.outbox_batch;
   while (!lane.seqs.empty()) {
-    std::size_t count = 0;
+    std::size_t count = batch;
     const std::string record = record_of(lane, count);
     lane.sent = count;
     const auto delivered = outbound_.deliver(to, record);
@@ -192,6 +195,8 @@ void Outbox::serve(PartitionId to) {
       continue;
     }
     if (delivered.error().code == Code::cancelled) return;
+    // The receiver's log may refuse the record as too large.
+    if (delivered.error().code == Code::invalid) batch = (count + 1) / 2;
     world_.trace.event(
         io::Level::info, "processor.outbox.delayed",
         {{"partition", self_.raw()}, {"to", to.raw()}, {"why", delivered.error().detail}});

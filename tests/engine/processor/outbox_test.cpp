@@ -35,6 +35,7 @@ class OutboxTest : public testing::Test, private Proposer, private Outbound {
   std::map<PartitionId, Seqs> delivered;
   std::optional<PartitionId> away;
   Duration silence{0};
+  std::size_t messages_max = SIZE_MAX;  // of a record that the receiver accepts
 
   host::ManualLoop loop;
   tests::TestFamily family{loop.fibers};
@@ -60,10 +61,19 @@ class OutboxTest : public testing::Test, private Proposer, private Outbound {
     TRY(record, wire::decode<wire::Record>(bytes));
     const auto& source = std::get<wire::SourceProducer>(record.producer);
     const Seqs seqs = source.seqs.empty() ? Seqs{source.seq} : source.seqs;
+    if (seqs.size() > messages_max) return fail(Code::invalid, "the record is too large");
     delivered[to].insert(delivered[to].end(), seqs.begin(), seqs.end());
     return {};
   }
 };
+
+TEST_F(OutboxTest, SplitsABatchThatTheReceiverRefuses) {
+  for (const std::uint64_t seq : {1, 2, 3, 4, 5}) row(seq, 3);
+  messages_max = 1;
+  begin({});
+  loop.run_for(seconds(60));
+  EXPECT_EQ(delivered[PartitionId(3)], Seqs({1, 2, 3, 4, 5}));
+}
 
 // For so many seconds a message may be on its way before it fails.
 class WhoIsAway : public OutboxTest, public testing::WithParamInterface<int> {};
