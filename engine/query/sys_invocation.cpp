@@ -366,7 +366,10 @@ constexpr std::array of_status = {
     suspended_waiting_for_completions,
     suspended_waiting_for_signals,
     suspended_waiting_future_json,
-    invoked_by_schedule};
+    invoked_by_schedule,
+    Cell{{"random_seed", Type::text,
+          "Seed of the handler's random numbers, in decimal. Not in Restate."},
+         [](const I& i) -> Value { return std::to_string(i.row.random_seed); }}};
 
 constexpr std::array of_state = {partition_key,
                                  id,
