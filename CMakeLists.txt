@@ -22,7 +22,7 @@ set(COLD_CODE
   net net/config net/orchestration net/serverless net/tools net/verbs
   sim sim/backup sim/bucket sim/cli sim/cluster sim/components sim/exam sim/flow sim/generator sim/kafka
   sim/orchestration sim/races sim/rehearsal sim/s3 sim/scripts sim/selftest sim/serverless sim/service_test sim/shrink
-  sim/trace sim/workload tests/support)
+  sim/trace sim/upgrade_check sim/workload tests/support)
 
 # floor 0
 room(engine/base       USES xxhash)
@@ -101,7 +101,10 @@ texts(${CMAKE_BINARY_DIR}/scenario_texts.cpp scenarios)
 target_sources(sim PRIVATE ${CMAKE_BINARY_DIR}/scenario_texts.cpp)
 # `perdure-sim test` needs both hosts: it calls a real endpoint from a simulated cluster.
 room(sim/service_test  ON sim net host faults engine/node engine/wal engine/registry engine/invoker engine/processor engine/tables
-                          engine/http engine/wire engine/io engine/base USES fmt cli11 json)
+                          engine/schedule engine/http engine/wire engine/io engine/base USES fmt cli11 json)
+include(cmake/clock_library.cmake)
+room(sim/upgrade_check ON sim/service_test sim engine/query engine/invoker engine/wire engine/io engine/base
+                          USES fmt cli11 json crypto)
 
 # The page's parts go into the program as they are (sim/trace/page.h).
 set_source_files_properties(sim/trace/page.cpp PROPERTIES COMPILE_DEFINITIONS PERDURE_PAGE_FOLDER="${CMAKE_SOURCE_DIR}/sim/trace"
@@ -115,7 +118,7 @@ link_first(perdure ${HOTTEST_MODULES})
 include(cmake/console.cmake)
 target_link_libraries(perdure PRIVATE console_assets)
 if(PERDURE_SIMULATOR)
-  program(perdure-sim sim/main.cpp ON sim sim/service_test)
+  program(perdure-sim sim/main.cpp ON sim sim/service_test sim/upgrade_check)
   link_first(perdure-sim ${HOTTEST_MODULES} sim)
 endif()
 program(example_counter  examples/counter.cpp  ON sdk/serve)

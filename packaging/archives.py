@@ -28,8 +28,9 @@ def license_files(release: Release) -> Files:
     return {"LICENSE": licenses.own_license(), "THIRD-PARTY-LICENSES.txt": licenses.notices(release.build, linked)}
 
 
-def _sources(directory: str, *names: str) -> Files:
-    return {name: (ROOT / "packaging" / directory / name).read_bytes() for name in names}
+def _sources(directory: str) -> Files:
+    paths = sorted((ROOT / "packaging" / directory).iterdir())
+    return {path.name: path.read_bytes() for path in paths if path.is_file()}
 
 
 def _write_tar_gz(path: Path, files: Files, release: Release) -> Path:
@@ -40,11 +41,12 @@ def _write_tar_gz(path: Path, files: Files, release: Release) -> Path:
 def tarball(release: Release, out: Path) -> Path:
     name = f"perdure-{release.version}-linux-x86_64"
     files = programs(release) | manual_files(release) | below("share/doc/perdure", license_files(release))
+    files |= below("share/perdure/go", _sources("go"))
     return _write_tar_gz(out / f"{name}.tar.gz", below(name, files), release)
 
 
 def npm_package(release: Release, out: Path) -> Path:
-    files = _sources("npm", "package.json", "index.cjs", "index.d.cts") | programs(release) | license_files(release)
+    files = _sources("npm") | programs(release) | license_files(release)
     manifest = json.loads(files["package.json"]) | {"version": release.version}
     files["package.json"] = json.dumps(manifest, indent=2).encode()
     return _write_tar_gz(out / f"perdure-{release.version}.tgz", below("package", files), release)
@@ -65,7 +67,7 @@ def _wheel_metadata(release: Release) -> Files:
 
 def wheel(release: Release, out: Path) -> Path:
     name = f"perdure-{release.version}"
-    package = _sources("python/perdure", "__init__.py", "_programs.py", "_server.py") | {"py.typed": b""}
+    package = _sources("python/perdure") | {"py.typed": b""}
     files = below("perdure", package | programs(release)) | below(f"{name}.dist-info", _wheel_metadata(release))
     record = ""
     for file, content in files.items():

@@ -7,8 +7,10 @@
 // Each verb is a file in sim/cli; the exit codes stand in sim/cli/report.h.
 #include "sim/program.h"
 #include "sim/service_test/commands.h"
+#include "sim/upgrade_check/command.h"
 
 int main(int argc, char** argv) {
   perdure::sim::service_test::add_commands();
+  perdure::sim::upgrade_check::add_command();
   return perdure::sim::program(argc, argv);
 }

@@ -4,9 +4,8 @@ const { spawn } = require("node:child_process");
 const fs = require("node:fs");
 const os = require("node:os");
 const path = require("node:path");
-
-const serverPath = path.join(__dirname, "bin", "perdure");
-const simulatorPath = path.join(__dirname, "bin", "perdure-sim");
+const { checkPlatform, serverPath, simulatorPath } = require("./program.cjs");
+const { simulate } = require("./simulation.cjs");
 
 // Given as variables, so that the caller's arguments override them.
 const TEST_SETTINGS = {
@@ -50,9 +49,7 @@ class TestServer {
     if (this.#finalLog !== undefined) throw new Error("cannot restart perdure: it was stopped");
     await this.#kill();
     try {
-      // With `os` and `cpu` in package.json, `npm ci` of the whole project would fail on other machines.
-      if (process.platform !== "linux" || process.arch !== "x64")
-        throw new Error(`perdure runs on linux x64, not on ${process.platform} ${process.arch}; use a container`);
+      checkPlatform();
       const [, ingress, admin, node] = await this.#spawn();
       Object.assign(this.#settings, { PERDURE_INGRESS: ingress, PERDURE_ADMIN: admin, PERDURE_NODE: node });
       this.ingressUrl = `http://${ingress}`;
@@ -148,4 +145,4 @@ async function startServer(options = {}) {
   return Object.assign(server, { [Symbol.asyncDispose]: () => server.stop() });
 }
 
-module.exports = { serverPath, simulatorPath, startServer };
+module.exports = { serverPath, simulate, simulatorPath, startServer };

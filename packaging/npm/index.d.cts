@@ -32,3 +32,42 @@ export interface Server {
  * variables of the environment, and is stopped at the latest when this process exits.
  */
 export function startServer(options?: ServerOptions): Promise<Server>;
+
+/** Give `handler`, or else `run`, `endpoint` or both. */
+export interface SimulationOptions {
+  /** Serves the services in this process: `restate.createEndpointHandler({ services })`. */
+  handler?: (request: never, response: never) => unknown;
+  /** A shell command that starts the service for each seed. It gets `PORT` and `RESTATE_INGRESS_URL`. */
+  run?: string;
+  /** The URL of a running service. */
+  endpoint?: string;
+  /** How often to repeat the test under faults, after one run without them. The default is 0. */
+  seeds?: number;
+  /**
+   * With `"skip"`, the default, time skips to the next timer while the test waits for a result.
+   * With `"manual"`, it passes only in `advance()`.
+   */
+  time?: "skip" | "manual";
+  /** More arguments for `perdure-sim serve`, such as `["--out", "recordings"]`. */
+  args?: readonly string[];
+}
+
+/** An empty simulated cluster in which the service is registered. */
+export interface Simulation {
+  /** 0 in the run without faults. */
+  readonly seed: number;
+  /** For the SDK's client: `clients.connect({ url: simulation.ingressUrl })`. */
+  readonly ingressUrl: string;
+  readonly adminUrl: string;
+  /** Lets time pass, such as `"3d"` or a number of milliseconds, and waits for all that becomes due. */
+  advance(duration: string | number): Promise<void>;
+  cancel(invocationId: string): Promise<void>;
+  /** Returns the state of an object or workflow. A value that is not JSON is a `Uint8Array`. */
+  state(service: string, key: string): Promise<Record<string, unknown>>;
+}
+
+/**
+ * Runs `test` against a new simulated cluster for each seed. It rejects at the first seed in which
+ * `test` throws or the simulator finds a bug, with the report and the name of a recording.
+ */
+export function simulate(options: SimulationOptions, test: (simulation: Simulation) => unknown): Promise<void>;

@@ -39,6 +39,8 @@ void print_failure(const SeedResult& result) {
 
 }  // namespace
 
+std::string xml_escaped(std::string_view text) { return escaped(text); }
+
 Token token_of(const SeedResult& result) {
   return Token::of_run(result.scenario, result.seed, result.digest);
 }

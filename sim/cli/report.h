@@ -27,6 +27,8 @@ enum ExitCode {
   bad_usage = 64,
 };
 
+std::string xml_escaped(std::string_view text);
+
 Token token_of(const SeedResult& result);
 // The gravest of them.
 ExitCode exit_code_of(const std::vector<SeedResult>& results);

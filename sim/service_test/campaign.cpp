@@ -1,58 +1,26 @@
 #include "sim/service_test/campaign.h"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
 #include <iostream>
-#include <map>
 #include <set>
 #include <utility>
 
 #include "sim/cli/report.h"
-#include "sim/service_test/clients.h"
-#include "sim/service_test/proxy.h"
+#include "sim/service_test/progress_line.h"
 #include "sim/service_test/runner.h"
 #include "sim/service_test/schedule.h"
 #include "sim/service_test/text.h"
+#include "sim/service_test/timeline.h"
+#include "sim/service_test/totals.h"
 #include "sim/service_test/triage.h"
 
 namespace perdure::sim::service_test {
 namespace {
 
 using RealClock = std::chrono::steady_clock;
-
-// One line on stderr: rewritten in place on a terminal, and printed every ten seconds elsewhere.
-class ProgressLine {
- public:
-  void show(const std::string& text) {
-    if (terminal_) {
-      std::cerr << "\r\033[K" << text << std::flush;
-    } else if (RealClock::now() - shown_at_ >= std::chrono::seconds(10)) {
-      std::cerr << text << "\n";
-      shown_at_ = RealClock::now();
-    }
-  }
-  void print(const std::string& lines) const {
-    clear();
-    std::cout << lines << "\n" << std::flush;
-  }
-  void clear() const {
-    if (terminal_) std::cerr << "\r\033[K" << std::flush;
-  }
-
- private:
-  const bool terminal_ = ::isatty(STDERR_FILENO) != 0;
-  RealClock::time_point shown_at_ = RealClock::now();
-};
-
-std::string shell_quoted(const std::string& word) {
-  if (word.find_first_of(" \t\n'\"\\$&;|<>()*?#`~{}[]!") == std::string::npos) return word;
-  std::string quoted = "'";
-  for (const char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return quoted + "'";
-}
 
 class Campaign {
  public:
@@ -76,7 +44,13 @@ class Campaign {
     const Result<void> ran = run_seeds();
     progress_.clear();
     if (!ran && finished_ == 0) return report_error(ran.error());
-    print_totals();
+    if (report_.failed() == 0) std::cout << totals_.text() << std::flush;
+    if (ran && report_.failed() == 0 && totals_.nothing_succeeded()) {
+      return report_error(
+          {Code::failed,
+           "there is no verdict, because no call succeeded. Correct the calls; if they "
+           "are meant to fail, catch their errors in a --client handler"});
+    }
     const std::chrono::duration<double> took = RealClock::now() - begun_;
     const int code = report_.finish(took.count());
     return ran ? code : report_error(ran.error());
@@ -92,6 +66,7 @@ class Campaign {
     }
     const std::uint64_t attempts = control.result.marks[std::string(workload_attempts_mark)];
     const bool upgrade = runner_.endpoint().addresses().size() > 1;
+    const bool restarts = options_.restarts != Restarts::off && runner_.endpoint().can_restart();
     while (finished_ < options_.seeds) {
       progress_.show(
           fmt::format("{} of {} seeds, {} failed", finished_, options_.seeds, report_.failed()));
@@ -99,6 +74,7 @@ class Campaign {
       for (std::uint64_t i = finished_; i < std::min(options_.seeds, finished_ + options_.jobs);
            ++i) {
         schedules.push_back(draw_schedule(options_.first_seed + i, attempts, upgrade));
+        if (restarts) add_restart(schedules.back(), attempts);
       }
       TRY(recordings, runner_.run_all(schedules));
       for (Recording& recording : recordings) {
@@ -112,12 +88,16 @@ class Campaign {
 
   // False: no more seeds are to run.
   Result<bool> handle_run(Recording recording) {
+    if (!recording.passed() && options_.restarts == Restarts::lenient) {
+      TRY(again, triage_.discount_restart(std::move(recording)));
+      recording = std::move(again);
+    }
     if (!recording.passed()) {
       TRY(confirmed, triage_.confirm(std::move(recording)));
       if (!confirmed.passed()) return handle_failure(std::move(confirmed), false);
       recording = std::move(confirmed);
     }
-    count(recording.result);
+    count(recording);
     return true;
   }
 
@@ -146,7 +126,7 @@ class Campaign {
                                        : fmt::format("seed {}: {}", failure.result.seed,
                                                      detail.substr(0, detail.find('\n'))),
                                 note, shell_quoted(file)));
-    count(failure.result);
+    count(failure);
     TRY_VOID(write_recording(file, failure));
     if (!clean) return std::unexpected(clean.error());
     if (!*clean || !options_.keep_going) return false;
@@ -154,24 +134,10 @@ class Campaign {
     return true;
   }
 
-  void count(const cli::SeedResult& result) {
+  void count(const Recording& run) {
     ++finished_;
-    for (const auto& [mark, hits] : result.marks) totals_[mark] += hits;
-    report_.add(result);
-  }
-
-  // Shows that the test did something. All calls of a file may have been rejected, for example.
-  void print_totals() {
-    if (report_.failed() > 0) return;
-    const auto total = [this](std::string_view mark) { return totals_[std::string(mark)]; };
-    std::cout << fmt::format("{} in {}, {} cut; {} executed again\n",
-                             counted(total("endpoint.invocations"), "invocation"),
-                             counted(total(attempt_mark), "attempt"),
-                             total("endpoint.attempts_cut"),
-                             counted(total(repeat_mark), "run closure"));
-    if (const std::uint64_t errors = total(terminal_error_mark); errors > 0) {
-      std::cout << counted(errors, "call") << " ended with a terminal error\n";
-    }
+    totals_.add(run);
+    report_.add(run.result);
   }
 
   std::string file_of(std::uint64_t seed) const {
@@ -185,9 +151,20 @@ class Campaign {
   Triage triage_;
   cli::Report report_;
   std::uint64_t finished_ = 0;
-  std::map<std::string, std::uint64_t> totals_;
+  Totals totals_;
   std::set<std::pair<std::string, std::string>> kinds_;  // of the failures so far
 };
+
+std::string_view note_on_clock(const Recording& failure) {
+  const cli::SeedResult& result = failure.result;
+  if (!result.marks.contains(std::string(skip_mark)) || result.check == "deadlock") return "";
+  if (!failure.clock_moved) {
+    return "\nTime was skipped, but the service's own clock could not be moved. That takes --run, "
+           "and Node.js, Python or the JVM.";
+  }
+  if (result.check != "fails-forever") return "";
+  return "\nThe service's clock was ahead. If a real system refuses that, pass --no-process-clock.";
+}
 
 }  // namespace
 
@@ -206,9 +183,9 @@ int run_campaign(const EndpointOptions& endpoint, const Workload& workload,
 
 std::string failure_text(const Recording& failure) {
   const cli::SeedResult& result = failure.result;
-  return fmt::format("seed {} {} with {} ({})\n{}", result.seed,
+  return fmt::format("seed {} {} with {} ({})\n{}{}", result.seed,
                      result.outcome == cli::Outcome::unknown ? "is inconclusive," : "failed",
-                     faults_text(failure), result.check, result.detail);
+                     faults_text(failure), result.check, result.detail, note_on_clock(failure));
 }
 
 int report_error(const Error& error) {

@@ -16,6 +16,9 @@
 
 namespace perdure::sim::service_test {
 
+// Under `lenient`, a restart of the service can only reveal journal mismatches and deadlocks.
+enum class Restarts { off, lenient, strict };
+
 struct CampaignOptions {
   std::uint64_t first_seed = 1, seeds = 100;
   std::uint32_t jobs = 1;
@@ -23,6 +26,7 @@ struct CampaignOptions {
   bool shrink = true, keep_going = false;
   std::string directory;    // of recordings; empty: the current one
   std::string junit, json;  // files; empty: none
+  Restarts restarts = Restarts::lenient;
 };
 
 // Prints its results, and returns the exit code.

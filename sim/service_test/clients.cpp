@@ -105,17 +105,16 @@ void Caller::see_result(const Step& step, const Invocation& invocation) {
                                                      100),
                                  .a = hash64(step.token) >> 32,
                                  .b = failure ? 1u : 0u});
-  if (failure == nullptr) return;
-  parts_.universe.recorder.count(terminal_error_mark, 1);
-  if (check_.empty()) return;
+  if (failure == nullptr || check_.empty()) return;
+  if (check_ == "client-threw" && parts_.is_excused && parts_.is_excused(invocation)) return;
   std::string detail =
       fmt::format("{} threw: {}", step.request->name, printable(failure->message, 600));
   std::vector<const Invocation*> involved;
   const Invocation& origin = parts_.invocations.origin_of_failure(invocation);
-  if (&origin != &invocation) {
-    detail += "\n  the error comes from " + origin.name();
-    // What a check reads was usually broken earlier, by other invocations.
-    if (check_ == "client-threw") involved.push_back(&origin);
+  if (&origin != &invocation) detail += "\n  the error comes from " + origin.name();
+  // What a check reads was usually broken earlier, by other invocations.
+  for (const Invocation& each : parts_.invocations.all()) {
+    if (check_ == "client-threw" && each.descends_from(origin)) involved.push_back(&each);
   }
   parts_.timeline.report(
       {.check = check_, .subject = invocation.handler(), .detail = std::move(detail)}, involved);

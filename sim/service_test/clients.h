@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -18,6 +19,7 @@
 namespace perdure::sim::service_test {
 
 inline constexpr std::string_view terminal_error_mark = "client.terminal_errors";
+inline constexpr std::string_view success_mark = "client.successes";
 
 class Caller {
  public:
@@ -31,6 +33,8 @@ class Caller {
     const Invocations& invocations;
     Timeline& timeline;
     const std::vector<std::string>& nodes;
+    // Whether the invocation's terminal error is the expected effect of --cancel.
+    std::function<bool(const Invocation&)> is_excused = {};
   };
   Caller(const Parts& parts, std::string name, std::vector<Step> steps);
 

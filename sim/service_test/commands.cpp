@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
-#include <csignal>
 #include <filesystem>
 #include <iostream>
 #include <memory>
@@ -13,77 +12,32 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/number.h"
-#include "engine/wire/time_text.h"
+#include "engine/wire/values.h"
 #include "sim/cli/extension.h"
 #include "sim/cli/report.h"
 #include "sim/service_test/campaign.h"
+#include "sim/service_test/endpoint_flags.h"
 #include "sim/service_test/schedule.h"
+#include "sim/service_test/serve_command.h"
 #include "sim/service_test/triage.h"
 #include "sim/trace/story_file.h"
 
 namespace perdure::sim::service_test {
 namespace {
 
-// "90s", "10m", or a number of seconds.
-Result<std::chrono::milliseconds> positive_time(std::string_view option, const std::string& text) {
-  const auto time = wire::duration_from_text(number_in(text) ? text + "s" : text);
-  if (time && time->count() > 0 && *time <= std::chrono::days(365)) return *time;
-  return fail(Code::invalid,
-              fmt::format("invalid {} '{}'; give a time such as 90s or 10m", option, text));
-}
-
-// The options that say where the endpoint is.
-class EndpointFlags {
- public:
-  EndpointFlags(CLI::App& command, std::string default_timeout)
-      : timeout_(std::move(default_timeout)) {
-    command.add_option("--endpoint", options_.first.url, "The URL of the running service")
-        ->type_name("URL");
-    command
-        .add_option("--run", options_.first.command,
-                    "Start the service with this shell command, and stop it at the\nend; PORT is "
-                    "set to a free port, or to that of --endpoint")
-        ->type_name("COMMAND");
-    command
-        .add_option("--upgrade-to", options_.upgrade.url,
-                    "Switch to this second version of the service in mid-flight")
-        ->type_name("URL");
-    command.add_option("--upgrade-run", options_.upgrade.command, "Start the second version")
-        ->type_name("COMMAND");
-    command
-        .add_option("--timeout", timeout_, "Real time for the service to start, and for an attempt")
-        ->type_name("TIME")
-        ->capture_default_str();
-  }
-
-  bool given() const { return options_.first.given() || options_.upgrade.given(); }
-
-  Result<EndpointOptions> options() const {
-    if (!options_.first.given()) {
-      return fail(Code::invalid, "give the service's URL as --endpoint, or its command as --run");
-    }
-    ::signal(SIGPIPE, SIG_IGN);
-    EndpointOptions options = options_;
-    TRY(timeout, positive_time("--timeout", timeout_));
-    options.timeout = timeout;
-    return options;
-  }
-
- private:
-  EndpointOptions options_;
-  std::string timeout_;
-};
-
 class TestCommand final : public cli::Verb {
  public:
   explicit TestCommand(CLI::App& command) : endpoint_(command, "30s") {
+    endpoint_.add_upgrade_options(command);
     add_workload_options(command);
+    add_fault_options(command);
     add_campaign_options(command);
   }
 
   int run() override {
-    const auto endpoint = endpoint_.options();
+    auto endpoint = endpoint_.options();
     if (!endpoint) return report_error(endpoint.error());
+    if (workload_.real_clock) endpoint->moves_clock = false;
     if (const auto ready = complete_options(*endpoint); !ready) return report_error(ready.error());
     return run_campaign(*endpoint, workload_, campaign_);
   }
@@ -115,7 +69,7 @@ class TestCommand final : public cli::Verb {
         ->delimiter(',');
     command
         .add_option("--max-steps", workload_.steps_max,
-                    "Attempts of one invocation; a seed gets ten times as many")
+                    "Steps of one invocation; a seed gets ten times as many")
         ->type_name("N")
         ->check(CLI::Range(1, 1'000'000))
         ->capture_default_str();
@@ -125,6 +79,29 @@ class TestCommand final : public cli::Verb {
         ->type_name("N")
         ->check(CLI::Range(0, 1'000'000))
         ->capture_default_str();
+    command
+        .add_option("--admin", admin_,
+                    "Send this to the admin API before the clients start, to set a\nlimit or a "
+                    "schedule: 'PUT /schedules/daily {...}'")
+        ->type_name("REQUEST")
+        ->allow_extra_args(false);
+  }
+
+  void add_fault_options(CLI::App& command) {
+    command
+        .add_option("--cancel", workload_.cancel,
+                    "Cancel some invocations of these services or handlers; * is a\nwildcard")
+        ->type_name("PATTERN...")
+        ->delimiter(',');
+    command
+        .add_option("--restarts", restarts_,
+                    "Restarts of the process behind --run: lenient (the default)\nallows for fakes "
+                    "in its memory; strict; off")
+        ->type_name("MODE");
+    command.add_flag_callback(
+        "--no-streaming", [this] { workload_.streaming = false; },
+        "Call handlers only in request-response mode");
+    endpoint_.add_clock_flag(command);
     command.add_flag("--real-clock", workload_.real_clock,
                      "Do not add simulated time to the time that a handler reads");
   }
@@ -164,6 +141,11 @@ class TestCommand final : public cli::Verb {
 
   Result<void> complete_options(const EndpointOptions& endpoint) {
     TRY_VOID(read_calls());
+    TRY_VOID(read_restarts(endpoint));
+    for (const std::string& text : admin_) {
+      TRY(request, AdminRequest::from_text(text));
+      workload_.admin.push_back(std::move(request));
+    }
     workload_.clients = clients_ > 0 ? clients_ : workload_.calls.empty() ? 3 : 1;
     if (!time_budget_.empty()) {
       TRY(budget, positive_time("--time-budget", time_budget_));
@@ -180,6 +162,21 @@ class TestCommand final : public cli::Verb {
       return fail(Code::invalid, "with --jobs, seeds would share the endpoint at " + version.url +
                                      " and its state; give only a command, or use --jobs 1");
     }
+    return {};
+  }
+
+  Result<void> read_restarts(const EndpointOptions& endpoint) {
+    if (restarts_.empty()) return {};
+    const std::string mode = wire::keyword_of(restarts_);
+    const Result<bool> on =
+        mode == "strict" || mode == "lenient" ? true : wire::boolean_value(mode);
+    if (!on)
+      return fail(Code::invalid,
+                  "invalid --restarts '" + restarts_ + "'; give lenient, strict or off");
+    if (*on && endpoint.first.command.empty()) return fail(Code::invalid, "--restarts needs --run");
+    campaign_.restarts = !*on               ? Restarts::off
+                         : mode == "strict" ? Restarts::strict
+                                            : Restarts::lenient;
     return {};
   }
 
@@ -224,7 +221,8 @@ class TestCommand final : public cli::Verb {
   Workload workload_;
   CampaignOptions campaign_;
   std::uint32_t clients_ = 0;  // 0: not given
-  std::string calls_file_, range_, commit_, time_budget_;
+  std::string calls_file_, range_, commit_, time_budget_, restarts_;
+  std::vector<std::string> admin_;
 };
 
 // Wraps `replay` or `shrink`, and takes over when the argument is a recording.
@@ -236,6 +234,7 @@ class RecordingCommand final : public cli::Verb {
         shrinks_(command.get_name() == "shrink"),
         wrapped_options_(command.get_options()),
         endpoint_(command, shrinks_ ? "30s" : "1h") {  // a replay may stand at a breakpoint
+    endpoint_.add_upgrade_options(command);
     if (!shrinks_) command.add_flag("--steps", steps_, "Print every step of every handler");
     for (CLI::Option* option : command.get_options()) {
       if (std::ranges::count(wrapped_options_, option) == 0) {
@@ -270,7 +269,13 @@ class RecordingCommand final : public cli::Verb {
   }
 
   Result<EndpointOptions> endpoint_for(const Recording& recording) const {
+    if (recording.workload.external) {
+      return fail(Code::invalid, fmt::format("this recording is from a test runner; to repeat it "
+                                             "live, run that test with PERDURE_SIM_SEED={}",
+                                             recording.result.seed));
+    }
     TRY(options, endpoint_.options());
+    options.moves_clock = recording.clock_moved;
     const bool upgrades = recording.schedule.settings.contains(upgrade_setting);
     if (upgrades == options.upgrade.given()) return options;
     return fail(Code::invalid,
@@ -284,7 +289,9 @@ class RecordingCommand final : public cli::Verb {
     TRY(endpoint, Endpoint::open(options));
     TRY_VOID(check_workload(endpoint.services(), recorded.workload));
     std::string events;
-    const Recording live = record(endpoint, recorded.workload, recorded.schedule, &events);
+    LiveHooks hooks;
+    if (endpoint.can_restart()) hooks.restart = [&] { return endpoint.restart_in_run(); };
+    const Recording live = record(endpoint, recorded.workload, recorded.schedule, &events, hooks);
     if (live.result.outcome == cli::Outcome::harness) return fail(Code::failed, live.result.detail);
     return print_result(
         live, events,
@@ -380,6 +387,7 @@ void add_commands() {
        .examples =
            "  perdure-sim test --run \"node app.js\" --client Bank/client --check Bank/check\n"
            "  perdure-sim test --endpoint http://127.0.0.1:9080 --calls calls.txt --seeds 200"});
+  extension.verbs.push_back(serve_command());
   extension.wrap = [](CLI::App& command, std::unique_ptr<cli::Verb>& verb) {
     if (command.get_name() != "replay" && command.get_name() != "shrink") return;
     verb = std::make_unique<RecordingCommand>(command, std::move(verb));

@@ -12,8 +12,8 @@
 
 namespace perdure::sim::service_test {
 
-// Adds `test`, and lets `replay`, `shrink`, `trace` and `why` read recordings. Call it once, before
-// sim::program().
+// Adds `test` and `serve`, and lets `replay`, `shrink`, `trace` and `why` read recordings. Call it
+// once, before sim::program().
 void add_commands();
 
 }  // namespace perdure::sim::service_test

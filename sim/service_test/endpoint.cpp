@@ -10,6 +10,7 @@
 #include "engine/invoker/request.h"
 #include "engine/wire/time_text.h"
 #include "sim/service_test/http_client.h"
+#include "sim/service_test/service_clock.h"
 #include "sim/service_test/text.h"
 
 namespace perdure::sim::service_test {
@@ -58,7 +59,12 @@ Result<Services> discover(EndpointAddress& address, std::chrono::milliseconds ti
                              status == 401 ? "start it without identity keys for this test"
                                            : "give the URL at which the SDK is mounted"));
   }
+  if (const auto* sdk = io::find_header(response->head.headers, "x-restate-server"))
+    address.sdk = *sdk;
   auto services = Services::from_manifest(std::move(response->body));
+  if (services && address.target.version == io::HttpVersion::http1) {
+    return Services::from_manifest(without_streaming(services->manifest));
+  }
   if (services) return services;
   return error("did not respond to GET /discover with an SDK's manifest: " +
                printable(services.error().detail, 300));
@@ -116,6 +122,11 @@ Result<EndpointAddress> EndpointAddress::from_text(std::string_view text) {
 
 Result<Endpoint> Endpoint::open(const EndpointOptions& options) {
   Endpoint endpoint(options);
+  if (options.moves_clock && endpoint.can_restart()) {
+    TRY(clock, ServiceClock::create());
+    endpoint.options_.variables.merge(clock->variables());
+    endpoint.clock_ = std::move(clock);
+  }
   TRY_VOID(endpoint.restart());
   return endpoint;
 }
@@ -123,6 +134,7 @@ Result<Endpoint> Endpoint::open(const EndpointOptions& options) {
 Result<void> Endpoint::restart() {
   processes_.clear();
   addresses_.clear();
+  follows_clock_ = true;
   TRY(first, open_version(options_.first));
   services_ = std::move(first);
   if (!options_.upgrade.given()) return {};
@@ -130,6 +142,14 @@ Result<void> Endpoint::restart() {
   TRY(both, Services::from_manifest(merge_manifests(services_.manifest, upgrade.manifest)));
   services_ = std::move(both);
   return {};
+}
+
+Result<std::vector<std::string>> Endpoint::restart_in_run() {
+  TRY_VOID(restart());
+  std::vector<std::string> authorities;
+  authorities.reserve(addresses_.size());
+  for (const EndpointAddress& address : addresses_) authorities.push_back(address.target.authority);
+  return authorities;
 }
 
 Result<Services> Endpoint::open_version(const EndpointOptions::Version& version) {
@@ -140,19 +160,26 @@ Result<Services> Endpoint::open_version(const EndpointOptions::Version& version)
   }
   TRY(parsed, EndpointAddress::from_text(url));
   EndpointAddress& address = addresses_.emplace_back(std::move(parsed));
-  if (version.command.empty()) return discover(address, options_.timeout);
+  if (version.command.empty()) {
+    follows_clock_ = false;
+    return discover(address, options_.timeout);
+  }
   if (!version.url.empty() && discover(address, options_.timeout)) {
     return fail(Code::failed,
                 fmt::format("an endpoint already runs at {}; stop it, so that `{}` is what gets "
                             "tested",
                             address.url(), version.command));
   }
-  TRY(process, Process::start(version.command, port_of(address), options_.show_output));
+  TRY(process,
+      Process::start(version.command, port_of(address), options_.show_output, options_.variables));
   auto services = await_start(*process, address, version.url.empty(), options_.timeout);
   if (!services) {
     return fail(Code::failed, fmt::format("`{}` {}{}", version.command, services.error().detail,
                                           process->last_output()));
   }
+  // A Go program may load the library, but reads the clock without it.
+  follows_clock_ = follows_clock_ && !address.sdk.starts_with("restate-sdk-go") &&
+                   process->listener_maps(port_of(address), ServiceClock::mapping);
   processes_.push_back(std::move(process));
   return services;
 }

@@ -16,9 +16,12 @@
 
 namespace perdure::sim::service_test {
 
+class ServiceClock;
+
 struct EndpointAddress {
   io::HttpTarget target;
   std::string path, query;  // "" or "/a/b"; "" or "?a=b"
+  std::string sdk;          // its x-restate-server header, after discovery
   std::string url() const { return target.scheme + "://" + target.authority + path + query; }
 
   // Also reads "localhost:9080" and "9080". Error: invalid.
@@ -34,6 +37,8 @@ struct EndpointOptions {
   Version first, upgrade;
   std::chrono::milliseconds timeout = std::chrono::seconds(30);  // of a start, and of a response
   bool show_output = false;                                      // of the commands
+  bool moves_clock = true;       // of the commands, where that is possible
+  Process::Variables variables;  // for the commands
 };
 
 class Endpoint {
@@ -46,9 +51,14 @@ class Endpoint {
   const Services& services() const { return services_; }  // of both versions
   std::chrono::milliseconds timeout() const { return options_.timeout; }
 
+  // Null unless the processes of all versions follow it.
+  ServiceClock* clock() const { return follows_clock_ ? clock_.get() : nullptr; }
+
   bool can_restart() const { return !options_.first.command.empty(); }
   // Replaces the processes with new ones, which have no state in memory. Errors: as of open().
   Result<void> restart();
+  // The same, as LiveHooks::restart needs it.
+  Result<std::vector<std::string>> restart_in_run();
   // How the processes ended and what they last printed, to be appended to an error message.
   std::string process_report();
 
@@ -57,6 +67,8 @@ class Endpoint {
   Result<Services> open_version(const EndpointOptions::Version& version);
 
   EndpointOptions options_;
+  std::shared_ptr<ServiceClock> clock_;
+  bool follows_clock_ = false;
   std::vector<EndpointAddress> addresses_;
   std::vector<std::unique_ptr<Process>> processes_;
   Services services_;

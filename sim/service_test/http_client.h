@@ -18,6 +18,8 @@
 
 namespace perdure::sim::service_test {
 
+class NetworkThread;
+
 struct HttpResponse {
   io::Response head;
   std::string body;
@@ -43,9 +45,7 @@ class HttpClient {
                                const std::string& body, std::chrono::milliseconds timeout);
 
  private:
-  struct Stack;
-  Stack* stack_ = nullptr;  // owned by the thread
-  std::thread thread_;
+  std::unique_ptr<NetworkThread> network_;
 };
 
 }  // namespace perdure::sim::service_test

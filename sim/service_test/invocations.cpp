@@ -6,6 +6,8 @@
 #include <variant>
 
 #include "engine/base/bytes.h"
+#include "engine/schedule/decision.h"
+#include "engine/tables/schedules.h"
 #include "sim/service_test/text.h"
 
 namespace perdure::sim::service_test {
@@ -24,6 +26,14 @@ std::string Invocation::name() const {
 }
 
 std::string Invocation::handler() const { return target.service + "/" + target.handler; }
+
+bool Invocation::descends_from(const Invocation& other) const {
+  const Invocation* ancestor = this;
+  while (ancestor != nullptr && ancestor != &other) ancestor = ancestor->caller;
+  return ancestor != nullptr;
+}
+
+std::string Invocation::fault_site() const { return fmt::format("{}@{:016x}", handler(), lineage); }
 
 void Invocations::applied(const processor::Owner& owner, Lsn lsn, const wire::Record& record,
                           const processor::RowsWritten& written) {
@@ -52,6 +62,10 @@ void Invocations::applied(const processor::Owner& owner, Lsn lsn, const wire::Re
       } else if (timer.kind != wire::TimerKind::promise) {
         timers_.insert(timer);
       }
+    } else if (kind == tables::schedule_kind && value == nullptr) {
+      schedules_.erase(std::string(key));
+    } else if (kind == tables::schedule_kind) {
+      schedules_[std::string(key)] = wire::decode<wire::ScheduleRow>(*value).value();
     } else if (kind == tables::Kind::outbox && value != nullptr) {
       const auto row = wire::decode<tables::OutboxRow>(*value);
       CHECK(row.has_value());
@@ -64,6 +78,10 @@ void Invocations::applied(const processor::Owner& owner, Lsn lsn, const wire::Re
 void Invocations::see_command(const wire::Command& command) {
   if (const auto* fire = std::get_if<wire::Fire>(&command.body); fire && counts_timers_) {
     if (Invocation* const woken = find_unfinished(fire->id)) ++woken->timers_fired;
+  }
+  if (const auto* rate = std::get_if<wire::MarkRate>(&command.body)) {
+    const WallTime full{std::chrono::milliseconds((rate->full_at_us + 999) / 1000)};
+    rates_refilled_ = std::max(rates_refilled_, full);
   }
   const auto* entry = std::get_if<wire::Entry>(&command.body);
   if (entry != nullptr && entry->type == wire::MessageType::output_command) {
@@ -96,11 +114,16 @@ void Invocations::see_row(const wire::InvocationId& id, const std::string& bytes
         .caller = caller,
         .lineage = called ? called.mapped() : hash64(row->idempotency_key.value_or(id.bytes())),
         .born = row->born,
-        .timers_fired = caller ? caller->timers_fired : 0});
+        .timers_fired = caller ? caller->timers_fired : 0,
+        .from_client = !row->invoked_by && !row->trigger});
     by_id_[id] = invocation;
     unfinished_[invocation->number] = invocation;
     if (row->idempotency_key && caller == nullptr) by_key_[*row->idempotency_key] = invocation;
   }
+  invocation->entries = row->journal.entries;
+  invocation->waits_for_limit =
+      std::holds_alternative<tables::Active>(row->status) &&
+      (tables::waits_in_flow(*row) || std::get<tables::Active>(row->status).is_held);
   invocation->status = std::move(row->status);
   invocation->waiters = std::move(row->waiters);
   if (row->output_payload == 0) invocation->outcome = std::move(row->output);
@@ -109,6 +132,7 @@ void Invocations::see_row(const wire::InvocationId& id, const std::string& bytes
 // The record that ends an invocation may also carry its output, which then was in no row.
 void Invocations::end(Invocation& invocation, const wire::Record* record) {
   invocation.ended = true;
+  if (invocation.from_client) ++client_calls_ended_;
   unfinished_.erase(invocation.number);
   for (std::size_t i = 0; record != nullptr && i < record->commands.size(); ++i) {
     const auto& body = record->commands[i].body;
@@ -160,6 +184,18 @@ bool Invocations::delivered() const {
 
 std::optional<tables::Timer> Invocations::next_timer() const {
   return timers_.empty() ? std::nullopt : std::optional(*timers_.begin());
+}
+
+std::optional<WallTime> Invocations::next_tick(WallTime now) const {
+  std::optional<WallTime> earliest;
+  for (const auto& [key, row] : schedules_) {
+    const auto timetable = schedule::Timetable::of(row.definition.timing, row.anchor);
+    if (!timetable || !row.error.empty()) continue;
+    const schedule::Decision decision = schedule::decide(row, *timetable, now);
+    const std::optional<WallTime> due = decision.changes(row) ? now : decision.wake_at;
+    if (due && (!earliest || *due < *earliest)) earliest = due;
+  }
+  return earliest;
 }
 
 }  // namespace perdure::sim::service_test

@@ -16,6 +16,7 @@
 
 #include "engine/processor/witness.h"
 #include "engine/tables/rows.h"
+#include "engine/wire/schedule.h"
 
 namespace perdure::sim::service_test {
 
@@ -34,9 +35,14 @@ struct Invocation {
   bool ended = false;
   wire::Outcome outcome;
   std::uint32_t timers_fired = 0;  // by it and by its callers, since count_timers()
+  std::uint32_t entries = 0;       // of its journal
+  bool waits_for_limit = false;
+  bool from_client = false;  // Neither a handler nor a schedule has started it.
 
-  std::string name() const;     // "Account/alice/deposit #12"
-  std::string handler() const;  // "Account/deposit"
+  bool descends_from(const Invocation& other) const;  // or is it
+  std::string fault_site() const;                     // the address of its point faults
+  std::string name() const;                           // "Account/alice/deposit #12"
+  std::string handler() const;                        // "Account/deposit"
 };
 
 class Invocations final : public processor::Witness {
@@ -51,12 +57,18 @@ class Invocations final : public processor::Witness {
   // The callee, at any depth, that first threw the terminal error of `failed`. May be `failed`.
   const Invocation& origin_of_failure(const Invocation& failed) const;
   const std::map<std::uint32_t, Invocation*>& unfinished() const { return unfinished_; }
+  const std::deque<Invocation>& all() const { return all_; }
   std::size_t size() const { return all_.size(); }
 
   // Whether all messages between partitions have arrived.
   bool delivered() const;
   // The earliest sleep or delayed call.
   std::optional<tables::Timer> next_timer() const;
+  // When a schedule next has something to do.
+  std::optional<WallTime> next_tick(WallTime now) const;
+  // When no rate limit holds anything back any more.
+  WallTime rates_refilled() const { return rates_refilled_; }
+  std::uint64_t client_calls_ended() const { return client_calls_ended_; }
   // Grows whenever an invocation changes.
   std::uint64_t changes() const { return changes_; }
   void count_timers() { counts_timers_ = true; }
@@ -78,7 +90,9 @@ class Invocations final : public processor::Witness {
     std::uint64_t sent = 0, received = 0;  // sequence numbers of the sender's outbox
   };
   std::map<std::pair<PartitionId, PartitionId>, Channel> channels_;  // by sender and receiver
-  std::uint64_t changes_ = 0;
+  std::map<std::string, wire::ScheduleRow> schedules_;               // by the row's key
+  WallTime rates_refilled_;
+  std::uint64_t changes_ = 0, client_calls_ended_ = 0;
   bool counts_timers_ = false;
 };
 

@@ -10,6 +10,12 @@
 namespace perdure::sim::service_test {
 namespace {
 
+// The field that notifications, the results of closures and their acks share.
+struct CompletedStep {
+  std::uint32_t id = 0;
+  static constexpr auto fields = wire::list(wire::field(1, "id", &CompletedStep::id));
+};
+
 struct JournalStep {
   std::string text;
   std::uint32_t entries_before = 0;
@@ -39,6 +45,38 @@ std::optional<std::string> first_step_of(std::string_view response) {
   return std::nullopt;
 }
 
+}  // namespace
+
+std::vector<wire::FrameView> frames_in(std::string_view bytes) {
+  std::vector<wire::FrameView> frames;
+  while (const auto frame = wire::next_frame(bytes)) frames.push_back(*frame);
+  return frames;
+}
+
+std::uint32_t completion_id_of(const wire::FrameView& frame) {
+  const wire::MessageType type = frame.header.type;
+  if (wire::is_command(type)) {
+    const auto command = wire::decode<wire::CompletableCommand>(frame.payload);
+    return command ? command->result_completion_id : 0;
+  }
+  const bool completes = wire::is_notification(type) ||
+                         type == wire::MessageType::propose_run_completion ||
+                         type == wire::MessageType::propose_run_completion_ack;
+  return completes ? wire::decode<CompletedStep>(frame.payload).value_or(CompletedStep()).id : 0;
+}
+
+bool ends_attempt(wire::MessageType type) {
+  using enum wire::MessageType;
+  return type == end || type == suspension || type == error;
+}
+
+std::optional<wire::ErrorMessage> final_error(std::string_view frames) {
+  const std::vector<wire::FrameView> all = frames_in(frames);
+  if (all.empty() || all.back().header.type != wire::MessageType::error) return std::nullopt;
+  return wire::decode<wire::ErrorMessage>(all.back().payload)
+      .value_or(wire::ErrorMessage{.code = 500, .message = "the SDK's error message is malformed"});
+}
+
 // The first lines of the SDK's message are the same for every mismatch.
 std::string sdk_lines(std::string_view message) {
   constexpr std::size_t lines_max = 3;
@@ -54,14 +92,6 @@ std::string sdk_lines(std::string_view message) {
   std::string text;
   for (const std::string_view line : lines) text += "\n  the SDK says     " + printable(line, 200);
   return text;
-}
-
-}  // namespace
-
-std::vector<wire::FrameView> frames_in(std::string_view bytes) {
-  std::vector<wire::FrameView> frames;
-  while (const auto frame = wire::next_frame(bytes)) frames.push_back(*frame);
-  return frames;
 }
 
 std::string explain_mismatch(std::string_view journal, const wire::ErrorMessage& error,

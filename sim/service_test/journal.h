@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +17,17 @@ namespace perdure::sim::service_test {
 
 // Views into `bytes`.
 std::vector<wire::FrameView> frames_in(std::string_view bytes);
+
+// The step that a command opens, or that another message completes. 0: there is none.
+std::uint32_t completion_id_of(const wire::FrameView& frame);
+
+bool ends_attempt(wire::MessageType type);
+
+// The Error message with which `frames` end, if any.
+std::optional<wire::ErrorMessage> final_error(std::string_view frames);
+
+// The informative lines of an SDK's message about a mismatch, each preceded by a newline.
+std::string sdk_lines(std::string_view message);
 
 // Runs the handler on the first `entries` of its journal, and returns the response.
 using RunPrefix =

@@ -20,7 +20,6 @@
 #include <filesystem>
 #include <fstream>
 #include <iostream>
-#include <set>
 #include <sstream>
 #include <thread>
 #include <utility>
@@ -78,10 +77,10 @@ bool read_byte(int fd) {
   ::_exit(0);
 }
 
-// As /proc/PID/fd shows them: "socket:[4711]".
-std::set<std::string> open_files_of(pid_t group) {
+// As /proc/PID/fd shows them: "socket:[4711]", with a member that has it open.
+std::map<std::string, pid_t> open_files_of(pid_t group) {
   namespace fs = std::filesystem;
-  std::set<std::string> files;
+  std::map<std::string, pid_t> files;
   std::error_code ignored;  // processes come and go meanwhile
   for (fs::directory_iterator process("/proc", ignored), end; process != end;
        process.increment(ignored)) {
@@ -89,8 +88,12 @@ std::set<std::string> open_files_of(pid_t group) {
     if (!pid || ::getpgid(*pid) != group) continue;
     for (fs::directory_iterator fd(process->path() / "fd", ignored); fd != end;
          fd.increment(ignored)) {
-      files.insert(fs::read_symlink(fd->path(), ignored).string());
+      files.emplace(fs::read_symlink(fd->path(), ignored).string(), *pid);
     }
+  }
+  // A child has this process's own sockets until it executes the command.
+  for (fs::directory_iterator fd("/proc/self/fd", ignored), end; fd != end; fd.increment(ignored)) {
+    files.erase(fs::read_symlink(fd->path(), ignored).string());
   }
   return files;
 }
@@ -112,10 +115,35 @@ std::string address_of_socket(const std::string& local) {
   return v6 ? fmt::format("[{}]:{}", host.data(), port) : fmt::format("{}:{}", host.data(), port);
 }
 
+struct Listener {
+  std::string address;
+  pid_t pid = 0;
+};
+
+std::vector<Listener> listeners_of(pid_t group) {
+  constexpr std::size_t local_column = 1, state_column = 3, inode_column = 9;
+  constexpr std::string_view listening = "0A";
+  const auto files = open_files_of(group);
+  std::vector<Listener> listeners;
+  for (const char* const table : {"/proc/net/tcp", "/proc/net/tcp6"}) {
+    std::ifstream sockets(table);
+    for (std::string line; std::getline(sockets, line);) {
+      std::istringstream words(line);
+      std::array<std::string, inode_column + 1> columns;
+      for (std::string& column : columns) words >> column;
+      if (columns[state_column] != listening) continue;
+      const auto file = files.find("socket:[" + columns[inode_column] + "]");
+      if (file == files.end()) continue;
+      listeners.push_back({address_of_socket(columns[local_column]), file->second});
+    }
+  }
+  return listeners;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Process>> Process::start(const std::string& command, std::uint16_t port,
-                                                bool show_output) {
+                                                bool show_output, const Variables& variables) {
   ::prctl(PR_SET_CHILD_SUBREAPER, 1);  // so that ending() can reap what the shell leaves behind
   std::unique_ptr<Process> process(new Process());
   process->output_ = net::Fd(::memfd_create("endpoint", MFD_CLOEXEC));
@@ -130,6 +158,7 @@ Result<std::unique_ptr<Process>> Process::start(const std::string& command, std:
     // Nothing would end a command that started before its guard, if the simulator were killed now.
     guarded.write_end.close();
     if (!read_byte(guarded.read_end.get())) ::_exit(127);
+    for (const auto& [name, value] : variables) ::setenv(name.c_str(), value.c_str(), 1);
     become_command(command, port, show_output ? STDERR_FILENO : process->output_.get());
   }
   ::setpgid(process->group_, process->group_);  // the child may not have done it yet
@@ -181,22 +210,20 @@ std::string Process::last_output() const {
 }
 
 std::vector<std::string> Process::listening_addresses() const {
-  constexpr std::size_t local_column = 1, state_column = 3, inode_column = 9;
-  constexpr std::string_view listening = "0A";
-  const std::set<std::string> files = open_files_of(group_);
   std::vector<std::string> addresses;
-  for (const char* const table : {"/proc/net/tcp", "/proc/net/tcp6"}) {
-    std::ifstream sockets(table);
-    for (std::string line; std::getline(sockets, line);) {
-      std::istringstream words(line);
-      std::array<std::string, inode_column + 1> columns;
-      for (std::string& column : columns) words >> column;
-      if (columns[state_column] != listening) continue;
-      if (!files.contains("socket:[" + columns[inode_column] + "]")) continue;
-      addresses.push_back(address_of_socket(columns[local_column]));
+  for (const Listener& listener : listeners_of(group_)) addresses.push_back(listener.address);
+  return addresses;
+}
+
+bool Process::listener_maps(std::uint16_t port, std::string_view name) const {
+  for (const Listener& listener : listeners_of(group_)) {
+    if (!listener.address.ends_with(fmt::format(":{}", port))) continue;
+    std::ifstream maps(fmt::format("/proc/{}/maps", listener.pid));
+    for (std::string line; std::getline(maps, line);) {
+      if (line.contains(name)) return true;
     }
   }
-  return addresses;
+  return false;
 }
 
 Result<std::uint16_t> free_port() {

@@ -7,9 +7,11 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "engine/base/result.h"
@@ -19,9 +21,11 @@ namespace perdure::sim::service_test {
 
 class Process {
  public:
+  using Variables = std::map<std::string, std::string>;
+
   // Without `show_output`, what the command prints is kept for last_output(). Error: failed.
   static Result<std::unique_ptr<Process>> start(const std::string& command, std::uint16_t port,
-                                                bool show_output);
+                                                bool show_output, const Variables& variables = {});
   ~Process();
   Process(const Process&) = delete;
   Process& operator=(const Process&) = delete;
@@ -32,6 +36,8 @@ class Process {
   std::string last_output() const;
   // "host:port" of the TCP sockets on which the group listens. A program may ignore PORT.
   std::vector<std::string> listening_addresses() const;
+  // Whether the member that listens on `port` has mapped a file whose name contains `name`.
+  bool listener_maps(std::uint16_t port, std::string_view name) const;
 
  private:
   Process() = default;

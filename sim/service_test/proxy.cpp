@@ -4,9 +4,7 @@
 
 #include <algorithm>
 #include <utility>
-#include <variant>
 
-#include "engine/base/match.h"
 #include "engine/io/fibers.h"
 #include "engine/io/trace.h"
 #include "sim/service_test/journal.h"
@@ -18,61 +16,36 @@ namespace {
 
 using wire::MessageType;
 
-Result<std::string> read_body(io::Exchange& exchange) {
-  std::string body;
+// Beyond so many entries, attempts stream and replays become rarer, so that the cost of an
+// invocation grows only with the number of its steps.
+constexpr std::uint32_t short_journal_max = 40;
+
+double share_of_replays(const Invocation& invocation) {
+  return static_cast<double>(short_journal_max) / std::max(invocation.entries, short_journal_max);
+}
+
+// Takes between `least` and `most` whole frames from `unread`, which it fills as needed.
+Result<std::string> read_frames(io::Exchange& exchange, std::string& unread, std::size_t least,
+                                std::size_t most, Instant deadline) {
+  std::size_t count = 0, bytes = 0;
   while (true) {
-    TRY(piece, exchange.read(io::never));
-    if (piece.empty()) return body;
-    body += piece;
+    std::string_view rest = std::string_view(unread).substr(bytes);
+    while (count < most && wire::next_frame(rest)) ++count;
+    bytes = unread.size() - rest.size();
+    if (count >= least) break;
+    TRY(piece, exchange.read(deadline));
+    if (piece.empty()) return fail(Code::not_found, "the request has ended");
+    unread += piece;
   }
-}
-
-// The address of an invocation's point faults.
-std::string fault_site(const Invocation& invocation) {
-  return fmt::format("{}@{:016x}", invocation.handler(), invocation.lineage);
-}
-
-// What a server does at the end of a policy that kills, in messages of every protocol version.
-std::string frames_of_kill(std::string_view journal, const wire::Failure& failure) {
-  std::string frames;
-  const bool has_output = std::ranges::any_of(frames_in(journal), [](const wire::FrameView& frame) {
-    return frame.header.type == MessageType::output_command;
-  });
-  if (!has_output) {
-    wire::put_message(frames, MessageType::output_command, wire::OutputCommand{.result = failure});
-  }
-  wire::put_frame(frames, MessageType::end, "");
+  std::string frames = unread.substr(0, bytes);
+  unread.erase(0, bytes);
   return frames;
 }
 
-std::optional<wire::ErrorMessage> error_in(const wire::FrameView& frame) {
-  if (frame.header.type != MessageType::error) return std::nullopt;
-  return wire::decode<wire::ErrorMessage>(frame.payload)
-      .value_or(wire::ErrorMessage{.code = 500, .message = "the SDK's error message is malformed"});
-}
-
-std::string stack_lines(std::string_view stack, std::string_view message) {
-  constexpr std::size_t lines_max = 3;
-  std::vector<std::string_view> lines;
-  const bool innermost_last = stack.contains("most recent call last");  // Python
-  const std::size_t go_panic = stack.find("\npanic(");  // Go's trace begins in the SDK's recovery
-  const bool is_go = go_panic != std::string_view::npos;
-  if (is_go) stack.remove_prefix(go_panic);
-  while (!stack.empty()) {
-    const std::size_t end = std::min(stack.find('\n'), stack.size());
-    std::string_view line = stack.substr(0, end);
-    stack.remove_prefix(std::min(end + 1, stack.size()));
-    line.remove_prefix(std::min(line.find_first_not_of(" \t"), line.size()));
-    const bool wanted = innermost_last ? line.starts_with("File ")
-                        : is_go        ? line.contains(".go:") && !line.contains("runtime/")
-                                       : !line.contains(message);
-    if (wanted && !line.empty()) lines.push_back(line);
-  }
-  if (innermost_last) std::ranges::reverse(lines);
-  lines.resize(std::min(lines.size(), lines_max));
-  std::string text;
-  for (const std::string_view line : lines) text += "\n    " + printable(line, 160);
-  return text;
+bool has_command(std::string_view frames) {
+  return std::ranges::any_of(frames_in(frames), [](const wire::FrameView& frame) {
+    return wire::is_command(frame.header.type);
+  });
 }
 
 }  // namespace
@@ -89,139 +62,75 @@ void Proxy::serve(io::World& world, io::Exchange& exchange) {
     const io::Header type = {"content-type", "application/vnd.restate.endpointmanifest.v5+json"};
     return exchange.respond({.headers = {type}}, parts_.services.cluster_manifest);
   }
-  const Result<std::string> body = read_body(exchange);
-  if (!body) return;
-  std::string_view journal = *body;
-  const auto first = wire::next_frame(journal);
-  CHECK(first.has_value());
-  auto start = wire::decode<wire::StartMessage>(first->payload);
+  std::string unread;
+  const auto first = read_frames(exchange, unread, 1, 1, io::never);
+  if (!first) return;
+  auto start = wire::decode<wire::StartMessage>(frames_in(*first).front().payload);
   CHECK(start.has_value());
+  auto journal =
+      read_frames(exchange, unread, start->known_entries, start->known_entries, io::never);
+  if (!journal) return;
   const Invocation* const invocation =
       parts_.invocations.find(*wire::InvocationId::from_bytes(start->id));
-  CHECK(invocation != nullptr);
-  Attempt attempt{.invocation = *invocation,
-                  .progress = progress_[invocation->number],
-                  .headers = request.headers,
-                  .start = std::move(*start),
-                  .journal = journal};
-  const std::optional<std::string> frames = run_attempt(world, attempt);
-  if (!frames || !world.fibers.sleep_until(world.fibers.now() + draw_latency(attempt))) return;
-  exchange.respond({.headers = {{"content-type", *io::find_header(request.headers, "accept")}}},
-                   *frames);
+  if (invocation == nullptr) {
+    return parts_.timeline.report({.check = "harness.request",
+                                   .subject = "read",
+                                   .detail = "service tests do not simulate follower reads"});
+  }
+  Progress& progress = progress_[invocation->number];
+  Attempt attempt{
+      .invocation = *invocation,
+      .progress = progress,
+      .world = world,
+      .exchange = exchange,
+      .start = std::move(*start),
+      .journal = std::move(*journal),
+      .unread = std::move(unread),
+      .dice = parts_.universe.dice("endpoint.attempt", invocation->lineage + progress.attempts)};
+  if (!admit(attempt)) return;
+  ++open_;
+  progress.relay = world.fibers.self();
+  if (!respond_without_endpoint(attempt)) relay(attempt);
+  progress.relay.reset();
+  --open_;
+  if (attempt.has_responded) exchange.finish();
 }
 
-std::optional<std::string> Proxy::run_attempt(io::World& world, Attempt& attempt) {
-  const Invocation& invocation = attempt.invocation;
+// The cluster soon retries an attempt that is not admitted.
+bool Proxy::admit(Attempt& attempt) {
+  const Progress& progress = attempt.progress;
+  const bool outdated = attempt.invocation.ended || attempt.start.known_entries < progress.entries;
+  if (outdated || held_until(attempt.invocation) || over_limit_ || restart_due()) return false;
+  if (progress.relay) attempt.world.fibers.cancel(*progress.relay);
+  return !progress.relay;
+}
+
+bool Proxy::respond_without_endpoint(Attempt& attempt) {
   Progress& progress = attempt.progress;
-  const bool outdated = invocation.ended || attempt.start.known_entries < progress.entries;
-  if (outdated || held_until(invocation) || over_limit_) return std::nullopt;
-  if (progress.killed) return frames_of_kill(attempt.journal, *progress.killed);
-  auto kept_back = std::exchange(progress.kept_back, std::nullopt);
-  if (kept_back && attempt.start.known_entries == progress.entries) {
-    return deliverable_if_it_fits(attempt, std::move(*kept_back));
+  if (progress.killed) {
+    write(attempt, frames_of_kill(attempt.journal, *progress.killed));
+    return true;
   }
+  if (attempt.start.known_entries != progress.entries) progress.kept_back.reset();
+  if (!progress.kept_back) return false;
+  if (fits_segments(*progress.kept_back)) deliver(attempt, *std::exchange(progress.kept_back, {}));
+  return true;
+}
+
+void Proxy::count_step(Attempt& attempt) {
   const std::uint64_t steps_max = parts_.workload.steps_max;
-  if (progress.attempts >= steps_max || attempts_ >= 10 * steps_max) {
-    over_limit_ = &invocation;
-    return std::nullopt;
-  }
-  if (attempt.start.known_entries > progress.entries) progress.rejections = 0;
-  progress.entries = attempt.start.known_entries;
-  ++attempts_;
-  counted_attempts_ += counts_ ? 1 : 0;
-  upgrade_if_due(false);
-  if (++progress.attempts == 1) {
-    progress.began_before_upgrade = !upgraded_;
-    const auto input = wire::decode<wire::InputCommand>(frames_in(attempt.journal).front().payload);
-    const std::string& argument = input->value.content;
-    parts_.timeline.add(
-        EventKind::step, &invocation,
-        fmt::format("starts{}{}{}", argument.empty() ? "" : " with ", printable(argument, 70),
-                    invocation.caller ? ", called by " + invocation.caller->name() : ""));
-  }
-  world.trace.event(io::Level::debug, attempt_mark);
-
-  auto response = call_endpoint(attempt, attempt.journal, attempt.start.known_entries);
-  if (!response) {
-    parts_.timeline.report({.check = "harness.endpoint",
-                            .subject = invocation.handler(),
-                            .detail = response.error().detail});
-    return std::nullopt;
-  }
-  const auto error = response->empty() ? std::nullopt : error_in(frames_in(*response).back());
-  if (response->empty() || (error && error->code == invoker::journal_mismatch)) {
-    handle_mismatch(attempt, error);
-    return std::nullopt;
-  }
-  return deliverable_if_it_fits(attempt, std::move(*response));
-}
-
-Result<std::string> Proxy::call_endpoint(const Attempt& attempt, std::string_view journal,
-                                         std::uint32_t entries) {
-  wire::StartMessage start = attempt.start;
-  start.known_entries = entries;
-  start.random_seed = parts_.universe.dice("endpoint.rand", attempt.invocation.lineage).next();
-  attempt.progress.retries.describe_in(start);
-  AttemptRequest request{.upgraded = upgraded_,
-                         .handler = attempt.invocation.handler(),
-                         .headers = attempt.headers,
-                         .time = {.now = parts_.timeline.now()},
-                         .real_pause = attempt.progress.retries.real_pause()};
-  if (!parts_.workload.real_clock) request.time.clock_shift = parts_.timeline.elapsed();
-  wire::put_message(request.body, MessageType::start, start);
-  request.body += journal;
-  return parts_.responses.respond(request);
-}
-
-// Without `error`, the second version lacks the handler. After an upgrade the run goes on, so that
-// it can report every invocation that is affected.
-void Proxy::handle_mismatch(Attempt& attempt, const std::optional<wire::ErrorMessage>& error) {
-  const Invocation& invocation = attempt.invocation;
-  const auto explain = [&]() -> std::string {
-    if (!error) return "\n  the new version has no handler " + invocation.handler();
-    return explain_mismatch(attempt.journal, *error,
-                            [&](std::string_view frames, std::uint32_t entries) {
-                              return call_endpoint(attempt, frames, entries);
-                            });
-  };
-  if (!error || (upgraded_ && attempt.progress.began_before_upgrade)) {
-    if (unreplayable_.empty()) first_unreplayable_ = explain();
-    unreplayable_.push_back(&invocation);
-    attempt.progress.held_until = WallTime::max();
+  if (attempt.progress.attempts >= steps_max || attempts_ >= 10 * steps_max) {
+    over_limit_ = &attempt.invocation;
     return;
   }
-  parts_.timeline.report(
-      {.check = "journal-mismatch",
-       .subject = invocation.handler(),
-       .detail =
-           invocation.name() + " is not deterministic: its replay differs from its journal" +
-           explain() +
-           "\nUse the context for time and randomness, and put other outside reads in a run."},
-      {&invocation});
-}
-
-bool Proxy::report_upgrade_mismatches() {
-  constexpr std::size_t listed_max = 4;
-  if (unreplayable_.empty()) return false;
-  const Invocation& first = *unreplayable_.front();
-  std::string detail = "the new version cannot replay " + first.name() + first_unreplayable_;
-  std::map<std::string, std::vector<const Invocation*>> others;
-  for (const Invocation* other : unreplayable_) {
-    if (other != &first) others[other->handler()].push_back(other);
-  }
-  std::size_t listed = 0;
-  for (const auto& [handler, list] : others) {
-    if (++listed > listed_max) break;
-    detail += "\nIt also cannot replay " + list.front()->name();
-    if (list.size() > 1) detail += fmt::format(" and {} more of {}", list.size() - 1, handler);
-  }
-  if (others.size() > listed_max) {
-    detail += ", and invocations of " + counted(others.size() - listed_max, "more handler");
-  }
-  parts_.timeline.report(
-      {.check = "upgrade-mismatch", .subject = first.handler(), .detail = std::move(detail)},
-      {&first});
-  return true;
+  ++attempts_;
+  ++attempt.progress.attempts;
+  counted_attempts_ += counts_ ? 1 : 0;
+  const bool was_upgraded = upgraded_;
+  upgrade_if_due(false);
+  if (upgraded_ != was_upgraded || restart_due()) cut_open_attempts(attempt.world.fibers);
+  attempt.world.trace.event(io::Level::debug, attempt_mark);
+  if (faults_ && options_.on_step) options_.on_step(attempt.invocation);
 }
 
 void Proxy::upgrade_if_due(bool workload_ended) {
@@ -231,134 +140,195 @@ void Proxy::upgrade_if_due(bool workload_ended) {
   parts_.timeline.add(EventKind::upgrade, nullptr, "the new version takes over");
 }
 
-std::optional<std::string> Proxy::deliverable_if_it_fits(Attempt& attempt, std::string response) {
+bool Proxy::restart_due() const {
+  return !restarted_ && options_.restart_at != 0 && counted_attempts_ >= options_.restart_at;
+}
+
+// The caller's own attempt ends when it next waits for input.
+void Proxy::cut_open_attempts(io::Fibers& fibers) {
+  for (const auto& [number, progress] : progress_) {
+    if (progress.relay && *progress.relay != fibers.self()) fibers.cancel(*progress.relay);
+  }
+}
+
+SimulatedTime Proxy::simulated_time() const {
+  SimulatedTime time{.now = parts_.timeline.now()};
+  if (!parts_.workload.real_clock) time.clock_shift = parts_.timeline.elapsed();
+  return time;
+}
+
+AttemptRequest Proxy::first_request(const Attempt& attempt, std::string_view journal,
+                                    std::uint32_t entries) {
+  wire::StartMessage start = attempt.start;
+  start.known_entries = entries;
+  start.random_seed = parts_.universe.dice("endpoint.rand", attempt.invocation.lineage).next();
+  attempt.progress.retries.describe_in(start);
+  AttemptRequest request{
+      .upgraded = upgraded_,
+      .handler = attempt.invocation.handler(),
+      .headers = attempt.exchange.request().headers,
+      .time = simulated_time(),
+      .real_pause = attempt.progress.retries.real_pause(),
+      .attempt = ++requests_,
+      .replays = !parts_.services.is_session_object(attempt.invocation.target.service)};
+  wire::put_message(request.body, MessageType::start, start);
+  request.body += journal;
+  return request;
+}
+
+void Proxy::relay(Attempt& attempt) {
+  Progress& progress = attempt.progress;
+  const std::uint32_t entries = attempt.start.known_entries;
+  count_step(attempt);
+  if (over_limit_) return;
+  if (entries > std::exchange(progress.entries, entries)) progress.rejections = 0;
+  if (progress.attempts == 1) note_start(attempt);
+  AttemptRequest& request = attempt.request = first_request(attempt, attempt.journal, entries);
+  const bool chosen = attempt.dice.chance(faults_ ? options_.stream_chance : 0) ||
+                      (entries > short_journal_max && options_.inactivity.count() > 0);
+  const bool may_stream = !std::exchange(progress.was_broken, false) && parts_.workload.streaming;
+  const bool streams = parts_.services.streams && (!request.replays || (chosen && may_stream));
+  request.ends_request = !streams;
+  parts_.universe.recorder.count(request_mark, 1);
+  if (streams) parts_.universe.recorder.count(stream_mark, 1);
+
+  while (std::optional<Turn> turn = take_turn(attempt)) {
+    if (!attempt.is_cut && !fits_segments(turn->frames)) {
+      attempt.is_cut = true;
+      if (!streams) progress.kept_back = std::exchange(turn->frames, {});
+    }
+    if (streams && attempt.turns > 1 && has_command(turn->frames)) count_step(attempt);
+    deliver(attempt, turn->frames);
+    progress.was_broken = turn->end == TurnEnd::broken;
+    if (turn->end != TurnEnd::waits && turn->end != TurnEnd::busy) return;
+    // A handler that is cut off suspends, after the closures that it has started have returned.
+    if (attempt.is_cut) request.ends_request = true;
+    if (turn->end == TurnEnd::busy) {
+      ++busy_;
+      attempt.world.fibers.park(attempt.world.fibers.now() + busy_poll, io::Heed::deadline_only);
+      --busy_;
+    } else if (!request.ends_request) {
+      await_input(attempt);
+    }
+  }
+}
+
+// Nothing if the endpoint or the replay has failed.
+std::optional<Turn> Proxy::take_turn(Attempt& attempt) {
+  AttemptRequest& request = attempt.request;
+  note_input(attempt, request.body);
+  request.time = simulated_time();
+  request.overlaps = faults_ && !request.ends_request && !request.body.empty() &&
+                     attempt.dice.chance(options_.overlap_chance);
+  ++attempt.turns;
+  Result<Turn> turn = parts_.responses.take_turn(request);
+  request.body.clear();
+  request.paced = request.real_pause = {};
+  if (!turn) {
+    parts_.timeline.report(
+        {.check = "harness.endpoint", .subject = request.handler, .detail = turn.error().detail});
+    return std::nullopt;
+  }
+  const auto error = final_error(turn->frames);
+  if (turn->end == TurnEnd::no_handler || (error && error->code == invoker::journal_mismatch)) {
+    handle_mismatch(attempt, error);
+    return std::nullopt;
+  }
+  return std::move(*turn);
+}
+
+// Prepares the next turn, which either passes on the cluster's messages or ends the request.
+void Proxy::await_input(Attempt& attempt) {
+  constexpr double early_suspension_chance = 0.1;
+  constexpr std::chrono::milliseconds short_wait{50};
+  AttemptRequest& request = attempt.request;
+  const bool is_replaced = restart_due() || request.upgraded != upgraded_;
+  const bool suspends_early =
+      faults_ && request.replays &&
+      attempt.dice.chance(early_suspension_chance * share_of_replays(attempt.invocation));
+  request.ends_request = is_replaced || suspends_early || over_limit_;
+  if (request.ends_request) return;
+  // A session object starts over after a suspension, so the server's own timeout applies to it.
+  const Instant since = attempt.world.fibers.now();
+  const Instant deadline = !request.replays      ? io::never
+                           : attempt.sleeps_long ? since + std::min(short_wait, options_.inactivity)
+                                                 : since + options_.inactivity;
+  auto frames = read_frames(attempt.exchange, attempt.unread, 1, SIZE_MAX, deadline);
+  const Duration waited = attempt.world.fibers.now() - since;
+  if (options_.paced && waited > 2 * short_wait) request.paced = waited;
+  if (frames) {
+    request.body = std::move(*frames);
+    attempt.progress.entries = attempt.invocation.entries;
+    return;
+  }
+  request.ends_request = true;
+  attempt.is_cut = frames.error().code != Code::timed_out && frames.error().code != Code::not_found;
+}
+
+bool Proxy::fits_segments(std::string_view frames) {
   std::uint64_t largest = 0;
-  for (const wire::FrameView& frame : frames_in(response)) {
+  for (const wire::FrameView& frame : frames_in(frames)) {
     if (frame.header.type == MessageType::error) continue;  // its stack trace is not delivered
     largest = std::max<std::uint64_t>(largest, frame.payload.size());
   }
-  const std::uint64_t needed = segment_bytes_for(largest, response.size());
-  if (needed <= segment_bytes_) return deliverable(attempt, response);
+  const std::uint64_t needed = segment_bytes_for(largest, frames.size());
   segment_bytes_needed_ = std::max(segment_bytes_needed_, needed);
-  attempt.progress.kept_back = std::move(response);
-  return std::nullopt;
+  return needed <= segment_bytes_;
 }
 
-std::string Proxy::deliverable(Attempt& attempt, std::string_view response) {
+void Proxy::deliver(Attempt& attempt, std::string_view response) {
+  constexpr double final_replay_chance = 0.5;
   const std::vector<wire::FrameView> frames = frames_in(response);
-  auto cut = parts_.universe.mishaps.befalls(faults::Kind::connection_reset,
-                                             fault_site(attempt.invocation),
-                                             faults_ ? options_.cut_chance : 0);
-  const std::size_t kept = cut ? cut->below(frames.size()) : frames.size();
+  if (frames.empty()) return;
+  const Invocation& invocation = attempt.invocation;
+  auto cut = parts_.universe.mishaps.befalls(
+      faults::Kind::connection_reset, invocation.fault_site(),
+      faults_ && !attempt.is_cut ? options_.cut_chance * share_of_replays(invocation) : 0);
+  std::size_t kept = attempt.is_cut ? 0 : cut ? cut->below(frames.size()) : frames.size();
+  // Only a replay checks the steps of a streaming attempt, and withholding its End causes one.
+  if (kept == frames.size() && frames.back().header.type == MessageType::end && faults_ &&
+      attempt.turns > 1 && attempt.request.replays && attempt.dice.chance(final_replay_chance)) {
+    --kept;
+  }
   std::string bytes, lost;
   for (std::size_t i = 0; i < frames.size(); ++i) {
     const wire::FrameView& frame = frames[i];
     note_frame(attempt, frame, i < kept);
-    if (i >= kept && frame.header.type == MessageType::propose_run_completion) {
-      const auto run = wire::decode<wire::ProposeRunCompletionMessage>(frame.payload);
-      if (run) lost = step_of(attempt.invocation, run->result_completion_id);
-    }
-    if (i >= kept) continue;
-    if (const auto error = error_in(frame)) {
-      bytes += handle_error(attempt, *error);
-    } else {
+    if (i < kept && frame.header.type == MessageType::error) {
+      bytes += handle_error(attempt, final_error(response).value_or(wire::ErrorMessage()));
+    } else if (i < kept) {
       wire::put_frame(bytes, frame.header.type, frame.payload, frame.header.flags);
+    } else if (frame.header.type == MessageType::propose_run_completion) {
+      lost = step_of(invocation, completion_id_of(frame));
     }
   }
-  if (cut) {
-    parts_.universe.recorder.count("endpoint.attempts_cut", 1);
-    parts_.timeline.add(
-        lost.empty() ? EventKind::fault : EventKind::lost_result, &attempt.invocation,
-        lost.empty() ? "the connection breaks, so the handler is replayed"
-                     : "the connection breaks, and the result of " + lost + " is lost");
+  if (cut) parts_.universe.recorder.count("endpoint.attempts_cut", 1);
+  if (!lost.empty()) {
+    parts_.timeline.add(EventKind::lost_result, &invocation,
+                        "the connection breaks, and the result of " + lost + " is lost");
+  } else if (cut) {
+    parts_.timeline.add(EventKind::fault, &invocation,
+                        "the connection breaks, so the handler is replayed");
   }
-  return bytes;
+  if (!attempt.is_cut) write(attempt, bytes);
+  if (cut) attempt.is_cut = true;
 }
 
-void Proxy::note_frame(Attempt& attempt, const wire::FrameView& frame, bool delivered) {
-  const MessageType type = frame.header.type;
-  Progress& progress = attempt.progress;
-  if (type == MessageType::propose_run_completion) {
-    const auto run = wire::decode<wire::ProposeRunCompletionMessage>(frame.payload);
-    if (!run) return;
-    const std::uint32_t times = ++progress.runs[run->result_completion_id];
-    const std::string step = step_of(attempt.invocation, run->result_completion_id);
-    const auto* value = std::get_if<std::string>(&run->result);
-    const std::string result = value == nullptr ? " and throws a terminal error"
-                               : value->empty() ? ""
-                                                : " and returns " + printable(*value, 50);
-    if (times > 1) parts_.universe.recorder.count(repeat_mark, 1);
-    parts_.timeline.add(times > 1 ? EventKind::repeat : EventKind::change, &attempt.invocation,
-                        step + (times > 1 ? " executes again" : " executes") + result);
-    return;
+void Proxy::write(Attempt& attempt, std::string_view frames) {
+  io::Fibers& fibers = attempt.world.fibers;
+  attempt.is_cut = !fibers.sleep_until(fibers.now() + draw_latency(attempt));
+  if (attempt.is_cut) return;
+  if (!std::exchange(attempt.has_responded, true)) {
+    const std::string& type = *io::find_header(attempt.exchange.request().headers, "accept");
+    attempt.exchange.start({.headers = {{"content-type", type}}});
   }
-  if (delivered && (wire::is_command(type) || type == MessageType::suspension)) {
-    progress.retries.progressed();
-  }
-  if (!wire::is_command(type)) return;
-  std::string step = printable(describe_command(frame), 90);
-  if (const auto command = wire::decode<wire::CompletableCommand>(frame.payload)) {
-    if (command->result_completion_id != 0) progress.steps[command->result_completion_id] = step;
-  }
-  if (!delivered || type == MessageType::run_command) return;
-  if (type == MessageType::sleep_command) {
-    const auto sleep = wire::decode<wire::SleepCommand>(frame.payload);
-    const WallTime wake_up{std::chrono::milliseconds(sleep ? sleep->wake_up_time : 0)};
-    if (sleep) step += " for " + time_text(wake_up - parts_.timeline.now());
-  }
-  const bool changes = type == MessageType::set_state_command ||
-                       type == MessageType::clear_state_command ||
-                       type == MessageType::clear_all_state_command;
-  parts_.timeline.add(changes ? EventKind::change : EventKind::step, &attempt.invocation,
-                      std::move(step));
+  attempt.is_cut = !frames.empty() && !attempt.exchange.write(frames, io::never);
 }
 
-// The cluster retries at once and without end. held_until() then stands in for the backoff.
-std::string Proxy::handle_error(Attempt& attempt, const wire::ErrorMessage& error) {
-  const Invocation& invocation = attempt.invocation;
-  Progress& progress = attempt.progress;
-  const invoker::RetryDecision decision =
-      progress.retries.failed(error, parts_.services.options_of(invocation.target));
-  const std::string where = error.related_command_name.value_or("").empty()
-                                ? ""
-                                : " in \"" + printable(*error.related_command_name, 50) + "\"";
-  if (progress.retries.errors() == 1) {
-    parts_.timeline.add(EventKind::change, &invocation,
-                        fmt::format("fails{}: {}", where, printable(error.message, 80)));
-  }
-  std::string frames;
-  wire::put_message(frames, MessageType::error,
-                    wire::ErrorMessage{.code = error.code, .message = error.message});
-  match(
-      decision,
-      [&](const invoker::RetryAfter& retry) {
-        progress.held_until = parts_.timeline.now() + retry.delay;
-      },
-      [&](const invoker::FailNow&) {
-        progress.killed = wire::Failure{.code = error.code, .message = error.message};
-        parts_.timeline.add(EventKind::change, &invocation, "is killed by its retry policy");
-        frames = frames_of_kill(attempt.journal, *progress.killed);
-      },
-      [&](const invoker::PauseNow&) {
-        parts_.timeline.report(
-            {.check = "fails-forever",
-             .subject = invocation.handler(),
-             .detail = fmt::format(
-                 "{} failed {} in a row{}, and will not finish by itself\n  {}{}\n"
-                 "Throw a terminal error if no retry can help, or limit the retries of the run.",
-                 invocation.name(), counted(progress.retries.errors(), "attempt"), where,
-                 printable(error.message, 300), stack_lines(error.stacktrace, error.message))},
-            {&invocation});
-      });
-  return frames;
-}
-
-Duration Proxy::draw_latency(const Attempt& attempt) {
-  const std::uint64_t entity = attempt.invocation.lineage + attempt.progress.attempts;
-  Nanos latency = parts_.universe.dice("endpoint.latency", entity)
-                      .log_between(millisecond / 2, nanos(options_.latency_max));
+Duration Proxy::draw_latency(Attempt& attempt) {
+  Nanos latency = attempt.dice.log_between(millisecond / 2, nanos(options_.latency_max));
   if (auto delay = parts_.universe.mishaps.befalls(faults::Kind::network_tail,
-                                                   fault_site(attempt.invocation),
+                                                   attempt.invocation.fault_site(),
                                                    faults_ ? options_.delay_chance : 0)) {
     const std::chrono::milliseconds span(delay->log_between(20, 1000));
     parts_.timeline.add(EventKind::fault, &attempt.invocation,
@@ -366,39 +336,6 @@ Duration Proxy::draw_latency(const Attempt& attempt) {
     latency += nanos(span);
   }
   return Duration(latency);
-}
-
-// The server rejects some steps itself, such as a call to a handler that does not exist.
-void Proxy::see_failed_attempt(const TraceEvent& event) {
-  constexpr std::string_view codes = "RT0003 RT0012 RT0017 RT0018 RT0020 RT0024 RT0025";
-  const std::string_view code = event.text("code");
-  if (code.empty() || !codes.contains(code)) return;
-  const auto id = wire::InvocationId::from_text(event.text("invocation"));
-  const Invocation* const invocation = id ? parts_.invocations.find(*id) : nullptr;
-  if (invocation == nullptr) return;
-  const std::uint32_t rejections_max = code == "RT0003" ? 3 : 70;  // a message is too large
-  if (++progress_[invocation->number].rejections < rejections_max) return;
-  parts_.timeline.report(
-      {.check = "fails-forever",
-       .subject = invocation->handler(),
-       .detail = fmt::format("the server rejects a step of {} in every attempt\n  {}: {}",
-                             invocation->name(), code, printable(event.text("why"), 300))},
-      {invocation});
-}
-
-std::optional<WallTime> Proxy::held_until(const Invocation& invocation) const {
-  const auto found = progress_.find(invocation.number);
-  if (found == progress_.end() || found->second.held_until <= parts_.timeline.now()) {
-    return std::nullopt;
-  }
-  return found->second.held_until;
-}
-
-std::string Proxy::step_of(const Invocation& invocation, std::uint32_t completion_id) const {
-  const auto progress = progress_.find(invocation.number);
-  if (progress == progress_.end()) return "";
-  const auto step = progress->second.steps.find(completion_id);
-  return step == progress->second.steps.end() ? "" : step->second;
 }
 
 }  // namespace perdure::sim::service_test

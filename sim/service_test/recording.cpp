@@ -5,12 +5,14 @@
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
+#include <span>
 #include <utility>
 
 #include "engine/wire/ids.h"
 #include "engine/wire/json.h"
 #include "sim/cli/token.h"
 #include "sim/scenario_file.h"
+#include "sim/service_test/external_test.h"
 #include "sim/service_test/text.h"
 #include "sim/trace/story_file.h"
 
@@ -20,7 +22,7 @@ namespace {
 using nlohmann::json;
 
 constexpr std::string_view format_field = "perdure_recording";
-constexpr int format_version = 1;
+constexpr int format_version = 2;  // Version 1 has only whole responses, and fewer fields.
 constexpr std::uintmax_t recording_bytes_max = std::uintmax_t{2} << 30;
 
 json workload_to_json(const Workload& workload) {
@@ -30,11 +32,16 @@ json workload_to_json(const Workload& workload) {
                      {"body", wire::base64url(call.body)},
                      {"pause_ms", call.pause.count()}});
   }
-  return {{"setup", workload.setup},          {"client", workload.client},
-          {"check", workload.check},          {"calls", std::move(calls)},
-          {"clients", workload.clients},      {"allow_unfinished", workload.allow_unfinished},
-          {"steps_max", workload.steps_max},  {"background_timers", workload.background_timers},
-          {"real_clock", workload.real_clock}};
+  json admin = json::array();
+  for (const auto& [method, target, body] : workload.admin)
+    admin.push_back(json::array({method, target, body}));
+  return {{"setup", workload.setup},           {"client", workload.client},
+          {"check", workload.check},           {"calls", std::move(calls)},
+          {"clients", workload.clients},       {"allow_unfinished", workload.allow_unfinished},
+          {"steps_max", workload.steps_max},   {"background_timers", workload.background_timers},
+          {"real_clock", workload.real_clock}, {"streaming", workload.streaming},
+          {"cancel", workload.cancel},         {"admin", std::move(admin)},
+          {"external", workload.external},     {"manual_time", workload.manual_time}};
 }
 
 // Like recording_from_json(), it throws if a field is missing or has the wrong type.
@@ -47,7 +54,14 @@ Result<Workload> workload_from_json(const json& fields) {
       .allow_unfinished = fields.at("allow_unfinished").get<std::vector<std::string>>(),
       .steps_max = fields.at("steps_max"),
       .background_timers = fields.at("background_timers"),
-      .real_clock = fields.at("real_clock")};
+      .real_clock = fields.at("real_clock"),
+      .streaming = fields.value("streaming", false),
+      .cancel = fields.value("cancel", std::vector<std::string>()),
+      .external = fields.value("external", false),
+      .manual_time = fields.value("manual_time", false)};
+  for (const json& request : fields.value("admin", json::array())) {
+    workload.admin.push_back({request.at(0), request.at(1), request.at(2)});
+  }
   for (const json& call : fields.at("calls")) {
     TRY(body, wire::base64url_decode(call.at("body").get<std::string>()));
     workload.calls.push_back(
@@ -55,14 +69,26 @@ Result<Workload> workload_from_json(const json& fields) {
          .body = std::move(body),
          .pause = std::chrono::milliseconds(call.at("pause_ms").get<std::int64_t>())});
   }
-  if (workload.clients > clients_max || workload.client.empty() == workload.calls.empty()) {
+  if (workload.clients > clients_max ||
+      (!workload.external && workload.client.empty() == workload.calls.empty())) {
     return fail(Code::invalid, "its workload is invalid");
   }
   return workload;
 }
 
+Result<RecordedResponse> response_from_json(const json& entry) {
+  TRY(frames, wire::base64url_decode(entry.at(1).get<std::string>()));
+  const TurnEnd end = entry.size() > 2 ? entry[2].get<TurnEnd>()
+                      : frames.empty() ? TurnEnd::no_handler
+                                       : TurnEnd::ended;
+  if ((end == TurnEnd::ended) != is_whole_response(frames)) {
+    return fail(Code::invalid, "a response in it is damaged");
+  }
+  return RecordedResponse{.request_hash = entry.at(0), .frames = std::move(frames), .end = end};
+}
+
 Result<Recording> recording_from_json(const json& fields) {
-  if (fields.at(format_field) != format_version) {
+  if (fields.at(format_field).get<int>() > format_version) {
     return fail(Code::invalid, "its format is of a newer release");
   }
   TRY(workload, workload_from_json(fields.at("workload")));
@@ -78,16 +104,33 @@ Result<Recording> recording_from_json(const json& fields) {
                       .services = std::move(services),
                       .schedule = std::move(schedule),
                       .point_faults = point_faults.mishaps.value_or(std::vector<faults::Mishap>()),
-                      .result = std::move(result)};
-  for (const json& response : fields.at("responses")) {
-    TRY(frames, wire::base64url_decode(response.at(1).get<std::string>()));
-    if (!frames.empty() && !is_whole_response(frames)) {
-      return fail(Code::invalid, "a response in it is damaged");
-    }
-    recording.responses.push_back({.request_hash = response.at(0), .frames = std::move(frames)});
+                      .result = std::move(result),
+                      .terminal_errors = fields.value("terminal_errors", TerminalErrors()),
+                      .clock_moved = fields.value("clock_moved", false)};
+  for (const json& entry : fields.at("responses")) {
+    TRY(response, response_from_json(entry));
+    recording.responses.push_back(std::move(response));
+  }
+  for (const json& entry : fields.value("test_inputs", json::array())) {
+    TRY(input, wire::base64url_decode(entry.get<std::string>()));
+    recording.test_inputs.push_back(std::move(input));
   }
   return recording;
 }
+
+class ReplayedTest final : public TestLink {
+ public:
+  explicit ReplayedTest(std::span<const std::string> inputs) : inputs_(inputs) {}
+  TestInput receive(TestWait /*wait*/) override {
+    const TestInput end = {.has_ended = true};
+    return next_ < inputs_.size() ? wire::decode<TestInput>(inputs_[next_++]).value_or(end) : end;
+  }
+  void respond(std::uint64_t /*number*/, TestResponse /*response*/) override {}
+
+ private:
+  std::span<const std::string> inputs_;
+  std::size_t next_ = 0;
+};
 
 std::string cause_of_difference(const std::string& recorded_by) {
   const std::string own = cli::source_id();
@@ -104,8 +147,12 @@ std::string cause_of_difference(const std::string& recorded_by) {
 std::string to_text(const Recording& recording) {
   json responses = json::array();
   for (const RecordedResponse& response : recording.responses) {
-    responses.push_back(json::array({response.request_hash, wire::base64url(response.frames)}));
+    responses.push_back(
+        json::array({response.request_hash, wire::base64url(response.frames), response.end}));
   }
+  json test_inputs = json::array();
+  for (const std::string& input : recording.test_inputs)
+    test_inputs.push_back(wire::base64url(input));
   const Plan& schedule = recording.schedule;
   Plan point_faults{.story = schedule.story, .kind = schedule.kind, .seed = schedule.seed};
   point_faults.mishaps = recording.point_faults;
@@ -121,6 +168,9 @@ std::string to_text(const Recording& recording) {
   add("schedule", text_of_plan(schedule));
   add("point_faults", text_of_plan(point_faults));
   add("manifest", recording.services.manifest);
+  add("terminal_errors", recording.terminal_errors);
+  add("clock_moved", recording.clock_moved);
+  add("test_inputs", test_inputs);
   add("responses", responses);
   return text + "}\n";
 }
@@ -159,23 +209,34 @@ Result<void> write_recording(const std::string& path, const Recording& recording
 }
 
 Recording record(const Endpoint& endpoint, const Workload& workload, const Plan& schedule,
-                 std::string* events) {
-  LiveResponses responses(endpoint);
+                 std::string* events, LiveHooks hooks) {
+  LiveResponses responses(endpoint, std::move(hooks));
   Simulated run = simulate(endpoint.services(), workload, schedule, responses);
   if (events != nullptr) *events = std::move(run.events);
+  return recording_of(endpoint, workload, schedule, run, responses);
+}
+
+Recording recording_of(const Endpoint& endpoint, const Workload& workload, const Plan& schedule,
+                       const Simulated& run, LiveResponses& responses) {
   return {.source = cli::source_id(),
           .workload = workload,
           .services = endpoint.services(),
           .schedule = schedule,
           .point_faults = run.verdict.plan->mishaps.value_or(std::vector<faults::Mishap>()),
           .responses = std::move(responses.recorded()),
-          .result = cli::result_of(schedule.seed.value(), run.verdict)};
+          .result = cli::result_of(schedule.seed.value(), run.verdict),
+          .terminal_errors = run.terminal_errors,
+          .clock_moved = endpoint.clock() != nullptr};
 }
 
 Result<Simulated> replay(const Recording& recording, trace::Story* trace) {
   ReplayedResponses responses(recording.responses);
+  ReplayedTest test(recording.test_inputs);
   Simulated run =
-      simulate(recording.services, recording.workload, recording.schedule, responses, trace);
+      recording.workload.external
+          ? simulate_external(recording.services, recording.workload, recording.schedule, responses,
+                              test, trace)
+          : simulate(recording.services, recording.workload, recording.schedule, responses, trace);
   if (run.verdict.digest == recording.result.digest) return run;
   return fail(Code::conflict,
               fmt::format("the run differs from the recording, because {}. With --endpoint or "

@@ -26,6 +26,9 @@ struct Recording {
   std::vector<faults::Mishap> point_faults;  // that happened, whether `schedule` lists them or not
   std::vector<RecordedResponse> responses;
   cli::SeedResult result;
+  TerminalErrors terminal_errors;
+  bool clock_moved = false;              // The service's process followed the simulated time.
+  std::vector<std::string> test_inputs;  // of an external workload: each TestInput, encoded
 
   bool passed() const { return result.outcome == cli::Outcome::passed; }
   // Whether both runs failed the same check in the same handler.
@@ -46,7 +49,10 @@ Result<void> write_recording(const std::string& path, const Recording& recording
 
 // Runs in this process. `events`, if given, receives Simulated::events.
 Recording record(const Endpoint& endpoint, const Workload& workload, const Plan& schedule,
-                 std::string* events = nullptr);
+                 std::string* events = nullptr, LiveHooks hooks = {});
+// Puts together what a live run has produced.
+Recording recording_of(const Endpoint& endpoint, const Workload& workload, const Plan& schedule,
+                       const Simulated& run, LiveResponses& responses);
 // Error: conflict, if the run is not the recorded one.
 Result<Simulated> replay(const Recording& recording, trace::Story* trace = nullptr);
 

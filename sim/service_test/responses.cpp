@@ -3,51 +3,22 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <thread>
 #include <utility>
 
 #include "engine/base/bytes.h"
-#include "engine/wire/time_text.h"
 #include "sim/service_test/journal.h"
-#include "sim/service_test/text.h"
+#include "sim/service_test/live_attempt.h"
+#include "sim/service_test/service_clock.h"
 
 namespace perdure::sim::service_test {
 namespace {
 
-bool ends_attempt(wire::MessageType type) {
-  using enum wire::MessageType;
-  return type == end || type == suspension || type == error;
-}
-
-Result<std::string> translated_frames(const HttpResponse& response, SimulatedTime time) {
-  std::vector<ReceivedFrame> frames;
-  std::string_view rest = response.body;
-  while (const auto frame = wire::next_frame(rest)) {
-    const wire::MessageType type = frame->header.type;
-    if (wire::name_of(type) == "unknown" || wire::is_notification(type) ||
-        type == wire::MessageType::start) {
-      return fail(Code::failed, fmt::format("it has a message of type {:#06x}",
-                                            static_cast<std::uint16_t>(type)));
-    }
-    const auto arrival = std::ranges::lower_bound(
-        response.arrivals, response.body.size() - rest.size(), {}, &HttpResponse::Arrival::bytes);
-    frames.push_back({.frame = *frame, .span = {.from = response.sent, .to = arrival->at}});
-    if (ends_attempt(type)) return translate_times(frames, time);
-  }
-  if (rest.empty()) {
-    return fail(Code::failed, "it ends without an End, Suspension or Error message");
-  }
-  return fail(Code::failed, fmt::format("'{}' is not a whole message", printable(rest, 60)));
-}
-
-// A manifest does not say which handlers run without replay, as those of a session object do. These
-// are the errors of the SDKs' shared core when such a handler's request has ended.
-bool needs_open_stream(std::string_view frames) {
-  const wire::FrameView last = frames_in(frames).back();
-  if (last.header.type != wire::MessageType::error) return false;
-  const auto error = wire::decode<wire::ErrorMessage>(last.payload);
-  return error && (error->message.starts_with("Handlers without journal replay need") ||
-                   error->message.starts_with("The attempt was shut down with no call pending"));
+Result<std::string> whole_response(Result<Turn> result) {
+  TRY(turn, std::move(result));
+  if (turn.end == TurnEnd::busy) return fail(Code::failed, "the handler waits for the cluster");
+  return std::move(turn.frames);
 }
 
 }  // namespace
@@ -59,74 +30,109 @@ bool is_whole_response(std::string_view frames) {
   return false;
 }
 
+Result<Turn> Responses::take_turn(const AttemptRequest& request) {
+  TRY(frames, respond(request));
+  const TurnEnd end = frames.empty() ? TurnEnd::no_handler : TurnEnd::ended;
+  return Turn{.frames = std::move(frames), .end = end};
+}
+
+struct LiveResponses::Attempts {
+  LiveRun run;
+  std::map<std::uint64_t, LiveAttempt> open;
+
+  Instant soon() { return run.network->fibers().now() + std::chrono::seconds(1); }
+  // A closure that went on could change outside state during the next run.
+  void close_connections() {
+    run.network->run([this] {
+      const Instant deadline = soon();
+      for (auto& [number, attempt] : open) attempt.abandon(deadline);
+      open.clear();
+    });
+    run.network.reset();
+  }
+};
+
+LiveResponses::LiveResponses(const Endpoint& endpoint, LiveHooks hooks)
+    : hooks_(std::move(hooks)),
+      addresses_(endpoint.addresses()),
+      clock_(endpoint.clock()),
+      attempts_(std::make_unique<Attempts>()) {
+  attempts_->run.timeout = endpoint.timeout();
+  attempts_->run.announces_waits = !addresses_.front().sdk.starts_with("perdure");
+  attempts_->run.moves_clock = clock_ != nullptr;
+  attempts_->run.outside_requests = hooks_.outside_requests;
+}
+
+LiveResponses::~LiveResponses() {
+  attempts_->close_connections();
+  if (clock_ != nullptr) clock_->set_shift({});
+}
+
 // An endpoint may close a kept connection just as it is used. Sending again is safe, because a
 // handler must tolerate a repeated attempt.
-Result<HttpResponse> LiveResponses::send(const EndpointAddress& address,
-                                         const AttemptRequest& request) {
+Result<Turn> LiveResponses::turn_on_network(const EndpointAddress& address,
+                                            const AttemptRequest& request) {
   constexpr int tries = 3;
+  io::Fibers& fibers = attempts_->run.network->fibers();
   for (int tried = 1;; ++tried) {
-    auto response = client_.request(
-        address.target,
-        {.method = "POST",
-         .target = fmt::format("{}/invoke/{}{}", address.path, request.handler, address.query),
-         .authority = address.target.authority,
-         .headers = request.headers},
-        request.body, endpoint_.timeout());
-    if (response || tried == tries) return response;
-    const Code code = response.error().code;
-    if (code == Code::timed_out || code == Code::full) return response;
-    std::this_thread::sleep_for(std::chrono::milliseconds(20 * tried));
+    const auto [entry, opens] =
+        attempts_->open.try_emplace(request.attempt, attempts_->run, address);
+    Result<Turn> turn = entry->second.take_turn(request);
+    if (turn && (turn->end == TurnEnd::waits || turn->end == TurnEnd::busy)) return turn;
+    if (turn && turn->end != TurnEnd::broken) entry->second.abandon(attempts_->soon());
+    attempts_->open.erase(entry);
+    if (turn || turn.error().code != Code::retry_later || tried == tries) return turn;
+    if (!opens) return Turn{.end = TurnEnd::broken};
+    TRY_VOID(fibers.sleep_until(fibers.now() + std::chrono::milliseconds(20 * tried)));
   }
 }
 
-Result<std::string> LiveResponses::respond(const AttemptRequest& request) {
-  const EndpointAddress& address = endpoint_.addresses().at(request.upgraded ? 1 : 0);
-  const auto error = [&](const std::string& what) {
-    return fail(Code::failed, fmt::format("the endpoint {} {}", address.url(), what));
-  };
+Result<Turn> LiveResponses::take_turn(const AttemptRequest& request) {
+  const EndpointAddress& address = addresses_.at(request.upgraded ? 1 : 0);
   const std::chrono::milliseconds pause = std::min(request.real_pause, pause_left_);
   pause_left_ -= pause;
   std::this_thread::sleep_for(pause);
-  const Result<HttpResponse> response = send(address, request);
-  if (!response && response.error().code == Code::timed_out) {
-    return error(fmt::format(
-        "did not finish an attempt of {} within {} (--timeout). Simulated time stands still during "
-        "an attempt, so a handler must not wait for other invocations or for time, except through "
-        "its context",
-        request.handler, wire::duration_text(endpoint_.timeout())));
+  if (clock_ != nullptr) clock_->set_shift(request.time.clock_shift);
+  Result<Turn> turn;
+  attempts_->run.network->run([&] { turn = turn_on_network(address, request); });
+  if (!turn) {
+    return fail(Code::failed,
+                fmt::format("the endpoint {} {}", address.url(), turn.error().detail));
   }
-  if (!response) {
-    return error(fmt::format("failed during an attempt of {}: {}", request.handler,
-                             printable(response.error().detail, 200)));
-  }
-  std::string frames;
-  const int status = response->head.status;
-  if (status == 200) {
-    auto translated = translated_frames(*response, request.time);
-    if (!translated) {
-      return error(fmt::format("sent a response for {} that is not of the service protocol: {}",
-                               request.handler, translated.error().detail));
-    }
-    frames = std::move(*translated);
-    if (needs_open_stream(frames)) {
-      return error(fmt::format(
-          "needs a bidirectional stream for {}, as for a session object. This test calls handlers "
-          "in request-response mode, so leave that handler out of the workload",
-          request.handler));
-    }
-  } else if (status != 404 || !request.upgraded) {
-    return error(fmt::format("responded to an attempt of {} with status {} '{}'", request.handler,
-                             status, printable(response->body, 200)));
-  }
-  recorded_.push_back({.request_hash = hash64(request.body), .frames = frames});
-  return frames;
+  recorded_.push_back(
+      {.request_hash = hash64(request.body), .frames = turn->frames, .end = turn->end});
+  return turn;
 }
 
-Result<std::string> ReplayedResponses::respond(const AttemptRequest& request) {
+Result<std::string> LiveResponses::respond(const AttemptRequest& request) {
+  return whole_response(take_turn(request));
+}
+
+Result<void> LiveResponses::restart_service() {
+  if (!hooks_.restart)
+    return fail(Code::failed, "this schedule restarts the service, so it needs --run");
+  attempts_->close_connections();
+  const auto authorities = hooks_.restart();
+  attempts_->run.network.emplace();
+  if (!authorities) {
+    return fail(Code::failed,
+                "cannot restart the service (see --restarts): " + authorities.error().detail);
+  }
+  for (std::size_t i = 0; i < addresses_.size(); ++i)
+    addresses_[i].target.authority = authorities->at(i);
+  return {};
+}
+
+Result<Turn> ReplayedResponses::take_turn(const AttemptRequest& request) {
   if (next_ == recorded_.size() || recorded_[next_].request_hash != hash64(request.body)) {
     return fail(Code::failed, fmt::format("request {} is not the recorded one", next_ + 1));
   }
-  return recorded_[next_++].frames;
+  const RecordedResponse& response = recorded_[next_++];
+  return Turn{.frames = response.frames, .end = response.end};
+}
+
+Result<std::string> ReplayedResponses::respond(const AttemptRequest& request) {
+  return whole_response(take_turn(request));
 }
 
 }  // namespace perdure::sim::service_test

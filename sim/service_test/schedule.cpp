@@ -24,6 +24,24 @@ faults::Fault draw_fault(Dice& dice) {
   }
 }
 
+// Paced seeds take real time, so they are few, and spaced evenly so that a short campaign has some.
+// Their attempts mostly stay open, since a handler's own timers end with its attempt.
+void draw_streaming(Plan& plan, std::uint64_t seed) {
+  Dice dice(seed, "service_test.streams");
+  const auto set = [&](std::string_view name, std::initializer_list<std::uint64_t> choices) {
+    plan.settings[std::string(name)] = choices.begin()[dice.below(choices.size())];
+  };
+  set(stream_setting, {0, 500'000, 900'000, 1'000'000});
+  set(overlap_setting, {0, 500'000, 1'000'000});
+  set(inactivity_setting, {30, 300, 1500});
+  set(cancel_setting, {20'000, 100'000, 300'000});
+  if (seed % 8 != 6) return;
+  set(paced_setting, {1});
+  set(stream_setting, {1'000'000});
+  set(inactivity_setting, {1500});
+  set(cut_setting, {20'000});
+}
+
 }  // namespace
 
 Plan schedule_without_faults(std::uint64_t seed) {
@@ -36,6 +54,7 @@ Plan schedule_without_faults(std::uint64_t seed) {
   plan.framed_http = false;
   plan.settings = {{"limit.rocksdb", 0},
                    {"cluster.partitions", 1 + dice.below(3)},
+                   {std::string(inactivity_setting), 300},
                    {std::string(latency_setting), latencies_ms[dice.below(latencies_ms.size())]}};
   return plan;
 }
@@ -55,7 +74,32 @@ Plan draw_schedule(std::uint64_t seed, std::uint64_t attempts, bool upgrade) {
                                 .fault = draw_fault(dice)});
   }
   if (upgrade) plan.settings.emplace(upgrade_setting, some_attempt());
+  draw_streaming(plan, seed);
   return plan;
+}
+
+void add_restart(Plan& schedule, std::uint64_t steps) {
+  const std::uint64_t seed = schedule.seed.value();
+  if (seed % 5 != 4) return;
+  Dice dice(seed, "service_test.restart");
+  schedule.settings.emplace(restart_setting, 1 + dice.below(std::max<std::uint64_t>(steps, 1)));
+}
+
+void spare_first_node(Plan& schedule) {
+  schedule.settings["cluster.partitions"] = 3;  // so that the other nodes lead some
+  const auto spare = [](std::string& node) {
+    if (node == "n1") node = "n2";
+  };
+  for (faults::Misfortune& each : schedule.misfortunes) {
+    faults::Fault& fault = each.fault;
+    if (auto* crash = std::get_if<faults::ProcessCrash>(&fault)) spare(crash->host);
+    if (auto* loss = std::get_if<faults::PowerLoss>(&fault)) spare(loss->host);
+    if (auto* pause = std::get_if<faults::Pause>(&fault)) spare(pause->host);
+    if (auto* cut = std::get_if<faults::Partition>(&fault)) spare(cut->side);
+    if (const auto* blackout = std::get_if<faults::Blackout>(&fault)) {
+      fault = faults::PowerLoss{.host = "n3", .restart_after = blackout->restart_after};
+    }
+  }
 }
 
 }  // namespace perdure::sim::service_test

@@ -30,19 +30,29 @@ Result<Services> Services::from_manifest(std::string manifest) {
   if (!parsed) return fail(Code::invalid, parsed.error().message);
   if (parsed->services.empty()) return fail(Code::invalid, "it declares no service");
   nlohmann::json edited = nlohmann::json::parse(manifest);
-  edited["protocolMode"] = "REQUEST_RESPONSE";
+  edited["protocolMode"] = "BIDI_STREAM";
   for (nlohmann::json& service : edited["services"]) {
     drop_retries_and_timeouts(service);
     for (nlohmann::json& handler : service["handlers"]) drop_retries_and_timeouts(handler);
   }
   return Services{.manifest = std::move(manifest),
                   .cluster_manifest = edited.dump(),
-                  .declared = std::move(parsed->services)};
+                  .declared = std::move(parsed->services),
+                  .streams = parsed->mode == wire::ProtocolMode::bidi_stream,
+                  .protocol_min = parsed->min_protocol_version,
+                  .protocol_max = parsed->max_protocol_version};
 }
 
 const wire::Service* Services::find(std::string_view name) const {
   const auto found = std::ranges::find(declared, name, &wire::Service::name);
   return found == declared.end() ? nullptr : &*found;
+}
+
+// A manifest does not say so, but the SDK asks consoles to hide the state of such an object.
+bool Services::is_session_object(std::string_view name) const {
+  const wire::KeyValue mark = {"dev.restate.tooling.journal.hidden.name.prefix", "v22/"};
+  const wire::Service* const service = find(name);
+  return service != nullptr && std::ranges::count(service->metadata, mark) > 0;
 }
 
 wire::EffectiveOptions Services::options_of(const wire::Target& target) const {
@@ -54,6 +64,7 @@ wire::EffectiveOptions Services::options_of(const wire::Target& target) const {
 
 std::string merge_manifests(const std::string& older, const std::string& newer) {
   nlohmann::json before = nlohmann::json::parse(older), merged = nlohmann::json::parse(newer);
+  if (before["protocolMode"] == "REQUEST_RESPONSE") merged["protocolMode"] = "REQUEST_RESPONSE";
   merged["minProtocolVersion"] =
       std::max(before["minProtocolVersion"], merged["minProtocolVersion"]);
   merged["maxProtocolVersion"] =
@@ -70,6 +81,12 @@ std::string merge_manifests(const std::string& older, const std::string& newer) 
     }
   }
   return merged.dump();
+}
+
+std::string without_streaming(const std::string& manifest) {
+  nlohmann::json edited = nlohmann::json::parse(manifest);
+  edited["protocolMode"] = "REQUEST_RESPONSE";
+  return edited.dump();
 }
 
 }  // namespace perdure::sim::service_test

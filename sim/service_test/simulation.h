@@ -9,6 +9,8 @@
 // whatever is unfinished will never finish.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,12 +21,18 @@
 
 namespace perdure::sim::service_test {
 
-// Counts the attempts between the setup and the check.
+// Counts the steps between the setup and the check.
 inline constexpr std::string_view workload_attempts_mark = "endpoint.workload_attempts";
+
+inline constexpr std::string_view restart_mark = "endpoint.restarts";
+
+// How many invocations ended with each message, by handler.
+using TerminalErrors = std::map<std::string, std::map<std::string, std::uint64_t>>;
 
 struct Simulated {
   Verdict verdict;
-  std::string events;  // all of them, one on each line
+  std::string events;              // all of them, one on each line
+  TerminalErrors terminal_errors;  // between the setup and the check
 };
 
 // `workload` has passed check_workload(), and `schedule` has a seed.

@@ -130,4 +130,11 @@ std::pair<std::string, std::string> around_difference(std::string_view a, std::s
   return {shorten(a), shorten(b)};
 }
 
+std::string shell_quoted(const std::string& word) {
+  if (word.find_first_of(" \t\n'\"\\$&;|<>()*?#`~{}[]!") == std::string::npos) return word;
+  std::string quoted = "'";
+  for (const char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return quoted + "'";
+}
+
 }  // namespace perdure::sim::service_test

@@ -30,4 +30,7 @@ std::string describe_command(const wire::FrameView& command);
 // Shortens two texts so that both still show the first place where they differ.
 std::pair<std::string, std::string> around_difference(std::string_view a, std::string_view b);
 
+// As one word of a shell command.
+std::string shell_quoted(const std::string& word);
+
 }  // namespace perdure::sim::service_test

@@ -164,6 +164,10 @@ std::optional<std::string> shift_clock_reading(std::string_view json, RealSpan s
   return shift_fraction(json, span, shift);
 }
 
+bool is_shifted_reading(const ReceivedFrame& received, SimulatedTime time) {
+  return with_shifted_reading(received.frame, received.span, time).has_value();
+}
+
 std::string translate_times(const std::vector<ReceivedFrame>& frames, SimulatedTime time) {
   const std::map<WallTime, milliseconds> durations = timer_durations(frames);
   std::string bytes;

@@ -45,6 +45,9 @@ struct ReceivedFrame {
   RealSpan span;
 };
 
+// Whether translate_times() changes the result of a run in this frame.
+bool is_shifted_reading(const ReceivedFrame& received, SimulatedTime time);
+
 // The frames of one response, with their times converted. Its timers keep their order.
 std::string translate_times(const std::vector<ReceivedFrame>& frames, SimulatedTime time);
 

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <functional>
+#include <set>
 #include <utility>
 
 #include "sim/service_test/text.h"
@@ -14,13 +16,16 @@ WallTime Timeline::now() const {
   return universe_.hosts().front()->clocks().wall(universe_.loop.now());
 }
 
-// A leader notices a step of its wall clock only when its timer fiber next wakes, which can take a
-// minute. That fiber checks again whenever it is woken.
+// A leader notices a step of its wall clock only when these fibers next wake, which can take a
+// minute. Each checks again whenever it is woken.
 void Timeline::skip_to(WallTime time) {
+  constexpr std::array<std::string_view, 4> timed = {"timers", "schedules", "dispatcher",
+                                                     "state_sweeper"};
   const std::chrono::milliseconds span = time - now();
   CHECK(span.count() > 0);
   if (span >= std::chrono::seconds(1)) {
     add(EventKind::step, nullptr, "nothing happens for " + time_text(span));
+    universe_.recorder.count(skip_mark, 1);
   }
   skipped_ += span;
   for (const auto& host : universe_.hosts()) {
@@ -28,9 +33,18 @@ void Timeline::skip_to(WallTime time) {
     if (host->helper() || !host->up()) continue;
     Shard& shard = host->shard(0);
     for (const auto& fiber : shard.scheduler().parked()) {
-      if (fiber.name == "timers" && fiber.deadline != io::never) shard.wake_later(fiber.fiber);
+      if (std::ranges::count(timed, fiber.name) > 0 && fiber.deadline != io::never) {
+        shard.wake_later(fiber.fiber);
+      }
     }
   }
+}
+
+void Timeline::freeze() {
+  CHECK(universe_.loop.now() == 0);
+  const HostClocks::Shape standing = {.wall_ppm = -1'000'000, .begin = now()};
+  for (const auto& host : universe_.hosts())
+    host->clocks() = HostClocks(standing, universe_.dice("clock.base"));
 }
 
 void Timeline::restore_skips() {
@@ -55,7 +69,7 @@ std::string Timeline::Event::line() const {
 }
 
 // Without invocations to blame, those that a fault has hit are shown. Without faults, the last
-// changes of state are.
+// changes of state are. If no fault has hit those to blame, the last faults of others are added.
 std::vector<const Timeline::Event*> Timeline::causes(std::vector<const Invocation*> involved,
                                                      std::size_t count) const {
   if (involved.empty()) {
@@ -63,15 +77,22 @@ std::vector<const Timeline::Event*> Timeline::causes(std::vector<const Invocatio
       if (event.about && event.kind >= EventKind::fault) involved.push_back(event.about);
     }
   }
+  const std::set<const Invocation*> blamed(involved.begin(), involved.end());
+  const bool were_hit = std::ranges::any_of(events_, [&](const Event& event) {
+    return event.kind >= EventKind::fault && blamed.contains(event.about);
+  });
+  int faults_of_others = were_hit ? 0 : 2;
+  const auto is_relevant = [&](const Event& event) {
+    if (event.about == nullptr) return event.kind >= EventKind::fault;
+    if (blamed.empty()) return event.kind >= EventKind::change;
+    if (blamed.contains(event.about)) return true;
+    return event.kind >= EventKind::lost_result && faults_of_others-- > 0;
+  };
   std::vector<const Event*> chosen;
   for (auto event = events_.rbegin(); event != events_.rend(); ++event) {
-    const bool relevant = event->about == nullptr ? event->kind >= EventKind::fault
-                          : involved.empty()
-                              ? event->kind >= EventKind::change
-                              : std::ranges::find(involved, event->about) != involved.end();
     const bool repeats = !chosen.empty() && chosen.back()->about == event->about &&
                          chosen.back()->text == event->text;
-    if (relevant && !repeats) chosen.push_back(&*event);
+    if (is_relevant(*event) && !repeats) chosen.push_back(&*event);
   }
   std::ranges::stable_sort(chosen, std::greater(), &Event::kind);
   chosen.resize(std::min(chosen.size(), count));

@@ -9,6 +9,7 @@
 
 #include <chrono>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "sim/service_test/invocations.h"
@@ -17,7 +18,10 @@
 namespace perdure::sim::service_test {
 
 // In the order in which events are worth showing, least first.
-enum class EventKind { step, change, fault, lost_result, repeat, upgrade };
+enum class EventKind { step, change, fault, lost_result, repeat, upgrade, restart, cancellation };
+
+// Counts the skips of a second or more.
+inline constexpr std::string_view skip_mark = "endpoint.skips";
 
 class Timeline {
  public:
@@ -28,6 +32,8 @@ class Timeline {
   std::chrono::milliseconds elapsed() const { return now() - begin_; }
   void restart() { begin_ = now(); }  // elapsed() counts from here
   void skip_to(WallTime time);
+  // From then on only skips move the wall clocks. Call it before the hosts first run.
+  void freeze();
   // Ending the faults resets the hosts' clocks. This puts the skips back.
   void restore_skips();
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/service_test/operator.h"
 #include "sim/service_test/schedule.h"
 #include "sim/service_test/text.h"
 #include "sim/shrink/shrink.h"
@@ -31,6 +32,8 @@ class Reduction {
         runs_left_(budget.runs) {}
 
   Recording run() {
+    if (Plan plan = current(); plan.settings.erase(std::string(restart_setting)) > 0)
+      still_fails(plan);
     Plan bare = current();
     bare.misfortunes.clear();
     bare.mishaps->clear();
@@ -114,6 +117,20 @@ Result<Recording> Triage::calibrate() {
                               : ", or use --run, which can restart the endpoint"));
 }
 
+Result<Recording> Triage::discount_restart(Recording failure) {
+  Plan schedule = failure.schedule;
+  if (is_self_evident(failure) || schedule.settings.erase(std::string(restart_setting)) == 0)
+    return failure;
+  TRY(again, runner_.run(schedule));
+  if (again.passed() && !std::exchange(has_discounted_, true)) {
+    notify_(fmt::format(
+        "Seed {} fails ({}) only if the service restarts, which also empties its fakes. "
+        "To count such seeds as failures, pass --restarts strict.",
+        failure.result.seed, failure.result.check));
+  }
+  return std::move(again);
+}
+
 Result<Recording> Triage::confirm(Recording failure) {
   if (is_self_evident(failure) || runner_.isolated() || !runner_.endpoint().can_restart()) {
     return failure;
@@ -163,12 +180,17 @@ Result<Recording> Triage::shrink(Recording failure, const ShrinkBudget& budget) 
 }
 
 std::string faults_text(const Recording& recording) {
-  const std::size_t scheduled = recording.schedule.misfortunes.size();
-  const std::size_t points = recording.point_faults.size();
-  if (scheduled + points == 0) return "no faults";
-  return fmt::format("{}{}{}", scheduled > 0 ? counted(scheduled, "cluster fault") : "",
-                     scheduled > 0 && points > 0 ? " and " : "",
-                     points > 0 ? counted(points, "cut or delayed response") : "");
+  const auto cancellations = static_cast<std::size_t>(
+      std::ranges::count(recording.point_faults, cancel_fault, &faults::Mishap::kind));
+  std::vector<std::string> parts;
+  const auto add = [&parts](std::size_t count, std::string_view noun) {
+    if (count > 0) parts.push_back(counted(count, noun));
+  };
+  add(recording.schedule.misfortunes.size(), "cluster fault");
+  add(recording.point_faults.size() - cancellations, "cut or delayed response");
+  add(cancellations, "cancellation");
+  add(recording.result.marks.count(std::string(restart_mark)), "service restart");
+  return parts.empty() ? "no faults" : fmt::format("{}", fmt::join(parts, " and "));
 }
 
 }  // namespace perdure::sim::service_test

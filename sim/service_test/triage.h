@@ -32,6 +32,10 @@ class Triage {
   // the control. Error: failed, also if one healthy run makes the next one fail.
   Result<Recording> calibrate();
 
+  // A restart also empties the fakes in the service's memory. So this repeats a failure without its
+  // restart, and returns that run, unless the failure is a bug whatever the memory holds.
+  Result<Recording> discount_restart(Recording failure);
+
   // Repeats a failure on a new process, if there can be one, and returns that run.
   Result<Recording> confirm(Recording failure);
 
@@ -51,7 +55,7 @@ class Triage {
   Runner& runner_;
   const Notify notify_;
   std::optional<Plan> control_;
-  bool always_isolated_ = false;
+  bool always_isolated_ = false, has_discounted_ = false;
 };
 
 // "2 cluster faults and 5 cut or delayed responses", or "no faults".

@@ -39,14 +39,18 @@ wire::Future awaited_future(const Invocation& invocation) {
 
 }  // namespace
 
-// Only the holder of a lock can be suspended, paused or backing off.
+// Only the holder of a lock can be suspended, paused or backing off. Without such a holder, one
+// that waits for a limit stands for it.
 Waits::Waits(const Invocations& invocations, const Proxy& proxy)
     : invocations_(invocations), proxy_(proxy) {
   for (const auto& [number, invocation] : invocations.unfinished()) {
     if (!needs_lock(*invocation) || has_status<tables::Scheduled>(*invocation)) continue;
-    if (has_status<tables::Active>(*invocation) && !proxy.held_until(*invocation)) continue;
-    holders_[{invocation->target.scope, invocation->target.service, invocation->target.key}] =
-        invocation;
+    if (has_status<tables::Active>(*invocation) && !proxy.held_until(*invocation) &&
+        !invocation->waits_for_limit)
+      continue;
+    const wire::Target& target = invocation->target;
+    const Invocation*& holder = holders_[{target.scope, target.service, target.key}];
+    if (holder == nullptr || !invocation->waits_for_limit) holder = invocation;
   }
 }
 
@@ -58,12 +62,17 @@ const Invocation* Waits::lock_holder(const Invocation& queued) const {
 }
 
 bool Waits::idle() const {
-  return invocations_.delivered() &&
+  return invocations_.delivered() && !proxy_.has_open_attempts() &&
          std::ranges::all_of(invocations_.unfinished(), [this](const auto& each) {
            const Invocation& invocation = *each.second;
            return !has_status<tables::Active>(invocation) || proxy_.held_until(invocation) ||
-                  lock_holder(invocation);
+                  invocation.waits_for_limit || lock_holder(invocation);
          });
+}
+
+bool Waits::limited() const {
+  return std::ranges::any_of(invocations_.unfinished(),
+                             [](const auto& each) { return each.second->waits_for_limit; });
 }
 
 std::optional<WallTime> Waits::next_retry() const {
@@ -177,6 +186,7 @@ std::string Waits::describe(const List& list) const {
       text += has_status<tables::Scheduled>(invocation) ? " waits for its delay to pass"
               : has_status<tables::Paused>(invocation)  ? " is paused"
               : proxy_.held_until(invocation)           ? " waits for a retry"
+              : invocation.waits_for_limit              ? " waits for a limit or a pause to end"
                                                         : " is running";
     }
   }

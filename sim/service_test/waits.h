@@ -23,6 +23,8 @@ class Waits {
 
   // Whether no invocation can go on before a timer fires or a backoff ends.
   bool idle() const;
+  // Whether some invocation waits for a limit. It counts as idle, but may be about to start.
+  bool limited() const;
   // The earliest end of a backoff.
   std::optional<WallTime> next_retry() const;
 

@@ -1,14 +1,16 @@
 #include "sim/service_test/workload.h"
 
 #include <fmt/format.h>
+#include <fnmatch.h>
 
 #include <algorithm>
+#include <cctype>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "engine/wire/json.h"
 #include "engine/wire/text_file.h"
-#include "engine/wire/time_text.h"
+#include "engine/wire/values.h"
 #include "sim/service_test/text.h"
 
 namespace perdure::sim::service_test {
@@ -31,7 +33,7 @@ std::string_view take_word(std::string_view& line) {
 Result<Call> parse_call(std::string_view line) {
   std::string_view word = take_word(line);
   if (word == "sleep") {
-    const auto pause = wire::duration_from_text(line);
+    const auto pause = wire::duration_value(line);
     if (pause) return Call{.pause = *pause};
     return fail(Code::invalid, "expected a duration after 'sleep', such as 5s or 30d");
   }
@@ -153,7 +155,53 @@ Result<void> check_allowed_name(const Services& services, std::string_view name)
   return {};
 }
 
+// Keys are not known beforehand, so only the service and the handler are checked.
+Result<void> check_pattern(const Services& services, std::string pattern) {
+  const std::string given = printable(pattern, 100);
+  if (const std::size_t first = pattern.find('/'); first != std::string::npos) {
+    pattern.erase(first, pattern.rfind('/') - first);
+  }
+  for (const wire::Service& service : services.declared) {
+    for (const wire::Handler& handler : service.handlers) {
+      wire::Target target;
+      target.service = service.name;
+      target.handler = handler.name;
+      if (matches(pattern, target)) return {};
+    }
+  }
+  return fail(Code::invalid,
+              fmt::format("'{}' matches no handler of {}", given, names_of(services.declared)));
+}
+
 }  // namespace
+
+bool matches(const std::string& pattern, const wire::Target& target) {
+  const auto fits = [&](const std::string& name) {
+    return ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
+  };
+  return fits(target.service) || fits(target.service + "/" + target.handler) ||
+         fits(target.service + "." + target.handler) ||
+         fits(target.service + "/" + target.key + "/" + target.handler);
+}
+
+Result<AdminRequest> AdminRequest::from_text(std::string_view text) {
+  std::string_view rest = trimmed(text);
+  std::string method(take_word(rest));
+  for (char& letter : method)
+    letter = static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));
+  const std::string target(take_word(rest));
+  const bool changes =
+      method == "PUT" || method == "POST" || method == "PATCH" || method == "DELETE";
+  if (!changes || target.empty() || target.contains("://")) {
+    return fail(Code::invalid,
+                fmt::format("invalid --admin '{}'; give a method, a path and a body, as in: "
+                            R"(PUT /limits/services/Report {{"concurrency": 2}})",
+                            printable(text, 100)));
+  }
+  return AdminRequest{.method = method,
+                      .target = target.starts_with('/') ? target : "/" + target,
+                      .body = std::string(rest)};
+}
 
 Result<std::vector<Call>> parse_calls(std::string_view name, std::string_view text) {
   const Result<std::string> decoded = wire::text_of_file(std::string(text));
@@ -220,6 +268,9 @@ Result<void> check_workload(const Services& services, const Workload& workload) 
   }
   for (const Call& call : workload.calls) {
     if (!call.path.empty()) TRY_VOID(option("--calls", request_for_call(services, call, 0)));
+  }
+  for (const std::string& pattern : workload.cancel) {
+    TRY_VOID(option("--cancel", check_pattern(services, pattern)));
   }
   for (const std::string& name : workload.allow_unfinished) {
     TRY_VOID(option("--allow-unfinished", check_allowed_name(services, name)));

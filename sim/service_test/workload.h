@@ -21,15 +21,30 @@ struct Call {
   std::chrono::milliseconds pause{0};
 };
 
+// A request to the admin API, which sets a limit or a schedule before the clients start.
+struct AdminRequest {
+  std::string method, target, body;
+  // Reads `PUT /limits/services/Report {"concurrency": 2}`. Error: invalid.
+  static Result<AdminRequest> from_text(std::string_view text);
+};
+
 struct Workload {
   std::string setup, client, check;  // handlers; each may be empty
   std::vector<Call> calls;           // in place of `client`; each client makes all, in order
   std::uint32_t clients = 3;
   std::vector<std::string> allow_unfinished;  // services, or "Service/handler"
-  std::uint32_t steps_max = 1000;             // attempts of one invocation
+  std::uint32_t steps_max = 1000;             // of one invocation
   std::uint32_t background_timers = 100;      // in a row, between the clients' end and the check
   bool real_clock = false;                    // readings of the clock are not shifted
+  bool streaming = true;            // false: only session objects get bidirectional attempts
+  std::vector<std::string> cancel;  // patterns, as for matches()
+  std::vector<AdminRequest> admin;
+  bool external = false;     // A test outside sends the requests, in place of the clients.
+  bool manual_time = false;  // Time passes only when that test asks for it.
 };
+
+// `pattern` is "Service", "Service/handler" or "Object/key/handler", with the shell's wildcards.
+bool matches(const std::string& pattern, const wire::Target& target);
 
 inline constexpr std::size_t calls_max = 10'000;
 inline constexpr std::uint32_t clients_max = 100;

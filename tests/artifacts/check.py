@@ -58,6 +58,7 @@ def fill(cache):
             make(cache / name)
             (cache / f"{name}.done").touch()
     run(ROOT / "tests/e2e/install")
+    run(ROOT / "tests/sdks/build", "python")
     run(ROOT / "tests/lint/install")
 
 

@@ -49,7 +49,10 @@ def npm_package(place):
     runs_the_readme(project / "node_modules/.bin")
     run_helper_test(BUILD, project, "node", "server.test.mjs")
     (project / "typed.mts").write_text("""
-        import { startServer } from "perdure";
+        import { simulate, startServer } from "perdure";
+        await simulate({ run: "node app.js", seeds: 3 }, (simulation) => simulation.advance("1d"));
+        // @ts-expect-error: there is no such mode
+        await simulate({ run: "node app.js", time: "real" }, () => {});
         await using server = await startServer({ args: ["--shards", "2"] });
         const id: string = await server.register(server.ingressUrl);
         // @ts-expect-error: the URL is a string
@@ -82,4 +85,15 @@ def wheel(place):
     assert 'expected "str"' in findings and "Found 1 error" in findings, findings
 
 
-CHECKS = [debian_upgrade, npm_package, wheel]
+def tutorial(place):
+    """Run the tutorial on service tests with nothing but the two packages."""
+    project = place.scratch
+    (project / "package.json").write_text('{"private": true}')
+    run("npm", "install", "--offline", artifact("*.tgz"), cwd=project)
+    run(ROOT / "build/sdks/python/bin/python", "-m", "pip", "install", "--no-index", "--target", project,
+        artifact("*.whl"))
+    run("env", f"PACKAGES={project}", sys.executable, ROOT / "tests/docs/run_examples.py",
+        project / "node_modules/.bin", ROOT / "docs/user/testing_services.md")
+
+
+CHECKS = [debian_upgrade, npm_package, wheel, tutorial]

@@ -10,8 +10,9 @@ import sys
 import tempfile
 from pathlib import Path
 
+import source_packages
+
 HERE = Path(__file__).resolve().parent
-PACKAGING = HERE.parents[1] / "packaging"
 
 
 @contextlib.contextmanager
@@ -34,9 +35,7 @@ def main():
     build = Path(sys.argv[1]).resolve()
     with tempfile.TemporaryDirectory() as folder:
         project = Path(folder)
-        for source, package in (("npm", "node_modules/perdure"), ("python/perdure", "perdure")):
-            shutil.copytree(PACKAGING / source, project / package)
-            (project / package / "bin").symlink_to(build)
+        source_packages.install(project, build)
         run_helper_test(build, project, "node", "server.test.mjs")
         run_helper_test(build, project, sys.executable, "server_test.py")
     print("2 passed, 0 failed")

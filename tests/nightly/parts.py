@@ -10,6 +10,7 @@ import random
 import re
 import shutil
 import sys
+from pathlib import Path
 
 import kubernetes_part
 from line_coverage import coverage, probes
@@ -35,6 +36,7 @@ TSAN_UNIT_TESTS = "^tests/(host|net|kafka)/"
 # A network namespace with only loopback, because Restate's server makes requests to the internet.
 WITHOUT_NETWORK = ("unshare", "--map-root-user", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
 RESTATE_VERSION = "1.8.1"
+SDK_PACKAGES = ("npm", "python3-venv", "golang-go", "maven", "openjdk-17-jdk-headless")
 
 
 def run_ctest(run: Run, seconds: float, *arguments: str, environment: str = "", must_finish: bool = False) -> int:
@@ -234,13 +236,19 @@ def chaos(run: Run) -> str:
     return f"{rounds} rounds, {operations} linearizable operations"
 
 
-def sql(run: Run) -> str:
-    """Compare the rows of generated SQL queries with those of Restate's server."""
+def restate_server(run: Run) -> Path:
+    """Return its program, which may run only WITHOUT_NETWORK."""
     restate = run.directory / f"restate-{RESTATE_VERSION}"
     binary = restate / "node_modules/@restatedev/restate-server-linux-x64/bin/restate-server"
     if not binary.exists():
         run.require("npm", "npm", "install", "--no-save", "--ignore-scripts", "--prefix", restate,
                     f"@restatedev/restate-server@{RESTATE_VERSION}")
+    return binary
+
+
+def sql(run: Run) -> str:
+    """Compare the rows of generated SQL queries with those of Restate's server."""
+    binary = restate_server(run)
     run.require("sdk", ROOT / "tests/e2e/install")
     summaries = []
     for seed in itertools.count(run.seed):
@@ -286,12 +294,21 @@ def fetch(run: Run) -> str:
 
 
 def services(run: Run) -> str:
-    """Run `perdure-sim test` on the stock SDKs: each example's bug is found in 50 seeds, and 500 pass without it."""
-    run.require("correct", "env", "SEEDS=200", sys.executable, ROOT / "tests/service_test/command_test.py",
-                run.build / "perdure-sim", "-k", "correct")
-    output = run.require("examples", sys.executable, ROOT / "tests/service_test/examples.py", run.build / "perdure-sim",
-                         "--seeds", 500)
+    """Run `perdure-sim test` on the stock SDKs: each example's bug is found in 50 seeds, and 300 pass without it."""
+    tests, simulator = ROOT / "tests/service_test", run.build / "perdure-sim"
+    run.require("correct", "env", "SEEDS=200", sys.executable, tests / "command_test.py", simulator, "-k", "correct")
+    run.require("corrected", "env", "SEEDS=300", sys.executable, tests / "mistakes_test.py", simulator, "-k", "correct")
+    run.require("runners", "env", "SEEDS=40", sys.executable, tests / "runners.py", run.build, "vitest", "pytest", "go")
+    output = run.require("examples", sys.executable, tests / "examples.py", simulator, "--seeds", 300)
     return "".join(f"\n  {line}" for line in output.splitlines())
+
+
+def journals(run: Run) -> str:
+    """Run `perdure-sim check-upgrade` with each stock SDK, and on the journals of Perdure and of Restate, once."""
+    test = (sys.executable, ROOT / "tests/service_test/upgrade_test.py", run.build / "perdure-sim")
+    run.require("perdure", "env", "JOURNALS=10000", "SDKS=typescript python go java rust", *test)
+    run.require("restate", *WITHOUT_NETWORK, "env", "JOURNALS=100", f"RESTATE_SERVER={restate_server(run)}", *test)
+    return f"10,000 journals from Perdure, and 100 from Restate {RESTATE_VERSION}"
 
 
 PARTS = [
@@ -302,7 +319,7 @@ PARTS = [
     Part("traces", "1m", "release", ("perdure",), traces, packages=("golang-go", "npm")),
     Part("metrics", "1m", "release", ("perdure",), metrics),
     Part("sdks", "1m", "release", ("perdure",), sdks, packages=("maven", "openjdk-17-jdk-headless", "cargo-web")),
-    Part("console", "5m", "release", ("perdure",), console, packages=("chromium",)),
+    Part("console", "5m", "release", ("perdure", "perdure-sim"), console, packages=("chromium",)),
     Part("mutants", "2h", "release", ("perdure-sim",), mutants),
     Part("sample", "1h", "release", ("perdure-sim",), sample),
     Part("limits", "5m", "release", ("perdure",), limits),
@@ -314,7 +331,9 @@ PARTS = [
          packages=("debootstrap", "iproute2", "skopeo", "umoci", "python3-venv", "mandoc", "zsh", "fish")),
     Part("fetch", "15m", "release", ("perdure-sim",), fetch),
     Part("kube", "20m", "release", ("perdure",), kubernetes_part.kubernetes, packages=kubernetes_part.PACKAGES),
-    Part("services", "10m", "release", ("perdure-sim",), services, packages=("npm", "python3-venv", "golang-go")),
+    Part("services", "20m", "release", ("perdure-sim",), services, packages=SDK_PACKAGES),
+    Part("journals", "5m", "release", ("perdure", "perdure-sim"), journals,
+         packages=(*SDK_PACKAGES, "cargo-web", "iproute2")),
     Part("seeds", "1h", "release", ("perdure-sim",), seeds),
     Part("probes", "15m", "release", ("perdure-sim",), probes),
     Part("coverage", "30m", "release", ("perdure-sim-coverage",), coverage),

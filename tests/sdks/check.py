@@ -5,7 +5,7 @@
 Each language's folder implements the same three services, and takes a port as its argument:
 
     Counter (object)    add(n) -> total;  get() -> total, a shared handler
-    Greeter             greet(name): a step, a sleep, a call and a send;  refuse(): a terminal 418
+    Greeter             greet(name): a sleep, a run that prints, a call and a send;  refuse(): a terminal 418
                         ask(key): resolves the promise of Signup/key with an awakeable's id, and waits
     Signup (workflow)   run() -> the promise's value;  click(value): resolves the promise
 

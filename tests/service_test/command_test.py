@@ -12,18 +12,14 @@ import select
 import shlex
 import socket
 import subprocess
-import sys
-import tempfile
 import threading
 import unittest
 import unittest.mock
 import xml.etree.ElementTree
 
 import sdks
+from simulator_case import SEEDS, SIMULATOR, SimulatorCase
 
-SIMULATOR = pathlib.Path(sys.argv.pop(1)).resolve()
-SEEDS = os.environ.get("SEEDS", "3")
-PROGRESS = re.compile(r"(?m)^(running without faults|\d+ of \d+ seeds, .*|seed \d+ failed; shrinking it)\n")
 MANIFEST = json.dumps({"protocolMode": "REQUEST_RESPONSE", "minProtocolVersion": 5, "maxProtocolVersion": 5,
                        "services": [{"name": "Mock", "ty": "SERVICE", "handlers": [{"name": "go"}]}]}).encode()
 
@@ -56,11 +52,10 @@ def mock_endpoint(manifest, status=200, body=b""):
             server.shutdown()
 
 
-class Command(unittest.TestCase):
+class Command(SimulatorCase):
     @classmethod
     def setUpClass(cls):
-        folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="perdure-services-")))
-        cls.services = sdks.node(pathlib.Path(__file__).with_name("services.mjs"), folder)
+        cls.services = sdks.node(pathlib.Path(__file__).with_name("services.mjs"), cls.class_folder())
         cls.url = cls.enterClassContext(cls.endpoint())
 
     @classmethod
@@ -73,33 +68,10 @@ class Command(unittest.TestCase):
             finally:
                 process.kill()
 
-    def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="perdure-test-")))
-
-    def expect(self, status, arguments, *patterns):
-        done = subprocess.run([SIMULATOR, *shlex.split(arguments)], cwd=self.folder, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, check=False)
-        self.assertEqual(done.returncode, status, done.stdout)
-        output = PROGRESS.sub("", done.stdout)
-        for pattern in patterns:
-            self.assertRegex(output, pattern)
-        return output
-
     def expect_test(self, status, arguments, *patterns):
         output = self.expect(status, f"test --endpoint {self.url} {arguments}", *patterns)
         self.assertLessEqual(len(output.splitlines()), 20, output)
         return output
-
-    def calls(self, *lines):
-        (self.folder / "calls.txt").write_text("\n".join(lines))
-        return "--calls calls.txt"
-
-    def recording(self):
-        [path] = self.folder.glob("fail-*.json")
-        return path
-
-    def results(self):
-        return [json.loads(line) for line in (self.folder / "out.jsonl").read_text().splitlines()]
 
     def started(self, flags=""):
         return shlex.quote(f"{self.services} {flags}")
@@ -122,9 +94,38 @@ class Command(unittest.TestCase):
         self.expect(0, f"test --run {command} {calls} --clients 2 --seeds {SEEDS}",
                     f"\n{2 * int(SEEDS)} calls ended with a terminal error")
 
-    def test_a_session_object_is_an_error_and_no_failure(self):
+    def test_correct_session_object_passes(self):
         command = shlex.quote(shlex.join(sdks.prepare("python")) + " $PORT")
-        self.expect(4, f"test --run {command} {self.calls('Basket/a/put 3')}", "needs a bidirectional stream")
+        calls = self.calls("Basket/a/put {client}", "Basket/a/prices")
+        output = self.expect(0, f"test --run {command} {calls} --clients 2 --seeds {SEEDS}", f"\n{SEEDS} passed")
+        self.assertNotIn("terminal error", output)
+
+    def test_terminal_errors_are_listed_and_give_no_verdict_by_themselves(self):
+        listed = r" \d+  Bad/refuse: .*no <coffee>"
+        for call in ("Bad/refuse", "Bad/refuse/send"):
+            self.assertNotIn("passed", self.expect_test(4, f"{self.calls(call)} --seeds 2", listed, "no verdict"))
+            self.expect_test(0, f"{self.calls(call, 'Store/a/add 1')} --seeds 2", listed, "2 calls ended")
+
+    def test_a_limit_applies(self):
+        test = f"{self.calls('Bad/delegate', 'Store/a/add 1')} --seeds 1"
+        self.expect_test(0, test)
+        self.expect_test(1, test + """ --admin 'PUT /limits/services/Store {"concurrency": 1}'"""
+                                   " --admin 'POST /services/Store/pause'", "never-finishes", "Store/a/add")
+        self.expect_test(4, test + """ --admin 'PUT /limits/services/Store {"concurrency": "x"}'""", "status 4")
+
+    def test_correct_services_pass_under_limits_and_a_schedule(self):
+        schedule = """--admin 'PUT /schedules/s {"target": "Store/sum/add", "every": "1d", "input": 11}'"""
+        rate = """--admin 'PUT /limits/services/Store {"rate": {"count": 1, "interval": "1m"}}'"""
+        calls = self.calls("Store/a/add 1", "Store/b/add 1", "Store/c/add 1", "sleep 2d 1h")
+        self.expect_test(0, f"{calls} {schedule} {rate} --check Good/checkSum --seeds {SEEDS}")
+
+    def test_a_long_handler_is_not_replayed_at_each_step(self):
+        def attempts(flags):
+            output = self.expect_test(0, f"{self.calls('Good/steps 400')} --seeds 1 {flags}")
+            return int(re.search(r"in (\d+) attempts", output)[1])
+
+        self.assertGreater(attempts("--no-streaming"), 400)
+        self.assertLess(attempts(""), 200)
 
     def test_large_message_is_not_repeated_without_faults(self):
         self.expect_test(0, "--setup Outside/reset --client Good/parallel --check Outside/sendLarge --seeds 1")
@@ -163,7 +164,7 @@ class Command(unittest.TestCase):
                          "a handler must complete it")
         self.expect_test(1, "--client Bad/forget", "--allow-unfinished Good/wait")
         self.expect_test(0, "--client Bad/forget --allow-unfinished Good/wait --seeds 1")
-        self.expect_test(2, "--client Bad/loop --max-steps 20", "had not finished after 20 attempts")
+        self.expect_test(2, "--client Bad/loop --max-steps 20", "had not finished after 20 steps")
 
     def test_handlers_that_fail_for_ever(self):
         self.expect_test(1, "--client Bad/broken --clients 1", r"\(fails-forever\)", 'in "lookup"', "no such table",

@@ -9,12 +9,14 @@ import time
 import sdks
 
 EXAMPLES = sdks.ROOT / "examples"
-BUGS = {"typescript": "check-threw", "python": "journal-mismatch", "go": "deadlock"}
+BUGS = {"typescript": "check-threw", "python": "journal-mismatch", "go": "deadlock", "java": "journal-mismatch"}
 
 
 def command_of(language: str, folder: pathlib.Path) -> str:
     if language == "typescript":
         return sdks.node(EXAMPLES / "typescript/bank.ts", folder)
+    if language == "java":
+        return sdks.java(EXAMPLES / "java", "bank.Main", folder)
     return sdks.python(EXAMPLES / "python/bank.py") if language == "python" else sdks.go(EXAMPLES / "go")
 
 
@@ -42,9 +44,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("simulator", type=pathlib.Path, help="the path of perdure-sim")
     parser.add_argument("--seeds", type=int, default=500, help="of each correct version (default: 500)")
-    parser.add_argument("--only", choices=BUGS, help="test one language")
+    parser.add_argument("--only", choices=BUGS, nargs="+", help="test these languages")
     options = parser.parse_args()
-    for language in [options.only] if options.only else BUGS:
+    for language in options.only or BUGS:
         with tempfile.TemporaryDirectory(prefix="perdure-example-") as folder:
             print(check_example(options.simulator.resolve(), language, options.seeds, pathlib.Path(folder)), flush=True)
 

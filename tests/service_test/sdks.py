@@ -1,5 +1,4 @@
 """Installs the stock SDKs, and gives the commands that start programs which use them."""
-import os
 import pathlib
 import shlex
 import shutil
@@ -28,10 +27,19 @@ def python(source: pathlib.Path) -> str:
     return shlex.join([prepare("python")[0], str(source)])
 
 
-def go(source: pathlib.Path) -> str:
+def go_tool() -> list[str]:
     prepare("go")  # fetches a newer toolchain if Debian's is too old
     fetched = BUILT / "go/toolchain/bin/go"
+    return ["env", "GOTOOLCHAIN=auto", str(fetched) if fetched.exists() else "go"]
+
+
+def go(source: pathlib.Path) -> str:
     program = BUILT / "go/example"
-    subprocess.run([fetched if fetched.exists() else "go", "build", "-buildvcs=false", "-o", program, "."],
-                   cwd=source, env={**os.environ, "GOTOOLCHAIN": "auto"}, check=True)
+    subprocess.run([*go_tool(), "build", "-buildvcs=false", "-o", program, "."], cwd=source, check=True)
     return shlex.quote(str(program))
+
+
+def java(source: pathlib.Path, main_class: str, folder: pathlib.Path) -> str:
+    subprocess.run(["mvn", "--quiet", "--batch-mode", f"-Doutput={folder}", "compile", "dependency:copy-dependencies"],
+                   cwd=source, check=True)
+    return shlex.join(["java", "-cp", f"{folder}/classes:{folder}/dependency/*", main_class])

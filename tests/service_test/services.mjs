@@ -67,6 +67,9 @@ const good = restate.service({
     year: async (ctx) => {
       for (let day = 0; day < 50; day++) await ctx.sleep(7 * DAY);
     },
+    steps: async (ctx, count) => {
+      for (let step = 0; step < count; step++) await ctx.run(() => step);
+    },
     workflows: async (ctx) => {
       ctx.workflowSendClient(approval, "early").answer("yes", restate.rpc.sendOpts({ delay: 6 * DAY }));
       ctx.workflowSendClient(approval, "late").answer("yes", restate.rpc.sendOpts({ delay: 8 * DAY }));

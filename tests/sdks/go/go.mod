@@ -2,7 +2,12 @@ module perdure/tests/sdks
 
 go 1.25.0
 
-require github.com/restatedev/sdk-go v1.2.0
+require (
+	github.com/restatedev/sdk-go v1.2.0
+	perdure/simtest v0.0.0
+)
+
+replace perdure/simtest => ../../../packaging/go
 
 require (
 	github.com/bahlo/generic-list-go v0.2.0 // indirect

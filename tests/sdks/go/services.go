@@ -28,11 +28,14 @@ func add(ctx restate.ObjectContext, amount int) (int, error) {
 }
 
 func greet(ctx restate.Context, name string) (string, error) {
-	loud, err := restate.Run(ctx, func(restate.RunContext) (string, error) { return strings.ToUpper(name), nil })
-	if err != nil {
+	if err := restate.Sleep(ctx, 10*time.Millisecond); err != nil {
 		return "", err
 	}
-	if err := restate.Sleep(ctx, 10*time.Millisecond); err != nil {
+	loud, err := restate.Run(ctx, func(restate.RunContext) (string, error) {
+		fmt.Println("the closure executes")
+		return strings.ToUpper(name), nil
+	})
+	if err != nil {
 		return "", err
 	}
 	total, err := restate.Object[int](ctx, "Counter", name, "add").Request(1)
@@ -63,8 +66,8 @@ func click(ctx restate.WorkflowSharedContext, value string) (restate.Void, error
 	return restate.Void{}, restate.Promise[string](ctx, "clicked").Resolve(value)
 }
 
-func main() {
-	endpoint := server.NewRestate().
+func endpoint() *server.Restate {
+	return server.NewRestate().
 		Bind(restate.NewObject("Counter").
 			Handler("add", restate.NewObjectHandler(add)).
 			Handler("get", restate.NewObjectSharedHandler(get))).
@@ -75,5 +78,8 @@ func main() {
 		Bind(restate.NewWorkflow("Signup").
 			Handler("run", restate.NewWorkflowHandler(run)).
 			Handler("click", restate.NewWorkflowSharedHandler(click)))
-	log.Fatal(endpoint.Start(context.Background(), "127.0.0.1:"+os.Args[1]))
+}
+
+func main() {
+	log.Fatal(endpoint().Start(context.Background(), "127.0.0.1:"+os.Args[1]))
 }

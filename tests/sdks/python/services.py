@@ -27,11 +27,20 @@ async def get(ctx: restate.ObjectSharedContext) -> int:
 
 @greeter.handler()
 async def greet(ctx: restate.Context, name: str) -> str:
-    loud = await ctx.run_typed("shout", lambda: name.upper())
+    def shout() -> str:
+        print("the closure executes", flush=True)
+        return name.upper()
+
     await ctx.sleep(datetime.timedelta(milliseconds=10))
+    loud = await ctx.run_typed("shout", shout)
     total = await ctx.object_call(add, name, 1)
     ctx.object_send(add, name, 10)
     return f"Hello {loud} {total}"
+
+
+@greeter.handler(explicit_recovery=True)
+async def greet_without_replay(ctx: restate.Context, _name: str) -> None:
+    await ctx.run_typed("shout", lambda: print("the closure executes", flush=True))
 
 
 @greeter.handler()

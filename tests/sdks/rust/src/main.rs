@@ -25,8 +25,12 @@ struct Greeter;
 impl Greeter {
     #[handler]
     async fn greet(&self, ctx: Context<'_>, name: String) -> Result<String, TerminalError> {
-        let loud: String = ctx.run(|| async { Ok(name.to_uppercase()) }).await?;
         ctx.sleep(Duration::from_millis(10)).await?;
+        let shout = || async {
+            println!("the closure executes");
+            Ok(name.to_uppercase())
+        };
+        let loud: String = ctx.run(shout).await?;
         let counter = ctx.object_client::<CounterClient>(name.clone());
         let total = counter.add(1).call().await?;
         counter.add(10).send();

@@ -12,8 +12,14 @@ import java.util.Locale;
 public class Greeter {
   @Handler
   public String greet(Context context, String name) {
-    String loud = context.run(String.class, () -> name.toUpperCase(Locale.ROOT));
     context.sleep(Duration.ofMillis(10));
+    String loud =
+        context.run(
+            String.class,
+            () -> {
+              System.out.println("the closure executes");
+              return name.toUpperCase(Locale.ROOT);
+            });
     Long total = CounterClient.fromContext(context, name).add(1L).await();
     CounterClient.fromContext(context, name).send().add(10L);
     return "Hello " + loud + " " + total;

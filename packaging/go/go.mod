@@ -1,0 +1,3 @@
+module perdure/simtest
+
+go 1.24

@@ -1,0 +1,56 @@
+// What passes between a simulation and a test in the author's own test runner. Like the endpoint's
+// responses, the test's requests are inputs that a recording keeps.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "engine/io/http.h"
+#include "engine/wire/service_protocol.h"
+
+namespace perdure::sim::service_test {
+
+struct TestRequest {
+  std::uint64_t number = 0;
+  bool to_admin = false;
+  std::string method, target, body;
+  std::vector<wire::KeyValue> headers;
+  static constexpr auto fields = wire::list(wire::field(1, "number", &TestRequest::number),
+                                            wire::field(2, "to_admin", &TestRequest::to_admin),
+                                            wire::field(3, "method", &TestRequest::method),
+                                            wire::field(4, "target", &TestRequest::target),
+                                            wire::field(5, "body", &TestRequest::body),
+                                            wire::field(6, "headers", &TestRequest::headers));
+};
+
+struct TestInput {
+  std::vector<TestRequest> requests;
+  std::vector<std::uint64_t> abandoned;  // requests whose client has gone
+  bool has_ended = false;
+  std::string failure;  // of the test, if it has ended with one
+  static constexpr auto fields = wire::list(wire::field(1, "requests", &TestInput::requests),
+                                            wire::field(2, "abandoned", &TestInput::abandoned),
+                                            wire::field(3, "has_ended", &TestInput::has_ended),
+                                            wire::field(4, "failure", &TestInput::failure));
+
+  bool empty() const { return requests.empty() && abandoned.empty() && !has_ended; }
+};
+
+struct TestResponse {
+  io::Response head;
+  std::string body;
+};
+
+// How much real time the test gets to send something.
+enum class TestWait { none, before_skip, before_deadlock, before_timeout, unlimited };
+
+class TestLink {
+ public:
+  virtual ~TestLink() = default;
+  virtual TestInput receive(TestWait wait) = 0;  // blocks, while simulated time stands still
+  virtual void respond(std::uint64_t number, TestResponse response) = 0;
+};
+
+}  // namespace perdure::sim::service_test
