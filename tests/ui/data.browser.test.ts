@@ -1,5 +1,8 @@
 // State, SQL, and data that is hostile or large.
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { after, before } from "node:test";
 import { eventually } from "../e2e/harness.ts";
 import { type Console, consoleTest } from "./browser.ts";
@@ -76,6 +79,14 @@ consoleTest("a binary payload is shown in hex", shop, async (ui) => {
   await ui.sees(ui.region("Input"), "00 01 02 03", "binary · first 1 KiB of 97.7 KiB");
   await ui.audit("binary payload");
   assert.ok((await ui.download(ui.button("Download the input"))).equals(body));
+});
+
+consoleTest("a downloaded journal replays in check-upgrade", shop, async (ui) => {
+  await ui.open(`/invocations/${await shop.reach("completed", "/Ledger/saved/fill", 3)}`);
+  const file = join(shop.folder, "journal.json");
+  writeFileSync(file, await ui.download(ui.button("Download for check-upgrade")));
+  const check = ["check-upgrade", "--from", file, "--endpoint", String(shop.servicesPort)];
+  assert.match(execFileSync(`${process.env.PERDURE}-sim`, check, { encoding: "utf8" }), /^1 passed, 0 failed/m);
 });
 
 consoleTest("a journal of 10,000 entries has pages and a search", shop, async (ui) => {

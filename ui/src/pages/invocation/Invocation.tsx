@@ -13,6 +13,7 @@ import { links } from "../../model/links.ts";
 import { Elapsed } from "../invocations/InvocationTable.tsx";
 import { Actions } from "./Actions.tsx";
 import { CallTree } from "./CallTree.tsx";
+import { DownloadJournal } from "./DownloadJournal.tsx";
 import { EntryView } from "./EntryView.tsx";
 import { Timeline } from "./Timeline.tsx";
 import { Waiting } from "./Waiting.tsx";
@@ -72,6 +73,7 @@ function Details({ invocation }: { invocation: Invocation }) {
       <Copyable text={invocation.idempotency_key} label="Copy the idempotency key" />
     ),
     Trace: invocation.trace_id && <Copyable text={invocation.trace_id} label="Copy the trace id" />,
+    Journal: Boolean(invocation.journal_size) && <DownloadJournal id={invocation.id} />,
   };
   return (
     <Card title="Details">

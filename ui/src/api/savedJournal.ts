@@ -1,0 +1,16 @@
+// One invocation in the format that `perdure-sim check-upgrade` reads (docs/user/check_upgrade.md).
+import { sqlText } from "../model/quote.ts";
+import { select } from "./sql.ts";
+
+export async function savedJournal(id: string): Promise<string> {
+  const where = `WHERE id = ${sqlText(id)}`;
+  const entries = await select<object>(
+    `SELECT entry_type, encode(raw, 'hex') AS raw FROM sys_journal ${where} ORDER BY index`,
+  );
+  const rows = await select<object>(
+    `SELECT id, status, target_service_name, target_handler_name, target_service_key, scope, limit_key,
+       idempotency_key, pinned_service_protocol_version, random_seed FROM sys_invocation_status ${where}`,
+  );
+  if (rows.length === 0 || entries.length === 0) throw new Error("The journal is no longer kept.");
+  return `${JSON.stringify({ perdure_journal: 1, invocation: rows[0], entries }, null, 1)}\n`;
+}
