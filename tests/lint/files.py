@@ -21,6 +21,7 @@ class Language(enum.Enum):
     PYTHON = (".py",)
     JAVASCRIPT = (".js", ".mjs", ".cjs", ".ts", ".mts", ".cts", ".tsx")
     SHELL = (".sh", ".bash")
+    GO = (".go",)
 
 
 @dataclasses.dataclass(frozen=True)

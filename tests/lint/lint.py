@@ -24,6 +24,7 @@ def plan(tree: Tree, names: list[str]) -> list[Job]:
         *script_tools.python_jobs(tree.root, written_in(Language.PYTHON)),
         *script_tools.javascript_jobs(tree.root, written_in(Language.JAVASCRIPT)),
         *script_tools.shell_jobs(tree.root, written_in(Language.SHELL)),
+        *script_tools.go_jobs(tree.root, written_in(Language.GO)),
     ]
 
 

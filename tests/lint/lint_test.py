@@ -33,6 +33,8 @@ ERRORS = [
     ("eslint", "tests/any.test.ts", "export const x: any = 1;\n", "no-explicit-any"),
     ("tsc", "src/mistyped.ts", TYPESCRIPT_TYPE_ERROR, "TS2322"),
     ("tsc", "src/wrong_call.js", "export const n = Math.abs('one');\n", "TS2345"),
+    ("go", "src/loop/loop.go", "package loop\n\nfunc same(x int) { x = x }\n", "self-assignment"),
+    ("go", "src/wide/wide.go", "package   wide\n", "+package wide"),
     ("shellcheck", "src/unquoted.sh", "#!/bin/sh\nls $1\n", "SC2086"),
     ("shellcheck", "tests/run", "#!/usr/bin/env bash\nls $1\n", "SC2086"),
 ]
@@ -42,7 +44,7 @@ class LintTest(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
         subprocess.run(["git", "init", "--quiet", self.root], check=True)
-        self.write({"CMakeLists.txt": CMAKE, ".gitignore": "/build/\n",
+        self.write({"CMakeLists.txt": CMAKE, ".gitignore": "/build/\n", "go.mod": "module linted\n\ngo 1.19\n",
                     "src/clean.cpp": "int one() { return FROM_THE_BUILD; }\n"})
         self.exempt()
 

@@ -1,9 +1,9 @@
-"""The linters and type checkers for Python, JavaScript, TypeScript and shell."""
+"""The linters and type checkers for Python, JavaScript, TypeScript, shell and Go."""
 import functools
 import re
 from pathlib import Path
 
-from files import PROJECT, Job, execute, is_test
+from files import PROJECT, Job, execute, is_test, output_of
 
 TOOLS = PROJECT / "tests/lint"
 PYTHON = TOOLS / ".venv/bin/python"
@@ -75,3 +75,18 @@ def shell_jobs(root: Path, names: list[str]) -> list[Job]:
     if not names:
         return []
     return [_job("shellcheck", root, "shellcheck", "--external-sources", "--format=gcc", *names)]
+
+
+def _go(root: Path, names: list[str]) -> str:
+    output_of(root, PROJECT / "tests/sdks/build", "go")  # fetches a newer toolchain if Debian's is too old
+    fetched = PROJECT / "build/sdks/go/toolchain/bin/go"
+    go = fetched if fetched.exists() else Path("go")
+    findings = execute(root, go.with_name("gofmt"), "-d", *names).stdout
+    for package in sorted({Path(name).parent for name in names}):
+        if found := _findings(root / package, "env", "GOTOOLCHAIN=auto", go, "vet", "."):
+            findings += re.sub(r"(?m)^(?:\./)?(?=\w+\.go:)", f"{package}/", found)
+    return findings
+
+
+def go_jobs(root: Path, names: list[str]) -> list[Job]:
+    return [Job("go", functools.partial(_go, root, names))] if names else []
