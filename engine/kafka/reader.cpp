@@ -324,7 +324,8 @@ void Reader::send_to(PartitionId destination) {
       .bytes = knob("kafka.batch_bytes", options.batch_bytes)};
   while (feed_->has_batch(destination)) {
     Feed::Batch batch = feed_->take(destination, limits);
-    if (!confirm_topic() || !submit(destination, std::move(batch))) return;
+    if (!confirm_topic()) return;
+    if (!submit(destination, std::move(batch))) return;
     feed_->applied(destination);
     parts_.on_bytes_freed();
   }

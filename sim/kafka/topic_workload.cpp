@@ -9,6 +9,7 @@
 
 #include "engine/base/number.h"
 #include "engine/io/random.h"
+#include "engine/tables/rows.h"
 #include "engine/tables/topic_marks.h"
 #include "sdk/sdk.h"
 #include "sim/cluster/fleet.h"
