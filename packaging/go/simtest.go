@@ -96,7 +96,9 @@ func start(t *testing.T, args []string, seed uint64, steps *int) *Simulation {
 	}
 	line, _ := output.ReadString('\n')
 	simulation := &Simulation{Seed: seed, t: t}
-	if _, err := fmt.Sscanf(line, "ready ingress=%s admin=%s", &simulation.IngressURL, &simulation.AdminURL); err != nil {
+	_, err = fmt.Sscanf(line, "ready ingress=%s admin=%s service-ingress=%s",
+		&simulation.IngressURL, &simulation.AdminURL, &simulation.ServiceIngressURL)
+	if err != nil {
 		report, ending := finish()
 		t.Fatalf("perdure-sim did not start (%v): %s%s", ending, line, report)
 	}

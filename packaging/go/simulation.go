@@ -20,7 +20,9 @@ type Simulation struct {
 	// IngressURL is for the SDK's client: ingress.NewClient(simulation.IngressURL).
 	IngressURL string
 	AdminURL   string
-	t          *testing.T
+	// ServiceIngressURL is for calls from the service's closures, which do not wait for working handlers.
+	ServiceIngressURL string
+	t                 *testing.T
 }
 
 // Advance lets time pass, and waits for all that becomes due.

@@ -59,6 +59,8 @@ export interface Simulation {
   /** For the SDK's client: `clients.connect({ url: simulation.ingressUrl })`. */
   readonly ingressUrl: string;
   readonly adminUrl: string;
+  /** The ingress for calls from the service's closures. Unlike the test's, they do not wait for working handlers. */
+  readonly serviceIngressUrl: string;
   /** Lets time pass, such as `"3d"` or a number of milliseconds, and waits for all that becomes due. */
   advance(duration: string | number): Promise<void>;
   cancel(invocationId: string): Promise<void>;

@@ -17,14 +17,15 @@ async function post(url, type, body) {
   return text;
 }
 
-/** @param {number} seed @param {string} ingressUrl @param {string} adminUrl @returns {Simulation} */
-function simulationAt(seed, ingressUrl, adminUrl) {
+/** @param {number} seed @param {string[]} urls @returns {Simulation} */
+function simulationAt(seed, [ingressUrl, adminUrl, serviceIngressUrl]) {
   /** @param {string} text */
   const quoted = (text) => `'${text.replaceAll("'", "''")}'`;
   return {
     seed,
     ingressUrl,
     adminUrl,
+    serviceIngressUrl,
     async advance(duration) {
       const text = typeof duration === "number" ? `${Math.ceil(duration)}ms` : duration;
       await post(`${adminUrl}/simulation/advance`, "text/plain", text);
@@ -64,10 +65,10 @@ async function runSeed(args, seed, body) {
   const firstLine = new Promise((resolve) =>
     child.stdout.setEncoding("utf8").on("data", (text) => (output += text).includes("\n") && resolve(null)));
   await Promise.race([firstLine, closed]);
-  const ready = output.match(/^ready ingress=(\S+) admin=(\S+)\n/);
+  const ready = output.match(/^ready ingress=(\S+) admin=(\S+) service-ingress=(\S+)\n/);
   let cause;
   try {
-    if (ready) await body(simulationAt(seed, ready[1], ready[2]));
+    if (ready) await body(simulationAt(seed, ready.slice(1)));
     child.stdin.end();
   } catch (error) {
     cause = error;

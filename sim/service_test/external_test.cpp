@@ -45,6 +45,7 @@ class ExternalTest {
   void forward(io::World& world, const TestRequest& request);
   void decide();
   bool may_skip_briefly(WallTime wake_up) const;
+  void receive_while_working();
   void finish_advances();
   void wait_while_stuck(const Waits& waits);
   bool receive(TestWait wait);
@@ -57,7 +58,9 @@ class ExternalTest {
   std::deque<TestRequest> unsent_;
   std::map<std::uint64_t, bool> open_;  // by number: whether the request may wait for an invocation
   std::multimap<WallTime, std::uint64_t> advances_;  // requests, by the time that they ask for
-  Nanos received_at_ = 0, contact_at_ = 0;  // the latter: when a request or a result was last due
+  Nanos contact_at_ = 0;                             // when a request or a result was last due
+  Nanos unblocked_at_ = 0;  // when no handler last seemed to wait for the test
+  std::uint64_t steps_ = 0, steps_at_receive_ = 0, open_of_service_ = 0;
   std::uint64_t calls_ended_ = 0;
   bool has_skipped_ = false;  // since `contact_at_`
   bool has_ended_ = false;
@@ -89,6 +92,7 @@ void ExternalTest::forward_requests(io::World& world) {
 
 // The ingress waits for a new leader by itself, but the admin API may give up during a failover.
 void ExternalTest::forward(io::World& world, const TestRequest& request) {
+  if (request.from_service) ++open_of_service_;
   Result<TestResponse> response = call_cluster(world, request);
   while (request.to_admin && (!response || response->head.status >= 500) &&
          !cluster_.has_settled() &&
@@ -96,6 +100,7 @@ void ExternalTest::forward(io::World& world, const TestRequest& request) {
     response = call_cluster(world, request);
   }
   open_.erase(request.number);
+  if (request.from_service) --open_of_service_;
   test_.respond(request.number, response ? std::move(*response)
                                          : TestResponse{{.status = 502}, response.error().detail});
 }
@@ -117,9 +122,7 @@ void ExternalTest::decide() {
                        (open_.empty() || awaits_results);
   if (!is_idle) {
     if (may_skip_briefly(wake_up)) cluster_.skip_to(wake_up);
-    // A busy handler may be calling the cluster, and an endless one must not lock the test out.
-    if (cluster_.proxy().has_busy_attempts() || now() - received_at_ > 20 * second)
-      receive(TestWait::none);
+    receive_while_working();
   } else if (!advances_.empty()) {
     if (advances_.begin()->first <= cluster_.timeline().now()) return finish_advances();
     cluster_.skip_to(std::min(wake_up, advances_.begin()->first));
@@ -130,6 +133,19 @@ void ExternalTest::decide() {
   } else if (!receive(has_skipped_ ? TestWait::none : TestWait::before_skip)) {
     has_skipped_ = true;
     cluster_.skip_to(wake_up);
+  }
+}
+
+// The test waits for the handlers, unless one of them seems to wait for it or never to end.
+void ExternalTest::receive_while_working() {
+  const Proxy& proxy = cluster_.proxy();
+  const bool has_stepped = std::exchange(steps_, proxy.attempts()) != proxy.attempts();
+  if (has_stepped || !proxy.has_busy_attempts() || open_of_service_ > 0) unblocked_at_ = now();
+  if (now() - unblocked_at_ > nanos(blocked_after) || cluster_.quiet_for() > 120 * second ||
+      steps_ - steps_at_receive_ > cluster_.workload().steps_max / 2) {
+    receive(TestWait::none);
+  } else if (proxy.has_busy_attempts()) {
+    receive(TestWait::only_service);
   }
 }
 
@@ -160,7 +176,7 @@ void ExternalTest::wait_while_stuck(const Waits& waits) {
 // False: the test has sent nothing.
 bool ExternalTest::receive(TestWait wait) {
   TestInput input = test_.receive(wait);
-  received_at_ = now();
+  if (wait != TestWait::only_service) steps_at_receive_ = cluster_.proxy().attempts();
   if (input.empty()) return false;
   cluster_.note_progress();
   contact_at_ = now();
@@ -177,10 +193,11 @@ bool ExternalTest::receive(TestWait wait) {
 
 void ExternalTest::accept(TestRequest request) {
   Timeline& timeline = cluster_.timeline();
-  timeline.add(EventKind::step, nullptr,
-               printable(fmt::format("the test sends {} {} {}", request.method, request.target,
-                                     request.body),
-                         120));
+  timeline.add(
+      EventKind::step, nullptr,
+      printable(fmt::format("the {} sends {} {} {}", request.from_service ? "service" : "test",
+                            request.method, request.target, request.body),
+                120));
   if (!request.to_admin || request.method != "POST" || request.target != "/simulation/advance") {
     open_[request.number] = !request.to_admin;
     unsent_.push_back(std::move(request));

@@ -26,25 +26,27 @@ Gateway::~Gateway() {
 }
 
 Result<void> Gateway::listen() {
-  const auto open_port = [this](bool to_admin, std::string& url) -> Result<void> {
-    TRY(server, network_.http().serve("127.0.0.1:0", {}, [this, to_admin](io::Exchange& each) {
-      serve(each, to_admin);
-    }));
+  const auto open_port = [this](const TestRequest& kind, std::string& url) -> Result<void> {
+    TRY(server, network_.http().serve("127.0.0.1:0", {},
+                                      [this, kind](io::Exchange& each) { serve(each, kind); }));
     url = "http://" + server->address();
     servers_.push_back(std::move(server));
     return {};
   };
   Result<void> opened;
   network_.run([&] {
-    opened = open_port(false, ingress_url_);
-    if (opened) opened = open_port(true, admin_url_);
+    opened = open_port({}, for_test_.ingress);
+    if (opened) opened = open_port({.to_admin = true}, for_test_.admin);
+    if (opened) opened = open_port({.from_service = true}, for_service_.ingress);
+    if (opened) opened = open_port({.to_admin = true, .from_service = true}, for_service_.admin);
   });
   return opened ? opened : fail(Code::failed, "cannot open a port: " + opened.error().detail);
 }
 
-void Gateway::serve(io::Exchange& exchange, bool to_admin) {
+void Gateway::serve(io::Exchange& exchange, TestRequest request) {
   const io::Request& head = exchange.request();
-  TestRequest request{.to_admin = to_admin, .method = head.method, .target = head.target};
+  request.method = head.method;
+  request.target = head.target;
   for (const auto& [name, value] : head.headers) request.headers.push_back({name, value});
   while (true) {
     const Result<std::string> piece = exchange.read(io::never);
@@ -57,6 +59,7 @@ void Gateway::serve(io::Exchange& exchange, bool to_admin) {
   }
   if (refusal_) return exchange.respond(refusal_->head, refusal_->body);
   const std::uint64_t number = request.number = ++requests_;
+  if (request.from_service) ++service_requests_;
   input_.requests.push_back(std::move(request));
   OpenRequest& open = open_[number] = {.fiber = network_.fibers().self()};
   notify();
@@ -88,7 +91,19 @@ bool Gateway::await_news(int timeout_ms) {
   return true;
 }
 
+TestInput Gateway::take_service_requests() {
+  TestInput taken;
+  network_.run([&] {
+    for (TestRequest& request : std::exchange(input_.requests, {})) {
+      (request.from_service ? taken : input_).requests.push_back(std::move(request));
+    }
+  });
+  recorded_.push_back(wire::encode(taken));
+  return taken;
+}
+
 TestInput Gateway::receive(TestWait wait) {
+  if (wait == TestWait::only_service) return take_service_requests();
   constexpr int gather_ms = 2, gathers_max = 20;  // so that concurrent requests enter together
   const int timeout_ms = wait == TestWait::none              ? 0
                          : wait == TestWait::before_skip     ? 50

@@ -1,6 +1,9 @@
 // The real loopback ports of a simulated cluster. Their requests wait here until the simulation
 // receives them. The test ends by closing this process's standard input, after writing the text of
 // its failure if it has one.
+//
+// The service has ports of its own. Its requests enter while handlers work, and those of the test
+// wait until they have finished.
 #pragma once
 
 #include <atomic>
@@ -25,9 +28,12 @@ class Gateway final : public TestLink {
   ~Gateway() override;
 
   Result<void> listen();  // Error: failed.
-  const std::string& ingress_url() const { return ingress_url_; }
-  const std::string& admin_url() const { return admin_url_; }
-  std::uint64_t requests() const { return requests_; }  // so far; any thread may call it
+  struct Urls {
+    std::string ingress, admin;
+  };
+  const Urls& for_test() const { return for_test_; }
+  const Urls& for_service() const { return for_service_; }
+  std::uint64_t service_requests() const { return service_requests_; }  // Any thread may call it.
 
   TestInput receive(TestWait wait) override;
   void respond(std::uint64_t number, TestResponse response) override;
@@ -41,20 +47,22 @@ class Gateway final : public TestLink {
     io::FiberId fiber;
     std::optional<TestResponse> response;
   };
-  void serve(io::Exchange& exchange, bool to_admin);
+  void serve(io::Exchange& exchange, TestRequest request);
   void notify();
+  TestInput take_service_requests();
   bool await_news(int timeout_ms);
 
   const std::chrono::milliseconds timeout_;
-  std::string ingress_url_, admin_url_;
+  Urls for_test_, for_service_;
   std::vector<std::string> recorded_;
   std::string failure_;
   bool has_ended_ = false;
   const net::Fd news_;  // an eventfd
-  std::atomic<std::uint64_t> requests_ = 0;
+  std::atomic<std::uint64_t> service_requests_ = 0;
 
   // Only the network thread uses these.
   std::vector<std::unique_ptr<io::HttpServer>> servers_;
+  std::uint64_t requests_ = 0;
   TestInput input_;
   std::map<std::uint64_t, OpenRequest> open_;
   std::optional<TestResponse> refusal_;

@@ -43,9 +43,8 @@ Result<Turn> LiveAttempt::take_turn(const AttemptRequest& request) {
   TRY_VOID(send(request));
   TRY(end, await_end_of_turn(request));
   busy_ = end == TurnEnd::busy;
-  const std::size_t count = !busy_             ? messages_.size()
-                            : request.overlaps ? messages_through_first_closure()
-                                               : 0;
+  const std::size_t through_closure = request.overlaps ? messages_through_first_closure() : 0;
+  const std::size_t count = busy_ && through_closure > 0 ? through_closure : messages_.size();
   return Turn{.frames = hand_over(count, request.time), .end = end};
 }
 
@@ -111,11 +110,14 @@ Result<TurnEnd> LiveAttempt::await_end_of_turn(const AttemptRequest& request) {
       }
       return TurnEnd::waits;
     }
-    // The handler may be the one that has called the cluster, which then has to run.
-    if (outside_requests() != outside_requests_before_ && now() - entered_at >= busy_poll) {
-      return TurnEnd::busy;
-    }
+    if (now() - entered_at >= busy_poll && may_wait_for_cluster()) return TurnEnd::busy;
   }
+}
+
+// The handler may be the one that has called the cluster, or it may wait for the test to do so.
+bool LiveAttempt::may_wait_for_cluster() const {
+  return outside_requests() != outside_requests_before_ ||
+         (run_.outside_requests && now() - heard_at_ >= blocked_after);
 }
 
 Duration LiveAttempt::silence_allowed(const AttemptRequest& request) const {

@@ -45,6 +45,7 @@ class LiveAttempt {
   void keep_pace(Duration simulated);
   Result<void> send(const AttemptRequest& request);
   void end_request();
+  bool may_wait_for_cluster() const;
   Result<TurnEnd> await_end_of_turn(const AttemptRequest& request);
   Duration silence_allowed(const AttemptRequest& request) const;
   Result<bool> receive(const AttemptRequest& request, Instant deadline);

@@ -66,8 +66,8 @@ Result<void> Operator::send(io::World& world, const Request& request) {
     // A cancellation that seems to have failed may have arrived, so it is not repeated.
     if (succeeded || request.cancels != nullptr) return {};
     if (response && !response->is_for_now()) {
-      const std::string what =
-          target == "/deployments" ? "the endpoint's services" : method + " " + target;
+      const std::string what = target == "/deployments" ? "the endpoint's services"
+                                                        : fmt::format("{} {}", method, target);
       timeline_.report(
           {.check = "harness.request",
            .subject = target,

@@ -49,6 +49,9 @@ enum class TurnEnd {
 
 // The time between the turns of a busy handler, both simulated and at most real.
 inline constexpr std::chrono::milliseconds busy_poll{5};
+// In a test runner, the cluster runs on once a handler has been silent for so long. After as long
+// again, it takes the requests of the test, for which the handler may be waiting.
+inline constexpr std::chrono::milliseconds blocked_after{1000};
 
 struct Turn {
   std::string frames;  // whole, and with simulated times in them
@@ -80,7 +83,7 @@ class Responses {
 struct LiveHooks {
   // Restarts the endpoint, and returns "host:port" of each version.
   std::function<Result<std::vector<std::string>>()> restart;
-  // How many requests real clients have sent to the simulated cluster. Any thread may call it.
+  // How many requests the service has sent to the simulated cluster. Any thread may call it.
   std::function<std::uint64_t()> outside_requests;
 };
 

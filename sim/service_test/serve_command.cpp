@@ -60,11 +60,12 @@ class ServeCommand final : public cli::Verb {
     TRY(options, endpoint_.options());
     Gateway gateway(options.timeout);
     TRY_VOID(gateway.listen());
-    options.variables = {{"RESTATE_INGRESS_URL", gateway.ingress_url()},
-                         {"RESTATE_ADMIN_URL", gateway.admin_url()}};
+    options.variables = {{"RESTATE_INGRESS_URL", gateway.for_service().ingress},
+                         {"RESTATE_ADMIN_URL", gateway.for_service().admin}};
     TRY(endpoint, Endpoint::open(options));
-    std::cout << fmt::format("ready ingress={} admin={}\n", gateway.ingress_url(),
-                             gateway.admin_url())
+    std::cout << fmt::format("ready ingress={} admin={} service-ingress={}\n",
+                             gateway.for_test().ingress, gateway.for_test().admin,
+                             gateway.for_service().ingress)
               << std::flush;
     Recording run = record_test(endpoint, gateway);
     gateway.refuse_until_end("the simulation has ended: " + run.result.detail);
@@ -91,8 +92,9 @@ class ServeCommand final : public cli::Verb {
     Plan schedule = seed_ == 0 ? schedule_without_faults(0) : draw_schedule(seed_, steps_, false);
     spare_first_node(schedule);
     if (restarts_) add_restart(schedule, steps_);
-    LiveResponses responses(endpoint, {.restart = [&] { return endpoint.restart_in_run(); },
-                                       .outside_requests = [&] { return gateway.requests(); }});
+    LiveResponses responses(endpoint,
+                            {.restart = [&] { return endpoint.restart_in_run(); },
+                             .outside_requests = [&] { return gateway.service_requests(); }});
     const Simulated run =
         simulate_external(endpoint.services(), workload_, schedule, responses, gateway);
     Recording recording = recording_of(endpoint, workload_, schedule, run, responses);

@@ -14,15 +14,16 @@ namespace perdure::sim::service_test {
 
 struct TestRequest {
   std::uint64_t number = 0;
-  bool to_admin = false;
+  bool to_admin = false, from_service = false;
   std::string method, target, body;
   std::vector<wire::KeyValue> headers;
-  static constexpr auto fields = wire::list(wire::field(1, "number", &TestRequest::number),
-                                            wire::field(2, "to_admin", &TestRequest::to_admin),
-                                            wire::field(3, "method", &TestRequest::method),
-                                            wire::field(4, "target", &TestRequest::target),
-                                            wire::field(5, "body", &TestRequest::body),
-                                            wire::field(6, "headers", &TestRequest::headers));
+  static constexpr auto fields = wire::list(
+      wire::field(1, "number", &TestRequest::number),
+      wire::field(2, "to_admin", &TestRequest::to_admin),
+      wire::field(3, "method", &TestRequest::method),
+      wire::field(4, "target", &TestRequest::target), wire::field(5, "body", &TestRequest::body),
+      wire::field(6, "headers", &TestRequest::headers),
+      wire::field(7, "from_service", &TestRequest::from_service));
 };
 
 struct TestInput {
@@ -43,8 +44,8 @@ struct TestResponse {
   std::string body;
 };
 
-// How much real time the test gets to send something.
-enum class TestWait { none, before_skip, before_deadlock, before_timeout, unlimited };
+// How much real time the test gets to send something. only_service takes nothing of the test.
+enum class TestWait { only_service, none, before_skip, before_deadlock, before_timeout, unlimited };
 
 class TestLink {
  public:

@@ -41,7 +41,7 @@ std::string step_label(MessageType type, const std::string& name) {
 
 std::string step_label(const wire::FrameView& step) {
   const auto named = wire::decode<wire::CompletableCommand>(step.payload);
-  const std::string label = step_label(step.header.type, named ? named->name : "");
+  std::string label = step_label(step.header.type, named ? named->name : "");
   const auto call = wire::decode<wire::CallCommand>(step.payload);
   if (step.header.type != MessageType::call_command || !call) return label;
   return label + " " + printable(call->service_name + "/" + call->handler_name, 100);

@@ -33,6 +33,7 @@ class Simulation:
     seed: int
     ingress_url: str
     admin_url: str
+    service_ingress_url: str  # for calls from the service's closures, which do not wait for working handlers
 
     def advance(self, duration: datetime.timedelta | str) -> None:
         """Let time pass, such as "3d", and wait for all that becomes due."""
@@ -89,10 +90,10 @@ def _run_seed(args: list[str], seed: int, test: Callable[[Simulation], object]) 
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, bufsize=0) as process:
         assert process.stdout is not None
         first = process.stdout.readline()
-        ready = re.match(r"ready ingress=(\S+) admin=(\S+)", first.decode(errors="replace"))
+        ready = re.match(r"ready ingress=(\S+) admin=(\S+) service-ingress=(\S+)", first.decode(errors="replace"))
         if not ready:
             raise ServerError((first + process.communicate()[0]).decode(errors="replace"))
-        cause = _failure_of(test, Simulation(seed, ready[1], ready[2]))
+        cause = _failure_of(test, Simulation(seed, *ready.groups()))
         failure = "" if cause is None else " ".join(f"the test raised {type(cause).__name__}: {cause}".split())
         report = process.communicate(failure[:1000].encode(errors="replace"))[0].decode(errors="replace")
     if process.returncode == 0 and (passed := re.match(r"passed steps=(\d+)", report)):

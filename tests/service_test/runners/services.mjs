@@ -4,6 +4,7 @@ import * as restate from "@restatedev/restate-sdk";
 import { connect } from "@restatedev/restate-sdk-clients";
 
 export const mails = [];
+export const outside = { ingressUrl: process.env.RESTATE_INGRESS_URL, work: () => {} };
 
 export const counter = restate.object({
   name: "Counter",
@@ -12,6 +13,11 @@ export const counter = restate.object({
       const total = ((await ctx.get("total")) ?? 0) + amount;
       ctx.set("total", total);
       return total;
+    },
+    work: async (ctx) => {
+      ctx.set("status", "working");
+      await ctx.run(() => outside.work());
+      ctx.set("status", "done");
     },
     reenter: async (ctx) => ctx.objectClient(counter, ctx.key).add(1),
   },
@@ -49,7 +55,7 @@ export const tools = restate.service({
     },
     webhook: async (ctx) => {
       const { id, promise } = ctx.awakeable();
-      await ctx.run(() => connect({ url: process.env.RESTATE_INGRESS_URL }).resolveAwakeable(id, "called back"));
+      await ctx.run(() => connect({ url: outside.ingressUrl }).resolveAwakeable(id, "called back"));
       return promise;
     },
   },

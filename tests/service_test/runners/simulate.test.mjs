@@ -1,9 +1,10 @@
 // The npm package's simulate(), under node:test and under vitest. ../runners.py runs it.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import { setTimeout as delay } from "node:timers/promises";
 import { connect } from "@restatedev/restate-sdk-clients";
 import { simulate, simulatorPath } from "perdure";
-import { counter, handler, mails, order, tools } from "./services.mjs";
+import { counter, handler, mails, order, outside, tools } from "./services.mjs";
 
 const { test } = await import(process.env.VITEST ? "vitest" : "node:test");
 const seeds = Number(process.env.SEEDS);
@@ -57,6 +58,28 @@ test("a started service reaches the ingress, and its clock follows", () =>
   simulated({ run: "node services.mjs", seeds, args: ["--restart"] }, async (sim, ingress) => {
     assert.equal(await ingress.serviceClient(tools).webhook(), "called back");
     assert.equal(await ingress.serviceClient(tools).daysSlept(), 30);
+  }));
+
+test("a request of the test waits for a slow closure, and a request of that closure does not", () =>
+  simulated({ handler, seeds }, async (sim, ingress) => {
+    outside.work = async () => {
+      await delay(40);
+      await connect({ url: sim.serviceIngressUrl }).serviceClient(tools).echo(1);
+    };
+    await ingress.objectSendClient(counter, "a").work();
+    assert.deepEqual(await sim.state("Counter", "a"), { status: "done" });
+  }));
+
+test("a closure may wait for the test, and may use the test's URL", () =>
+  simulated({ handler }, async (sim, ingress) => {
+    const { promise, resolve } = Promise.withResolvers();
+    outside.work = () => promise;
+    await ingress.objectSendClient(counter, "a").work();
+    assert.deepEqual(await sim.state("Counter", "a"), { status: "working" });
+    resolve();
+    assert.equal(await ingress.objectClient(counter, "a").add(1), 1);
+    outside.ingressUrl = sim.ingressUrl;
+    assert.equal(await ingress.serviceClient(tools).webhook(), "called back");
   }));
 
 test("requests have a size limit", () =>
