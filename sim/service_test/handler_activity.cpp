@@ -28,6 +28,7 @@ void HandlerActivity::sent(const wire::FrameView& frame) {
   if (wire::is_command(type)) return open_step(frame);
   if (type == wire::MessageType::command_ack && acks_due_ > 0) --acks_due_;
   open_.erase(completion_id_of(frame));
+  completed_.insert(completion_id_of(frame));
   closures_.erase(completion_id_of(frame));
 }
 
@@ -44,8 +45,11 @@ void HandlerActivity::received(const wire::FrameView& frame) {
     if (message && message->executing_side_effects) return;
     awaited_.emplace();
     if (message) collect_completions(message->awaiting_on, *awaited_);
-    const auto is_still_open = [this](std::uint32_t id) { return open_.contains(id); };
-    if (before && before != awaited_ && std::ranges::all_of(*before, is_still_open)) {
+    // It may have written this before it read the last input.
+    if (std::ranges::any_of(*awaited_,
+                            [this](std::uint32_t id) { return completed_.contains(id); })) {
+      awaited_.reset();
+    } else if (before && before != awaited_) {
       has_several_tasks_ = true;
     }
   }

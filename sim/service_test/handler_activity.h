@@ -33,6 +33,7 @@ class HandlerActivity {
   void open_step(const wire::FrameView& command);
 
   std::set<std::uint32_t> open_, closures_;  // completion ids; closures that have not returned
+  std::set<std::uint32_t> completed_;
   std::uint32_t acks_due_ = 0;
   bool has_several_tasks_ = false;
   std::optional<std::set<std::uint32_t>> awaited_;  // if the last message was AwaitingOn

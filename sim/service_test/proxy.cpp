@@ -248,11 +248,13 @@ void Proxy::await_input(Attempt& attempt) {
       attempt.dice.chance(early_suspension_chance * share_of_replays(attempt.invocation));
   request.ends_request = is_replaced || suspends_early || over_limit_;
   if (request.ends_request) return;
+  const auto inactivity =
+      options_.inactivity * std::clamp(attempt.invocation.entries / short_journal_max, 1u, 10u);
   // A session object starts over after a suspension, so the server's own timeout applies to it.
   const Instant since = attempt.world.fibers.now();
   const Instant deadline = !request.replays      ? io::never
                            : attempt.sleeps_long ? since + std::min(short_wait, options_.inactivity)
-                                                 : since + options_.inactivity;
+                                                 : since + inactivity;
   auto frames = read_frames(attempt.exchange, attempt.unread, 1, SIZE_MAX, deadline);
   const Duration waited = attempt.world.fibers.now() - since;
   if (options_.paced && waited > 2 * short_wait) request.paced = waited;

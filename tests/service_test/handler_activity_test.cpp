@@ -57,6 +57,13 @@ TEST_F(Handler, HasNotStartedAClosureThatItDoesNotAwait) {
   EXPECT_EQ(await({2}), Activity::probably_waiting);
 }
 
+TEST_F(Handler, DoesNotWaitForAResultThatIsOnItsWay) {
+  step(MessageType::sleep_command, 1);
+  await({1});
+  complete(MessageType::sleep_completion, 1);
+  EXPECT_EQ(await({1}), Activity::working);
+}
+
 TEST_F(Handler, HasSeveralTasksIfItAwaitsTwoStepsApart) {
   step(MessageType::sleep_command, 1);
   step(MessageType::sleep_command, 2);
