@@ -38,7 +38,7 @@
         <configuration>
           <failOnWarning>true</failOnWarning>
           <compilerArgs>
-            <arg>-Xlint:all,-processing</arg>
+            <arg>-Xlint:all,-processing,-classfile</arg>
           </compilerArgs>
           <annotationProcessorPaths>
             <path>

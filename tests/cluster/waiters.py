@@ -192,7 +192,8 @@ def late_promise(binary, folder):
     with Site(binary, folder) as site:
         request(site.node.ports["ingress"], "POST", "/Flow/late/run", 1)
         yield "a workflow expires", in_time(lambda: not site.column("SELECT id FROM sys_invocation"))
-        yield "its promise is resolved", request(site.node.ports["ingress"], "POST", "/Flow/late/resolve", 1).json() == 1
+        resolved = request(site.node.ports["ingress"], "POST", "/Flow/late/resolve", 1)
+        yield "its promise is resolved", resolved.json() == 1
         yield "that promise expires too", in_time(lambda: not site.column("SELECT key FROM sys_promise"))
 
 

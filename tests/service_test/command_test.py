@@ -125,7 +125,7 @@ class Command(SimulatorCase):
             return int(re.search(r"in (\d+) attempts", output)[1])
 
         self.assertGreater(attempts("--no-streaming"), 400)
-        self.assertLess(attempts(""), 200)
+        self.assertLess(attempts(""), 100)
 
     def test_large_message_is_not_repeated_without_faults(self):
         self.expect_test(0, "--setup Outside/reset --client Good/parallel --check Outside/sendLarge --seeds 1")
@@ -192,6 +192,12 @@ class Command(SimulatorCase):
         self.expect(4, f"replay {name}", "the file has been changed")
         self.recording().write_text(json.dumps(fields)[:300])
         self.expect(64, f"replay {name}", "cannot read the recording")
+
+    def test_a_recording_of_an_earlier_release_runs_live(self):
+        recording = sdks.ROOT / "tests/compat/releases/2080037/recording.json"
+        done = subprocess.run([SIMULATOR, "replay", recording, "--endpoint", self.url], capture_output=True, text=True,
+                              check=False)
+        self.assertIn("ran the recorded schedule live, with 1 cluster fault", done.stdout)
 
     def test_reports_and_shrink_subcommand(self):
         self.expect(1, f"test --endpoint {self.url} --setup Outside/reset --client Outside/send --check Outside/check "
