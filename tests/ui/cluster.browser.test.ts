@@ -47,7 +47,7 @@ consoleTest("an invocation that waits for a limit says so, and the page outlasts
   const settings = { shards: "1", "concurrent-invocations-max": "1" };
   await small.start(settings);
   await small.register();
-  await small.reach("running", "/Tools/sleep");
+  await small.reach("running", "/Tools/hang");
   await ui.open(`/invocations/${await small.reach("ready", "/Tools/echo", 1)}`);
   await ui.sees(ui.region("Waiting for"), "a free slot", "--concurrent-invocations-max");
 

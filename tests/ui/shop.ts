@@ -151,6 +151,8 @@ const tools = restate.service({
       throw new restate.TerminalError(message);
     },
     sleep: async (ctx: restate.Context) => ctx.sleep({ hours: 1 }),
+    // Unlike a sleep, it cannot suspend to free its slot.
+    hang: async (ctx: restate.Context) => ctx.run(() => new Promise<void>(() => {})),
     // Each attempt gives its step another name, so the replay does not match the journal.
     drift: restate.handlers.handler(
       { retryPolicy: { initialInterval: 50, exponentiationFactor: 10_000, maxInterval: { minutes: 5 } } },
