@@ -1,7 +1,9 @@
 """The packages for apt, npm and pip."""
+import os
 import re
 import shutil
 import sys
+import unittest.mock
 
 from support import (BUILD, ROOT, artifact, mount_kernel_directories, post, run, runs_the_readme, runs_the_readme_in,
                      serving)
@@ -77,7 +79,9 @@ def wheel(place):
     run(sys.executable, "-m", "venv", project / "venv")
     python = project / "venv/bin/python"
     run(python, "-m", "pip", "install", "--no-index", artifact("*.whl"))
-    runs_the_readme(python.parent)
+    # The package's sources must not hide the installed one from its own programs.
+    with unittest.mock.patch.dict(os.environ, PACKAGES=str(project)):
+        runs_the_readme(python.parent)
     run_helper_test(BUILD, project, python, "server_test.py")
     (project / "typed.py").write_text("import perdure\nperdure.Server().register(9080)\n")
     findings = run(LINT / ".venv/bin/python", "-m", "mypy", "--strict", "--python-executable", python, "typed.py",
