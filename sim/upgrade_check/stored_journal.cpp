@@ -63,11 +63,10 @@ std::optional<T> nullable(const json& row, const char* column) {
 
 // Throws if a field is missing or has the wrong type.
 Result<StoredJournal> journal_of(const json& document) {
-  if (!document.contains("perdure_journal"))
-    return fail(Code::invalid, "it is not a saved journal");
-  if (document["perdure_journal"] != journal_format)
+  if (!document.contains("journal_format")) return fail(Code::invalid, "it is not a saved journal");
+  if (document["journal_format"] != journal_format)
     return fail(Code::invalid,
-                "its 'perdure_journal' is not 1, so it is damaged or of a newer release");
+                "its 'journal_format' is not 1, so it is damaged or of a newer release");
   const json& row = document.at("invocation");
   TRY(id, wire::InvocationId::from_text(row.at("id").get<std::string>()));
   StoredJournal journal{
@@ -106,7 +105,7 @@ json journal_document(const json& invocation, json entries) {
                              "pinned_service_protocol_version", "random_seed", "created_at"}) {
     if (invocation.contains(column)) kept[column] = invocation[column];
   }
-  return {{"perdure_journal", journal_format},
+  return {{"journal_format", journal_format},
           {"invocation", std::move(kept)},
           {"entries", std::move(entries)}};
 }

@@ -111,7 +111,7 @@ class Orders(WithServer):
         file = next((self.folder / "saved").iterdir())
         self.check(1, "reordered", f"--from {file}", file.stem, "0 passed, 1 failed")
         document = json.loads(file.read_text())
-        for damage, cause in [({"perdure_journal": 2}, "newer release"),
+        for damage, cause in [({"journal_format": 2}, "newer release"),
                               ({"entries": document["entries"][1:]}, "first entry is not the input"),
                               ({"entries": [{"entry_type": "Command: Input", "raw": "xy"}]}, "not hexadecimal")]:
             file.write_text(json.dumps(document | damage))

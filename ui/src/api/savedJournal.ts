@@ -12,5 +12,5 @@ export async function savedJournal(id: string): Promise<string> {
        idempotency_key, pinned_service_protocol_version, random_seed FROM sys_invocation_status ${where}`,
   );
   if (rows.length === 0 || entries.length === 0) throw new Error("The journal is no longer kept.");
-  return `${JSON.stringify({ perdure_journal: 1, invocation: rows[0], entries }, null, 1)}\n`;
+  return `${JSON.stringify({ journal_format: 1, invocation: rows[0], entries }, null, 1)}\n`;
 }
