@@ -78,6 +78,9 @@ enum class Kind : std::uint8_t {
 enum Flags : std::uint8_t {
   last_of_batch = 1,  // what follows begins at the next line of 512 bytes
   moved = 2,          // copied forward from an old segment
+  // The writer retires a segment only after a durable roster has named a later one, in its
+  // `offset`, as the oldest with live frames. Earlier releases ignore both the flag and the offset.
+  names_oldest = 4,
 };
 
 struct Header {

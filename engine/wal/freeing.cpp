@@ -44,7 +44,7 @@ std::uint32_t Wal::bytes_to_tell() const {
 
 void Wal::tell_what_was_put_off() {
   CHECK(can_tell());
-  if (!fits_here(bytes_to_tell())) roll();
+  while (!fits_here(is_fresh() ? 0 : bytes_to_tell())) roll();
   tell_all();
 }
 
@@ -52,7 +52,11 @@ void Wal::tell_what_was_put_off() {
 // Of a loglet that is dropped the roster says nothing: that it was must be told beside it, or the
 // next start would find the loglet again, and not what it was.
 void Wal::tell_all() {
-  const Position told = put_here({.kind = Kind::roster, .bytes = encode_roster(loglets_.roster())});
+  std::size_t dead = 0;
+  while (dead + 1 < segments_.in_use() && loglets_.live_in(segments_.at(dead).number).frames == 0) ++dead;
+  const std::uint32_t oldest = segments_.at(dead).number;
+  const Position told = put_here({.kind = Kind::roster, .offset = Offset(oldest), .bytes = encode_roster(loglets_.roster())});
+  if (std::exchange(oldest_needed_, oldest) != oldest) freed_at_ = told;
   if (!std::exchange(has_put_off_, false)) return;
   freed_at_ = told;
   for (const LogletId loglet : std::exchange(drops_put_off_, {})) {

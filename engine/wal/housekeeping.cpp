@@ -41,7 +41,7 @@ void Wal::keep_house_forever() {
 
 // Nothing parks between this look and the wait that follows, so no wake is lost.
 bool Wal::house_has_work(bool went_well) const {
-  return went_well && (oldest_is_dead() || worth_moving() || !next_is_ready());
+  return went_well && (may_retire_oldest() || worth_moving() || !next_is_ready());
 }
 
 // A spare that is larger than new segments expires only when the burst is over.
@@ -123,6 +123,11 @@ bool Wal::oldest_is_dead() const {
          durable_ > position_of(segments_.at(1).number, segment_head_bytes);
 }
 
+// Recovery would take the file for lost while the last roster names it as needed.
+bool Wal::retirement_needs_roster() const {
+  return has_put_off_ || oldest_needed_ == segments_.at(0).number;
+}
+
 // What made it dead (a trim, a copy elsewhere) must be durable before it is gone.
 Result<void> Wal::retire_oldest() {
   // Trims come in bursts. A file that is deleted now would have to be allocated again soon.
@@ -132,10 +137,11 @@ Result<void> Wal::retire_oldest() {
     surplus_until = fibers_.now() + options_.burst_memory;
   }
   if (!may_retire_oldest()) return {};  // the check above parks
-  if (has_put_off_) tell_what_was_put_off();
+  if (retirement_needs_roster()) tell_what_was_put_off();
   TRY_VOID(wait_durable(freed_at_));
   const std::uint32_t number = segments_.at(0).number;
   CHECK(loglets_.live_in(number).frames == 0);
+  CHECK(oldest_needed_ != number);
   CHECK(durable_ > position_of(segments_.at(1).number, segment_head_bytes));
   TRY_VOID(segments_.retire_oldest(surplus_until));
   trace_.event(io::Level::debug, "wal.segment.retired", {{"number", number}});

@@ -56,8 +56,9 @@ class Reader {
   std::string bytes_;
 };
 
-// No segment names the oldest one. But the first roster names the last record that each loglet had
-// in earlier segments, and those are retired only once that record is trimmed, dropped or moved.
+// Notices that the oldest segments are missing. The last roster names the oldest that is needed,
+// unless an earlier release has written to the stream since. Then only the first roster helps: it
+// names each loglet's last record in earlier segments, which must be trimmed, dropped or moved.
 class EarlierRecords {
  public:
   Result<void> note(const Header& header, std::string_view bytes) {
@@ -66,8 +67,12 @@ class EarlierRecords {
       for (const RosterLine& line : lines) last_[line.loglet] = line.last;
     }
     if (header.kind == Kind::drop) last_.erase(header.loglet);
+    if (header.kind == Kind::roster) oldest_needed_ = static_cast<std::uint32_t>(header.offset.raw());
+    if ((header.flags & names_oldest) == 0) oldest_needed_ = 0;
     return {};
   }
+
+  std::uint32_t oldest_needed() const { return oldest_needed_; }
 
   Result<void> check_none_is_lost(const Loglets& loglets, std::uint32_t oldest_segment) const {
     for (const auto& [loglet, last] : last_) {
@@ -78,11 +83,15 @@ class EarlierRecords {
                                      " is missing: it has record " + std::to_string(last.raw()) +
                                      " of loglet " + std::to_string(loglet.raw()));
     }
+    if (oldest_needed_ != 0 && oldest_needed_ < oldest_segment) {
+      return fail(Code::corrupt, "segment " + std::to_string(oldest_needed_) + " is missing: the log names it as its oldest");
+    }
     return {};
   }
 
  private:
   bool is_first_frame_ = true;
+  std::uint32_t oldest_needed_ = 0;
   std::map<LogletId, Offset> last_;
 };
 
@@ -284,6 +293,7 @@ Result<Recovered> recover(Segments& segments, LastBatch& copy, Loglets& loglets,
       segments.use_first(i + 1);
       recovered.head = position_of(segment.number, scan->end);
       recovered.zeroed_bytes = scan->stale_end - scan->end;
+      recovered.oldest_needed = earlier.oldest_needed();
       return recovered;
     }
     if (i + 1 == segments.all() || segments.at(i + 1).number != scan->next_number) {

@@ -35,6 +35,7 @@ struct Recovered {
   Position head;  // where the next batch begins; all before it is durable
   std::uint64_t frames = 0;
   std::uint64_t zeroed_bytes = 0;  // of a torn tail
+  std::uint32_t oldest_needed = 0;  // the segment that the last roster names; 0 if none is named
 };
 
 // `segments` is loaded and holds one at least; which are in use is set here.  Parks.

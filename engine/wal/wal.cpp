@@ -82,6 +82,7 @@ Result<void> Wal::start() {
     }
   }
   head_ = durable_ = recovered_.head;
+  oldest_needed_ = recovered_.oldest_needed;
   segment_begun_ = whole_until_ = fibers_.now();
   if (!segments_.has_ready() && bytes_left(0) < 2 * held_back(Admission::ordinary)) {
     // Who opens us seals and announces at once, and should not have to wait for it.
@@ -249,7 +250,7 @@ Position Wal::put_here(const Frame& frame) {
   Batch& batch = batches_.back();
   const Position at = head_;
   const Header header{.kind = frame.kind,
-                      .flags = frame.flags,
+                      .flags = static_cast<std::uint8_t>(frame.flags | names_oldest),
                       .since_durable = batch.end - byte_of(batch.begin),
                       .loglet = frame.loglet,
                       .offset = frame.offset};

@@ -268,7 +268,7 @@ class Wal {
   Result<Position> set_free(const Frame& frame);
   Result<void> put_off(const Frame& frame);
   std::uint32_t bytes_to_tell() const;
-  bool can_tell() const { return fits_here(bytes_to_tell()) || segments_.has_ready(); }
+  bool can_tell() const { return fits_here(bytes_to_tell()) || fits_in_a_ready_one(0); }
   void tell_what_was_put_off();
   void tell_all();
   Result<void> tell_if_dropped(LogletId loglet);
@@ -288,7 +288,8 @@ class Wal {
   Result<void> keep_house();
   bool house_has_work(bool went_well) const;
   Instant next_spare_expiry() const;
-  bool may_retire_oldest() const { return oldest_is_dead() && (!has_put_off_ || can_tell()); }
+  bool retirement_needs_roster() const;
+  bool may_retire_oldest() const { return oldest_is_dead() && (!retirement_needs_roster() || can_tell()); }
   Result<void> retire_oldest();
   Result<void> move_survivors();
   Result<void> move_each(std::uint32_t segment);
@@ -323,6 +324,7 @@ class Wal {
   Position freed_at_;         // position of the last frame that set something free
   bool has_put_off_ = false;  // trims or drops
   std::set<LogletId> drops_put_off_;
+  std::uint32_t oldest_needed_ = 0;  // see Recovered
   std::optional<std::uint32_t> moving_;  // the segment for whose survivors room is kept
   Ring<Batch> batches_;                  // the front one may be in flight, the last one may be open
   std::vector<Touched> touched_unused_;  // its memory is

@@ -38,6 +38,46 @@ TEST_F(OldestSegment, ItsLossIsNamed) {
             "corrupt: wal/0: a segment before segment 2 is missing: it has record 5 of loglet 1");
 }
 
+TEST_F(OldestSegment, ItsLossIsNamedIfALaterSegmentHasTheLastRecordAgain) {
+  ASSERT_TRUE(node.run([&] { ASSERT_TRUE(node.write(1, 5, "again")); }));
+  node.lose_power();
+  ASSERT_TRUE(node.run([&] { ASSERT_TRUE(node.disk.remove(first)); }));
+  EXPECT_FALSE(node.try_start());
+  EXPECT_EQ(node.error, "corrupt: wal/0: segment 1 is missing: the log names it as its oldest");
+}
+
+// After a rollback, the earlier release trims a loglet and retires its segment without a roster.
+TEST_F(OldestSegment, IsNotMissedAfterAnEarlierReleaseHasRetiredIt) {
+  const Position head = node.wal->head();
+  ASSERT_EQ(segment_of(head), 2);
+  node.lose_power();
+  Sector batch{};
+  put_frame(batch.bytes, {.kind = Kind::trim, .flags = last_of_batch, .loglet = LogletId(1), .offset = Offset(5)}, {});
+  put_checks(batch.bytes, seed_at(node.options.stream_id, head));
+  ASSERT_TRUE(node.run([&] {
+    const auto file = node.disk.open("wal/0/00000002.segment", io::Open::existing);
+    ASSERT_TRUE(file && (*file)->write_and_sync(byte_of(head), batch.bytes));
+    ASSERT_TRUE(node.disk.remove(first));
+  }));
+  for (std::uint64_t offset = 6; offset <= 7; ++offset) {
+    ASSERT_TRUE(node.try_start()) << node.error;
+    ASSERT_TRUE(node.run([&] { ASSERT_TRUE(node.write(1, offset, "later")); }));
+    node.lose_power();
+  }
+}
+
+TEST_F(OldestSegment, IsNotMissedIfItIsRetiredAfterARestart) {
+  node.lose_power();
+  node.start();
+  ASSERT_TRUE(node.run([&] {
+    ASSERT_TRUE(node.wal->trim(LogletId(1), Offset(5)));
+    pause();
+  }));
+  ASSERT_NE(node.only_segment(), first);
+  node.lose_power();
+  EXPECT_TRUE(node.try_start()) << node.error;
+}
+
 TEST_F(OldestSegment, IsNotMissedAfterItsLogletWasDroppedAndBegunAgain) {
   ASSERT_TRUE(node.run([&] {
     ASSERT_TRUE(node.wal->drop(LogletId(1)) && node.write(1, 7, "seven"));
