@@ -67,7 +67,8 @@ class EarlierRecords {
       for (const RosterLine& line : lines) last_[line.loglet] = line.last;
     }
     if (header.kind == Kind::drop) last_.erase(header.loglet);
-    if (header.kind == Kind::roster) oldest_needed_ = static_cast<std::uint32_t>(header.offset.raw());
+    if (header.kind == Kind::roster)
+      oldest_needed_ = static_cast<std::uint32_t>(header.offset.raw());
     if ((header.flags & names_oldest) == 0) oldest_needed_ = 0;
     return {};
   }
@@ -83,8 +84,13 @@ class EarlierRecords {
                                      " is missing: it has record " + std::to_string(last.raw()) +
                                      " of loglet " + std::to_string(loglet.raw()));
     }
+    return {};
+  }
+
+  Result<void> check_oldest_is_there(std::uint32_t oldest_segment) const {
     if (oldest_needed_ != 0 && oldest_needed_ < oldest_segment) {
-      return fail(Code::corrupt, "segment " + std::to_string(oldest_needed_) + " is missing: the log names it as its oldest");
+      return fail(Code::corrupt, "segment " + std::to_string(oldest_needed_) +
+                                     " is missing: the log names it as its oldest");
     }
     return {};
   }
@@ -287,6 +293,7 @@ Result<Recovered> recover(Segments& segments, LastBatch& copy, Loglets& loglets,
       TRY_VOID(scan->look_behind());
       TRY_VOID(check_unused(segments, i + 1, loglets, stream_id));
       if (must_be_whole) TRY_VOID(earlier.check_none_is_lost(loglets, segments.at(0).number));
+      TRY_VOID(earlier.check_oldest_is_there(segments.at(0).number));
       if (scan->frames == 0 && before != nullptr) TRY_VOID(before->settle(copy));
       TRY_VOID(scan->settle(copy));
       for (std::size_t k = i; k < segments.all(); ++k) TRY_VOID(restore_size(segments.at(k)));

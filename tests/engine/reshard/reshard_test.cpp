@@ -81,6 +81,10 @@ class Directory {
     return contents;
   }
 
+  void remove(const std::string& path) {
+    EXPECT_TRUE(loop_->run([&] { EXPECT_TRUE(disk.remove(path)); }));
+  }
+
   std::size_t folders() const {
     std::set<std::string> names;
     for (const std::string& path : disk.paths()) {
@@ -253,6 +257,16 @@ TEST(Reshard, LeavesForeignFoldersAlone) {
   }
   EXPECT_EQ(directory.change(3).value().value().count, 3U);
   EXPECT_EQ(directory.folders(), 7U);
+}
+
+// The copy would hide the loss for ever.
+TEST(Reshard, AStreamThatHasLostItsOldestSegmentIsNotCopied) {
+  Directory directory(1, 30);
+  const std::vector<std::string> paths = directory.disk.paths();
+  directory.remove(*std::ranges::find_if(
+      paths, [](const std::string& path) { return path.ends_with(".segment"); }));
+  (void)directory.change(3);
+  EXPECT_EQ(directory.folders(), 2);
 }
 
 }  // namespace
