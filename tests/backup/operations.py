@@ -3,6 +3,7 @@
     operations.py SERVER HANDLERS
 """
 
+import ctypes
 import json
 import os
 import pathlib
@@ -156,6 +157,12 @@ def damaged_objects(binary, folder):
         yield from bank.audit(restored, bank.receipts, "a backup that its cluster repaired")
 
 
+def exchange(one, other):
+    """Swap two paths in one step, so that the server cannot create either in between."""
+    at_cwd, rename_exchange = -100, 2
+    assert ctypes.CDLL(None).renameat2(at_cwd, bytes(one), at_cwd, bytes(other), rename_exchange) == 0
+
+
 def outage_and_cleanup(binary, folder):
     with Site(binary, folder) as site:
         bucket, node, bank = serving(site, "--checkpoint-every", "1s", "--archive-backlog-max", "1MiB",
@@ -165,8 +172,8 @@ def outage_and_cleanup(binary, folder):
         early_log = list(bucket.glob("data/*/log/*/[0-9]*"))
         logs = next(bucket.glob("data/*/log"))
         hidden = site.folder / "hidden"
-        logs.rename(hidden)
-        logs.write_text("a file where a folder should be")
+        hidden.write_text("a file where a folder should be")
+        exchange(logs, hidden)
 
         def fill_and_check_trimmed():
             insist(node, "ingress", "POST", "/Blob/b/fill", 400_000)
@@ -177,8 +184,7 @@ def outage_and_cleanup(binary, folder):
         wait_until(lambda: site.ask(node, "backup", "status")[0] == 1, PATIENT, "status shows the failure")
         yield "the failure shows in the metrics", \
             metric(node, "perdure_backup_errors_total") > 0 and metric(node, "perdure_backup_lag_seconds") > 0
-        logs.unlink()
-        hidden.rename(logs)
+        exchange(logs, hidden)
         wait_until(lambda: site.ask(node, "backup", "create", "--snapshot")[0] == 0, PATIENT, "backups resume")
         wait_until(lambda: not any(path.exists() for path in early_log), PATIENT, "old objects are deleted")
         yield "what is left verifies", site.perdure("backup", "verify", bucket, "--point", "latest")[0] == 0
