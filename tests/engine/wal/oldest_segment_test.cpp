@@ -49,13 +49,15 @@ TEST_F(OldestSegment, ItsLossIsNamedIfALaterSegmentHasTheLastRecordAgain) {
 // After a rollback, the earlier release trims a loglet and retires its segment without a roster.
 TEST_F(OldestSegment, IsNotMissedAfterAnEarlierReleaseHasRetiredIt) {
   const Position head = node.wal->head();
-  ASSERT_EQ(segment_of(head), 2);
+  ASSERT_EQ(segment_of(head), 3);
   node.lose_power();
   Sector batch{};
-  put_frame(batch.bytes, {.kind = Kind::trim, .flags = last_of_batch, .loglet = LogletId(1), .offset = Offset(5)}, {});
+  put_frame(
+      batch.bytes,
+      {.kind = Kind::trim, .flags = last_of_batch, .loglet = LogletId(1), .offset = Offset(5)}, {});
   put_checks(batch.bytes, seed_at(node.options.stream_id, head));
   ASSERT_TRUE(node.run([&] {
-    const auto file = node.disk.open("wal/0/00000002.segment", io::Open::existing);
+    const auto file = node.disk.open("wal/0/00000003.segment", io::Open::existing);
     ASSERT_TRUE(file && (*file)->write_and_sync(byte_of(head), batch.bytes));
     ASSERT_TRUE(node.disk.remove(first));
   }));

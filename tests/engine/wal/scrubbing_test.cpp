@@ -45,6 +45,8 @@ class ScrubbedNode : public WalNode {
     found = 0;
     for (const std::uint32_t number : wal->segment_numbers()) {
       const Result<void> verified = wal->verify_segment(number, disk);
+      if (!verified && verified.error().code == Code::retry_later)
+        continue;  // It is being retired.
       if (!verified && verified.error().code != Code::corrupt) return verified;
       if (!verified) found = number;
     }
