@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { loadCallTree } from "../../ui/src/api/callTree.ts";
-import { countInvocations, countPinned, getInvocations, listInvocations, total } from "../../ui/src/api/invocations.ts";
+import { countInvocations, countPinned, getInvocations, listInvocations, searchInvocations, total } from "../../ui/src/api/invocations.ts";
 import { loadEntry, loadEvents, loadSteps } from "../../ui/src/api/journal.ts";
 import { selectExact } from "../../ui/src/api/sql.ts";
 import { changeEntry, listEntries, listKeys, listKeysInScope } from "../../ui/src/api/state.ts";
@@ -88,6 +88,23 @@ test("pages neither repeat nor skip invocations, in every order", async () => {
     assert.deepEqual(seen.sort(), ids.sort());
   }
   assert.equal(total(await countInvocations({ service: "Tools", status: ["scheduled", "failed"] })), 30);
+});
+
+test("a search stops at its bound and says so", async () => {
+  for (const key of ["needle", "hay1", "hay2", "hay3", "hay4"]) {
+    await shop.call(`/Ledger/${key}/fill`, 1);
+    await new Promise((resolve) => setTimeout(resolve, 2));
+  }
+  const search = async (text: string, searchedMax: number, order?: Order) => {
+    const { rows, isPartial } = await searchInvocations({ filter: { service: "Ledger", search: text }, order }, 2, searchedMax);
+    return [rows.length, isPartial];
+  };
+  assert.deepEqual(await search("needle", 2), [0, true]);
+  assert.deepEqual(await search("needle", 5), [1, true]);
+  assert.deepEqual(await search("needle", 5, "oldest"), [0, true]);
+  assert.deepEqual(await search("hay", 2), [2, false]);
+  assert.deepEqual(await search("needle", 1000), [1, false]);
+  assert.deepEqual(await search("needle", Infinity), [1, false]);
 });
 
 test("a period of completion ignores unfinished invocations", async () => {

@@ -299,3 +299,13 @@ consoleTest("a running job can be stopped", shop, async (ui) => {
   await ui.button("Stop").click();
   await ui.sees(ui.page.getByRole("region").first(), "Kill: 3 invocations", "Stopped", "0 succeeded");
 });
+
+consoleTest("a search stops after 2,000 invocations until all are asked for", shop, async (ui) => {
+  await shop.call("/Ledger/needle/fill", 1);
+  for (let batch = 0; batch < 21; batch++)
+    await Promise.all(Array.from({ length: 100 }, () => shop.send("/Tools/sleep", undefined, "?delay=1h")));
+  await ui.open("/invocations?search=needle");
+  await ui.sees(ui.region("Results"), "The search stopped after 2,000 invocations");
+  await ui.button("Search all").click();
+  await ui.sees(ui.region("Results"), "needle");
+});

@@ -1,11 +1,12 @@
 // Queries and actions on invocations.
-import { condition, type Filter, type ListView, pageClauses } from "../model/filter.ts";
+import { condition, type Filter, type ListView, mayScan, ORDERS, pageClauses } from "../model/filter.ts";
 import { type Action, type Invocation, type InvocationSummary, type Status, statusOf } from "../model/invocation.ts";
 import { sqlList, urlPath, urlQuery } from "../model/quote.ts";
 import { request } from "./http.ts";
 import { select } from "./sql.ts";
 
 export const PAGE_SIZE = 50;
+export const SEARCHED_MAX = 2000;
 
 type Stored<T> = Omit<T, "status"> & { status: string; completion_result: string | null };
 
@@ -25,11 +26,29 @@ const COLUMNS = `${summaryColumns(10_000)}, target_service_ty, idempotency_key, 
   last_awaiting_on_future_json, scope, limit_key, vqueue_id, inboxed_at, invoked_by_subscription_id,
   invoked_by_schedule`;
 
-export const listInvocations = (view: ListView, limit: number, signal?: AbortSignal) =>
+export const listInvocations = (view: ListView, limit: number, signal?: AbortSignal, until?: number) =>
   selectWithStatus<InvocationSummary>(
-    `SELECT ${summaryColumns(300)} FROM sys_invocation ${pageClauses(view, limit)}`,
+    `SELECT ${summaryColumns(300)} FROM sys_invocation ${pageClauses(view, limit, until)}`,
     signal,
   );
+
+/** Like `listInvocations`, but a filter that no index serves is tried on only about `searchedMax` invocations. */
+export async function searchInvocations(
+  view: ListView,
+  limit: number,
+  searchedMax: number,
+  signal?: AbortSignal,
+): Promise<{ rows: InvocationSummary[]; isPartial: boolean }> {
+  let until: number | undefined;
+  if (mayScan({ ...view.filter, scope: undefined }) && searchedMax < Infinity) {
+    const filter = { ...view.filter, search: undefined, where: undefined };
+    const { column } = ORDERS[view.order ?? "newest"];
+    const query = `SELECT ${column} FROM sys_invocation ${pageClauses({ ...view, filter }, 1)} OFFSET ${searchedMax}`;
+    until = (await select<Record<typeof column, number>>(query, signal)).at(0)?.[column];
+  }
+  const rows = await listInvocations(view, limit, signal, until);
+  return { rows, isPartial: until !== undefined && rows.length < limit };
+}
 
 /** Invocations that no longer exist are left out. */
 export const getInvocations = async (ids: readonly string[], signal?: AbortSignal) =>

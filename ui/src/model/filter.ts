@@ -124,12 +124,16 @@ export const mayScan = (filter: Filter): boolean =>
 export const isCountable = (filter: Filter): boolean =>
   filter.key === undefined && !filter.scope && !filter.search && !filter.where;
 
-/** Everything that follows `FROM sys_invocation` in the query for one page. */
-export function pageClauses({ filter, order = "newest", after }: ListView, limit: number): string {
+/**
+ * Everything that follows `FROM sys_invocation` in the query for one page.
+ * With `until`, the page has no invocation whose time comes after that one in the order.
+ */
+export function pageClauses({ filter, order = "newest", after }: ListView, limit: number, until?: number): string {
   const { column, isDescending } = ORDERS[order];
+  const bound = until === undefined ? "" : ` AND ${column} ${isDescending ? ">=" : "<="} ${sqlTime(until)}`;
   const at = after && sqlTime(after.at);
   const beyond = after
     ? ` AND (${column} ${isDescending ? "<" : ">"} ${at} OR (${column} = ${at} AND id > ${sqlText(after.id)}))`
     : "";
-  return `WHERE ${condition(filter)}${beyond} ORDER BY ${column}${isDescending ? " DESC" : ""}, id LIMIT ${limit}`;
+  return `WHERE ${condition(filter)}${beyond}${bound} ORDER BY ${column}${isDescending ? " DESC" : ""}, id LIMIT ${limit}`;
 }

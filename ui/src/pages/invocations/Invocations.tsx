@@ -2,7 +2,7 @@ import { Button, Menu, NativeSelect, Switch } from "@mantine/core";
 import { Activity, ChevronDown, SearchX } from "lucide-react";
 import { useState } from "react";
 import { Link, useLocation, useNavigate, useSearchParams } from "react-router";
-import { countInvocations, listInvocations, PAGE_SIZE, total } from "../../api/invocations.ts";
+import { countInvocations, PAGE_SIZE, SEARCHED_MAX, searchInvocations, total } from "../../api/invocations.ts";
 import { useLive } from "../../api/live.ts";
 import { ChangeButton } from "../../components/actions.tsx";
 import { Pager } from "../../components/inputs.tsx";
@@ -81,6 +81,22 @@ function NoInvocations({ view }: { view: ListView }) {
   );
 }
 
+function PartialSearch({ onSearchAll }: { onSearchAll: () => void }) {
+  return (
+    <Empty
+      icon={SearchX}
+      title={`The search stopped after ${plural(SEARCHED_MAX, "invocation")}`}
+      action={
+        <Button variant="default" onClick={onSearchAll}>
+          Search all
+        </Button>
+      }
+    >
+      Others may match too. Choose a service or a status, or search all, which takes long on a large server.
+    </Empty>
+  );
+}
+
 export function InvocationsPage() {
   const view = parseView(useSearchParams()[0]);
   const { filter, order = "newest" } = view;
@@ -94,17 +110,20 @@ export function InvocationsPage() {
   const [chosenLive, setLive] = useState<boolean>();
   const isLive = chosenLive ?? !mayScan(filter);
   const every = isLive && 2000;
-  const page = useLive(["invocations", view], (signal) => listInvocations(view, PAGE_SIZE + 1, signal), {
-    every,
-    keepPrevious: true,
-  });
+  const [unboundedCondition, setUnboundedCondition] = useState<string>();
+  const searchedMax = unboundedCondition === condition(filter) ? Infinity : SEARCHED_MAX;
+  const page = useLive(
+    ["invocations", view, String(searchedMax)],
+    (signal) => searchInvocations(view, PAGE_SIZE + 1, searchedMax, signal),
+    { every, keepPrevious: true },
+  );
   const anyStatus = { ...filter, status: undefined };
   const countsQuery = useLive(["counts", anyStatus], (signal) => countInvocations(anyStatus, signal), {
     every,
     enabled: isCountable(filter),
   });
   const counts = isCountable(filter) ? countsQuery.data : undefined;
-  const last = !page.isPlaceholderData && page.data?.[PAGE_SIZE] ? page.data[PAGE_SIZE - 1] : undefined;
+  const last = !page.isPlaceholderData && page.data?.rows[PAGE_SIZE] ? page.data.rows[PAGE_SIZE - 1] : undefined;
 
   return (
     <Page
@@ -154,9 +173,13 @@ export function InvocationsPage() {
       >
         <div aria-busy={page.isPlaceholderData}>
           <Loaded query={page}>
-            {(rows) =>
-              rows.length ? <InvocationTable invocations={rows.slice(0, PAGE_SIZE)} /> : <NoInvocations view={view} />
-            }
+            {({ rows, isPartial }) => (
+              <>
+                {rows.length > 0 && <InvocationTable invocations={rows.slice(0, PAGE_SIZE)} />}
+                {rows.length === 0 && !isPartial && <NoInvocations view={view} />}
+                {isPartial && <PartialSearch onSearchAll={() => setUnboundedCondition(condition(filter))} />}
+              </>
+            )}
           </Loaded>
         </div>
         <Pager
