@@ -28,7 +28,7 @@ set(COLD_CODE
 room(engine/base       USES xxhash)
 # floor 1: vocabulary
 room(engine/io         ON engine/base)
-room(engine/wire       ON engine/base USES crypto json)
+room(engine/wire       ON engine/base USES crypto json lz4)
 room(faults            ON engine/base engine/io)
 # floor 2: mechanisms, each ignorant of the others
 room(engine/raft       ON engine/base engine/wire)

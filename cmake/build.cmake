@@ -57,6 +57,7 @@ set(LIB_pugixml pugixml)
 set(LIB_rocksdb rocksdb)
 set(LIB_sqlite sqlite3)
 set(LIB_zstd zstd)
+set(LIB_lz4 lz4)
 set(LIB_flatbuffers "")  # header only
 set(LIB_json "")  # nlohmann-json, header only
 set(LIB_context boost_context)

@@ -10,6 +10,7 @@
 #include "engine/io/trace.h"
 #include "engine/processor/partition.h"
 #include "engine/tables/rows.h"
+#include "engine/wire/compression.h"
 
 namespace perdure::backup {
 namespace {
@@ -90,7 +91,7 @@ Result<void> replay(io::World& world, processor::Partition& partition, Source& s
       for (std::size_t bytes = 0;
            count < rest.size() && bytes < knob("backup.rebuild_batch_bytes", batch_bytes);
            ++count) {
-        bytes += rest[count].second.size();
+        bytes += wire::uncompressed_size(rest[count].second);
       }
       TRY_VOID(partition.follow(rest.first(count)));
       rest = rest.subspan(count);

@@ -238,7 +238,7 @@ void Scheduler::open_by_time(const Round& round) {
   // Other partitions and invocations without a slot free attempts too, and report nothing.
   std::erase_if(short_of_capacity_, [&](const std::string& scope) {
     if (!blocked_.contains(share_of(scope))) return true;
-    if (!has_share(scope, round)) return false;
+    if (!has_share(scope, round.capacity)) return false;
     open(share_of(scope));
     return true;
   });
@@ -268,6 +268,28 @@ void Scheduler::decide(const wire::Schema& schema, WallTime now, Capacity capaci
     if (!opened_.empty()) serve_opened(round);
     if (!round.is_over() && !ready_.empty()) serve(ready_.pop(), round);
   }
+}
+
+std::optional<wire::FreeSlot> Scheduler::free_slot_for(const wire::Schema& schema,
+                                                       const wire::InvocationId& id,
+                                                       const wire::Target& target,
+                                                       Capacity capacity,
+                                                       std::size_t undecided) const {
+  if (capacity.dispatched + undecided >= dispatched_waiting_max ||
+      !has_share(target.scope, capacity, undecided))
+    return std::nullopt;
+  const wire::PermitGroup group = group_of(schema, id, target, std::nullopt, /*is_start=*/true);
+  const GroupLimits limits = limits_of(schema.flow, group);
+  if (limits.is_paused || limits.needs_permit() || is_queue_paused(schema.flow, id, target))
+    return std::nullopt;
+  for (const std::string& counter : counters_of(target.scope, target.limit_key)) {
+    const wire::LimitRule* rule = rule_for(schema.flow, counter);
+    if (rule == nullptr) continue;
+    if (rule->limits.rate ||
+        usage(slots_of(counter)) + undecided >= rule->limits.concurrency.value_or(UINT32_MAX))
+      return std::nullopt;
+  }
+  return wire::FreeSlot{.deployment = group.deployment, .schema_version = schema.version};
 }
 
 void Scheduler::serve_opened(Round& round) {
@@ -349,7 +371,7 @@ std::string Scheduler::missing_for(const tables::Lane& lane, const wire::PermitG
     if (!lane.has_started && !has_rate(counter, round)) return rate_of(counter);
   }
   if (limits.needs_permit() && !may_request(group, limits)) return requests_of(group);
-  if (has_share(lane.scope, round)) return {};
+  if (has_share(lane.scope, round.capacity)) return {};
   short_of_capacity_.insert(lane.scope);
   return share_of(lane.scope);
 }
@@ -380,7 +402,7 @@ bool Scheduler::is_available(const std::string& resource, const Round& round) {
   if (resource == slots_of(name)) return has_slot(name, round);
   if (resource == rate_of(name)) return has_rate(name, round);
   if (resource == share_of(name)) {
-    if (has_share(name, round)) return true;
+    if (has_share(name, round.capacity)) return true;
     short_of_capacity_.insert(name);
     return false;
   }
@@ -412,12 +434,12 @@ bool Scheduler::may_request(const wire::PermitGroup& group, const GroupLimits& l
 }
 
 // Beyond its guaranteed part, a scope leaves one attempt free for every eight slots that it has.
-bool Scheduler::has_share(const std::string& scope, const Round& round) const {
-  const Capacity& capacity = round.capacity;
-  const std::size_t own = usage(share_of(scope));
+bool Scheduler::has_share(const std::string& scope, const Capacity& capacity,
+                          std::size_t more) const {
+  const std::size_t own = usage(share_of(scope)) + more;
   if (own < std::max<std::size_t>(capacity.limit / guaranteed_part, 1)) return true;
   // The invoker does not know of its slots that still wait for a permit.
-  const std::size_t used = capacity.used + usage(requesting_in(scope));
+  const std::size_t used = capacity.used + usage(requesting_in(scope)) + more;
   return capacity.limit - std::min(used, capacity.limit) > own / slots_per_reserved_attempt + 1;
 }
 

@@ -82,6 +82,15 @@ class Scheduler {
               std::vector<wire::Command>& commands);
   void applied();
 
+  // Whether a new scoped invocation may skip its lane, even if `undecided` others do so before it.
+  // Nothing is reserved: the answer holds only if no invocation waits when it is applied. A
+  // decision between now and then is about one that does wait, because its Dispatch comes later in
+  // the log.
+  std::optional<wire::FreeSlot> free_slot_for(const wire::Schema& schema,
+                                              const wire::InvocationId& id,
+                                              const wire::Target& target, Capacity capacity,
+                                              std::size_t undecided) const;
+
   // Whether decide() or next_refill() has something to look at although nothing has changed.
   bool has_work() const { return !ready_.empty() || !opened_.empty() || !refills_.empty(); }
   // When a rate allows a blocked lane to go on.
@@ -131,7 +140,7 @@ class Scheduler {
   bool has_slot(const std::string& counter, const Round& round) const;
   bool has_rate(const std::string& counter, const Round& round);
   bool may_request(const wire::PermitGroup& group, const GroupLimits& limits) const;
-  bool has_share(const std::string& scope, const Round& round) const;
+  bool has_share(const std::string& scope, const Capacity& capacity, std::size_t more = 0) const;
   void count(const tables::SlotRow& slot, bool is_taken);
   std::size_t usage(const std::string& resource) const;
 

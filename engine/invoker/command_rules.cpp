@@ -128,13 +128,15 @@ Verdict check_command(MessageType type, std::string_view payload, const wire::Ta
     case MessageType::get_eager_state_command:
       return first(may_read_state(type, target), with_result<wire::GetEagerStateCommand>, type,
                    payload);
-    case MessageType::get_eager_state_keys_command: return may_read_state(type, target);
+    case MessageType::get_eager_state_keys_command:
+      return first(may_read_state(type, target), any_shape<wire::Void>, type, payload);
     case MessageType::set_state_command:
       return first(may_write_state(type, target), any_shape<wire::SetStateCommand>, type, payload);
     case MessageType::clear_state_command:
       return first(may_write_state(type, target), any_shape<wire::ClearStateCommand>, type,
                    payload);
-    case MessageType::clear_all_state_command: return may_write_state(type, target);
+    case MessageType::clear_all_state_command:
+      return first(may_write_state(type, target), any_shape<wire::Void>, type, payload);
     case MessageType::get_promise_command:
     case MessageType::peek_promise_command:
       return first(may_use_promises(type, target), completable<wire::PromiseCommand>, type,

@@ -17,6 +17,9 @@ class Clock {
   virtual ~Clock() = default;
   virtual Instant steady() const = 0;
   virtual WallTime wall() const = 0;
+  // How long this thread has waited for something to do, in all. In a simulation, work takes no
+  // time.
+  virtual Duration idle() const { return steady().time_since_epoch(); }
 };
 
 }  // namespace perdure::io

@@ -98,6 +98,7 @@ class Log final : private CopyWatcher, private Replicated {
   const std::optional<Error>& ended() const { return ended_; }
   PartitionId partition() const { return partition_; }
   const Chain& chain() const { return chain_.chain; }
+  std::size_t record_bytes_max() const { return wal_.record_bytes_max(); }
 
   // One at a time; nullptr: nobody.
   void observe(Observer* observer) { observer_ = observer; }

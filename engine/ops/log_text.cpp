@@ -7,6 +7,7 @@
 
 #include "engine/base/match.h"
 #include "engine/wire/command.h"
+#include "engine/wire/compression.h"
 #include "engine/wire/time_text.h"
 
 namespace perdure::ops {
@@ -91,7 +92,7 @@ Json chain_json(PartitionId partition, const log::VersionedChain& chain) {
 
 void add_record(Json& object, std::string_view bytes) {
   object["bytes"] = bytes.size();
-  const Result<wire::Record> record = wire::decode<wire::Record>(bytes);
+  const Result<wire::Record> record = wire::decode_from_log(bytes);
   if (!record) {
     object["error"] = record.error().detail;
     return;

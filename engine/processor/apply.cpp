@@ -1,10 +1,13 @@
 #include "engine/processor/apply.h"
 
+#include <algorithm>
+
 #include "engine/base/bytes.h"
 #include "engine/base/match.h"
 #include "engine/processor/commands.h"
 #include "engine/processor/on_topic.h"
 #include "engine/processor/requests.h"
+#include "engine/wire/compression.h"
 
 namespace perdure::processor {
 namespace {
@@ -100,6 +103,16 @@ Verdict fence(const wire::RequestProducer& request, WallTime at, tables::Partiti
   return Verdict::applied;
 }
 
+void find_compressed(Context& context, const wire::Record& record, std::size_t command) {
+  const auto found =
+      std::ranges::lower_bound(record.compressed, command, {}, &wire::CompressedPayload::command);
+  context.compressed = nullptr;
+  if (found == record.compressed.end() || found->command != command) return;
+  context.compressed = &*found;
+  context.uncompressed = *wire::payload_of(record.commands[command]);
+  CHECK(context.uncompressed.size() == found->size);
+}
+
 void apply_command(Context& context, const wire::Command& command) {
   match(
       command.body, [](const std::monostate&) { UNREACHABLE(); },
@@ -132,10 +145,12 @@ Result<void> apply(Lsn lsn, const wire::Record& record, const Owner& owner, tabl
   if (changes.verdict == Verdict::applied) {
     const auto* source = std::get_if<wire::SourceProducer>(&record.producer);
     Context context(record, owner, store, partition, changes);
+    context.free_slot = record.free_slot;
     const std::size_t repeated = repeated_kafka_records(record, store);
     for (std::size_t i = 0; i < record.commands.size(); ++i) {
       if (i > 0 && i <= repeated) continue;
       if (source && i < source->seqs.size() && source->seqs[i] <= mark) continue;
+      find_compressed(context, record, i);
       apply_command(context, record.commands[i]);
       while (const auto sent = context.take_pending()) apply_command(context, *sent);
     }

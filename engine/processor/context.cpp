@@ -14,6 +14,7 @@
 #include "engine/processor/payloads.h"
 #include "engine/processor/requests.h"
 #include "engine/processor/state_expiry.h"
+#include "engine/processor/state_rows.h"
 #include "engine/processor/state_version.h"
 #include "engine/tables/payloads.h"
 
@@ -192,8 +193,7 @@ void Context::append_frame(Live& live, wire::MessageType type, std::string_view 
   if (!is_large_output) wire::put_frame(stored, type, payload);
   std::string reference;
   if (is_large) {
-    put_large_frame(*this, live, reference, type,
-                    buffer != nullptr ? std::move(*buffer) : std::string(payload));
+    put_large_frame(*this, live, reference, type, payload_row(*this, payload, buffer));
   }
   if (is_large_output) stored += reference;
   const tables::Key tail_key = tables::journal_tail_key(live.id);
@@ -474,14 +474,13 @@ void Context::patch_state(const wire::PatchState& patch) {
     });
     if (state_version(now) != patch.expected_version) return;
   }
-  store.erase_range(range.from, range.to);
-  for (const auto& [key, value] : patch.state) store.put(tables::state_key(object, key), value);
+  erase_all_state(*this, object);
+  for (const auto& [key, value] : patch.state) put_state(*this, object, key, value);
   note_object_use(*this, object);
 }
 
 void Context::clear_state(const tables::ObjectName& object) {
-  const tables::KeyRange state = tables::state_range(object);
-  store.erase_range(state.from, state.to);
+  erase_all_state(*this, object);
   const tables::KeyRange promises = tables::promise_range(object);
   store.erase_range(promises.from, promises.to);
 }

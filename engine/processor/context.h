@@ -62,6 +62,10 @@ class Context {
   tables::Store& store;
   tables::PartitionRow& partition;
   Changes& changes;
+  // The payload of the current command, if the record also has it compressed.
+  const wire::CompressedPayload* compressed = nullptr;
+  std::string_view uncompressed;
+  std::optional<wire::FreeSlot> free_slot;  // for the invocation that the record begins
 
   bool uses(std::uint32_t feature) const { return partition.features >= feature; }
 

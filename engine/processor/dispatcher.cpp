@@ -78,6 +78,19 @@ bool Dispatcher::may_attempt(const wire::InvocationId& id, const tables::Invocat
   return flow::may_attempt(schema(), id, row);
 }
 
+std::optional<wire::FreeSlot> Dispatcher::free_slot_for(const wire::Record& record,
+                                                        std::size_t pending) const {
+  const auto* invoke = std::get_if<wire::Invoke>(&record.commands.front().body);
+  if (record.commands.size() > 1 || invoke == nullptr || invoke->target.scope.empty() ||
+      invoke->inherited)
+    return std::nullopt;
+  if (while_loading_ || parts_.proposer.is_cluster_paused()) return std::nullopt;
+  const Handlers::Capacity capacity = parts_.handlers.capacity();
+  return scheduler_.free_slot_for(
+      schema(), invoke->id, invoke->target,
+      {.limit = capacity.limit, .used = capacity.used, .dispatched = capacity.dispatched}, pending);
+}
+
 void Dispatcher::changed(const RowChanged& change) {
   const tables::Kind kind = tables::kind_of(change.key);
   if (kind < tables::waiting_kind || kind > tables::permit_kind) return;

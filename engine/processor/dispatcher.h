@@ -41,6 +41,9 @@ class Dispatcher {
   // limit yet.
   bool has_current_schema() const { return has_current_schema_; }
   bool may_attempt(const wire::InvocationId& id, const tables::InvocationRow& row) const;
+  // For a submitted record that is appended now, behind `pending` that are not applied yet.
+  std::optional<wire::FreeSlot> free_slot_for(const wire::Record& record,
+                                              std::size_t pending) const;
   // Until cancelled. Errors: fenced; the store's, when rows cannot be read.
   Result<void> run();
   Result<void> watch_schema();  // beside run(), until cancelled

@@ -2,6 +2,7 @@
 // effect: the leader refuses them before they get here.
 #include "engine/processor/entries.h"
 #include "engine/processor/gather.h"
+#include "engine/processor/state_rows.h"
 
 namespace perdure::processor {
 
@@ -41,19 +42,17 @@ void get_lazy_state_keys(Context& context, Live& live, const wire::CompletableCo
 
 void set_state(Context& context, Live& live, const wire::SetStateCommand& set) {
   if (!writes_state(live.row.target)) return;
-  context.store.put(tables::state_key(tables::object_of(live.id, live.row.target), set.key),
-                    set.value.content);
+  put_state(context, tables::object_of(live.id, live.row.target), set.key, set.value.content);
 }
 
 void clear_state(Context& context, Live& live, const wire::ClearStateCommand& clear) {
   if (!writes_state(live.row.target)) return;
-  context.store.erase(tables::state_key(tables::object_of(live.id, live.row.target), clear.key));
+  erase_state(context, tables::object_of(live.id, live.row.target), clear.key);
 }
 
 void clear_all_state(Context& context, Live& live) {
   if (!writes_state(live.row.target)) return;
-  const auto range = tables::state_range(tables::object_of(live.id, live.row.target));
-  context.store.erase_range(range.from, range.to);
+  erase_all_state(context, tables::object_of(live.id, live.row.target));
 }
 
 }  // namespace perdure::processor

@@ -119,6 +119,16 @@ void run_in_slot(Context& context, Live& live) {
   if (may_wait_for_callee(live.row)) context.changes.list.push_back(Called{.caller = live.id});
 }
 
+void take_free_slot(Context& context, Live& live, const wire::FreeSlot& slot) {
+  PROBE("processor.lane_skipped");
+  tables::FlowState& flow = flow_state(context, live);
+  CHECK(flow.ticket == 0);
+  tell_slot_holders(context, live);
+  flow.ticket = ++context.partition.last_ticket;
+  flow.deployment = slot.deployment;
+  run_in_slot(context, live);
+}
+
 void set_aside(Context& context, Live& live, const wire::Dispatch& dispatch) {
   const tables::FlowState& flow = flow_state(context, live);
   const bool withdraws = flow.stage == FlowStage::requesting && context.uses(wire::release_8);
@@ -151,7 +161,10 @@ void run_or_enqueue(Context& context, Live& live) {
     if (may_wait_for_callee(row)) context.changes.list.push_back(Called{.caller = live.id});
     return;
   }
-  if (!wait_behind_held_head(context, live)) join_lane(context, live);
+  if (wait_behind_held_head(context, live)) return;
+  if (context.free_slot && context.partition.waiting == 0 && row.born == context.partition.applied)
+    return take_free_slot(context, live, *context.free_slot);
+  join_lane(context, live);
 }
 
 void leave_flow(Context& context, Live& live) {

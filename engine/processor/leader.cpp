@@ -8,6 +8,7 @@
 #include "engine/base/probe.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
+#include "engine/processor/scoped_state_fill.h"
 #include "engine/tables/lock.h"
 
 namespace perdure::processor {
@@ -26,6 +27,7 @@ Leader::Leader(const Parts& parts, const tables::PartitionRow& row, Failed faile
       partition_(parts.partition),
       store_(parts.store),
       handlers_(parts.handlers),
+      proposer_(parts.proposer),
       reader_(parts.reader),
       bounds_(parts.bounds),
       failed_(std::move(failed)),
@@ -59,6 +61,9 @@ void Leader::start() {
   if (!has_flow_control_) return;
   guard("state_sweeper", [this] { return state_sweeper_.run(); });
   guard("dispatcher", [this] { return dispatcher_.run(); });
+  guard("scoped_state_fill", [this] {
+    return fill_scoped_state_index(world_.fibers, store_, proposer_, bounds_.scan_bytes);
+  });
   guard("schedules", [this] { return schedules_.run(); });
   guard("dispatcher.schema", [this] { return dispatcher_.watch_schema(); });
 }

@@ -84,6 +84,7 @@ class Leader {
   const PartitionId partition_;
   tables::Store& store_;
   Handlers& handlers_;
+  Proposer& proposer_;
   Reader& reader_;
   const Bounds bounds_;
   const Failed failed_;

@@ -15,6 +15,9 @@ void on(Context& context, const wire::AnnounceLeader& announce) {
   context.partition.leader = announce.node;
   context.partition.incarnation = announce.incarnation;
   context.partition.self_mark = 0;
+  if (context.partition.has_scopes && !context.uses(wire::release_9) &&
+      announce.features >= wire::release_9)
+    context.partition.unindexed_state = tables::all_of(tables::Kind::state).from;
   context.partition.features = std::max(context.partition.features, announce.features);
   if (context.uses(wire::release_5)) {
     context.partition.payload_bytes_min = announce.payload_bytes_min;

@@ -56,7 +56,9 @@ std::string input_frame(Context& context, Live& live, const wire::Invoke& invoke
   for (const auto& [key, value] : invoke.headers) input.headers.push_back({key, value});
   std::string frame;
   if (is_large_payload(context, wire::encoded_size(input))) {
-    put_large_frame(context, live, frame, wire::MessageType::input_command, wire::encode(input));
+    std::string payload = wire::encode(input);
+    put_large_frame(context, live, frame, wire::MessageType::input_command,
+                    payload_row(context, payload, &payload));
   } else {
     wire::put_message(frame, wire::MessageType::input_command, input);
   }

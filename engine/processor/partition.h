@@ -45,6 +45,7 @@
 #include "engine/log/log.h"
 #include "engine/processor/apply.h"
 #include "engine/processor/bounds.h"
+#include "engine/processor/compressor.h"
 #include "engine/processor/needs.h"
 #include "engine/processor/proposer.h"
 #include "engine/processor/reading.h"
@@ -187,7 +188,8 @@ class Partition final : private log::Observer, private Proposer {
   struct Pending {
     Lsn lsn;
     wire::Record record;
-    std::size_t bytes = 0;
+    std::size_t bytes = 0;  // before compression
+    Instant appended;
     Ticket<Submitted>* ticket = nullptr;
     std::optional<wire::InvocationId> about;
   };
@@ -203,6 +205,7 @@ class Partition final : private log::Observer, private Proposer {
   Result<Lsn> append_own(std::vector<wire::Command>&& commands,
                          std::optional<wire::InvocationId> about);
   Result<void> admit(const wire::Record& record, std::size_t bytes) const;
+  void compress_payloads(wire::Record& record, std::size_t bytes);
   bool leaves_it_to_the_handler(const wire::Record& record);
   void take_pauses_back(const wire::Record& record);
   Result<Submitted> wait_for(Ticket<Submitted>& ticket, Lsn lsn, Instant deadline);
@@ -250,6 +253,7 @@ class Partition final : private log::Observer, private Proposer {
   std::deque<Pending> pending_;  // by LSN, without a gap
   std::size_t pending_bytes_ = 0;
   std::size_t waiting_ = 0;  // fibers, each for a record of pending_
+  Compressor compressor_{world_.clock};
   Changes changes_;
   RecordObserver observer_;
   tables::Store::Written written_;  // by the record applied last, when somebody looks on

@@ -8,6 +8,7 @@
 #include "engine/processor/leader.h"
 #include "engine/processor/partition.h"
 #include "engine/processor/records.h"
+#include "engine/wire/compression.h"
 
 namespace perdure::processor {
 namespace {
@@ -16,6 +17,8 @@ constexpr std::uint64_t dirtier_by = 1 << 20;  // of the log, which is worth tel
 constexpr std::size_t likely_running_max = 4096;
 // Replay shares its thread with requests of other shards and nodes, which may be starting too.
 constexpr std::size_t replayed_per_turn = 64;
+// Compressed state can fill memory faster than checkpoints empty it. Replay then slows down.
+constexpr Duration expansion_pause = std::chrono::milliseconds(50);
 
 bool empty(const tables::Reads& reads) { return reads.keys.empty() && reads.ranges.empty(); }
 
@@ -101,6 +104,8 @@ Result<void> Partition::apply_committed() {
 Result<void> Partition::apply_pending() {
   while (!pending_.empty() && pending_.front().lsn <= committed_) {
     Pending& next = pending_.front();
+    if (next.bytes >= options_.bounds.payload_bytes_min)
+      compressor_.committed(next.bytes, world_.clock.steady() - next.appended);
     TRY_VOID(apply_one(next.lsn, next.record, next.bytes));
     const Pending done = std::move(next);
     pending_bytes_ -= done.bytes;
@@ -124,23 +129,30 @@ Result<void> Partition::apply_bytes(std::span<const std::pair<Lsn, std::string>>
   const std::size_t per_turn = knob("processor.replayed_per_turn", replayed_per_turn);
   decoded.reserve(std::min(records.size(), per_turn));
   while (!records.empty()) {
-    const auto slice = records.first(std::min(records.size(), per_turn));
-    records = records.subspan(slice.size());
     decoded.clear();
-    for (const auto& [lsn, bytes] : slice) {
-      auto record = wire::decode<wire::Record>(bytes);
+    std::size_t expanded = 0;
+    for (const auto& [lsn, bytes] : records) {
+      if (decoded.size() == per_turn || expanded > options_.bounds.replay_bytes) break;
+      auto record = wire::decode_from_log(bytes);
       if (!record) {
         return fail(Code::corrupt, "record " + std::to_string(lsn.raw()) +
                                        " cannot be decoded: " + record.error().detail);
       }
+      for (const wire::CompressedPayload& payload : record->compressed) expanded += payload.size;
       decoded.push_back(std::move(*record));
     }
+    const auto slice = records.first(decoded.size());
+    records = records.subspan(slice.size());
     for (std::size_t i = 0; i < slice.size(); ++i) {
-      TRY_VOID(apply_one(slice[i].first, decoded[i], slice[i].second.size(),
+      const auto& [lsn, bytes] = slice[i];
+      TRY_VOID(apply_one(lsn, decoded[i],
+                         expanded > 0 ? wire::uncompressed_size(bytes) : bytes.size(),
                          std::span(decoded).subspan(i + 1)));
       follow_changes();
       changes_.clear();
     }
+    if (expanded > options_.bounds.replay_bytes && !admits_new_work_)
+      TRY_VOID(world_.fibers.sleep_until(world_.fibers.now() + expansion_pause));
     if (!records.empty()) world_.fibers.yield();
   }
   const bool follows = log_ == nullptr && !decoded.empty();

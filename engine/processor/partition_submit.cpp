@@ -6,8 +6,10 @@
 #include "engine/io/admission.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
+#include "engine/processor/leader.h"
 #include "engine/processor/partition.h"
 #include "engine/processor/records.h"
+#include "engine/wire/compression.h"
 
 namespace perdure::processor {
 namespace {
@@ -66,14 +68,40 @@ Result<Submitted> Partition::submit(std::string bytes, wire::Record record, Inst
   if (!leads() || log_ended()) return std::unexpected(elsewhere());
   take_pauses_back(record);
   record.at = world_.clock.wall();
-  wire::encode_to(bytes, wire::Stamp{.at = record.at});
+  if (features_ >= wire::release_9)
+    record.free_slot = leader_->dispatcher()->free_slot_for(record, pending_.size());
+  wire::encode_to(bytes, wire::Stamp{.at = record.at, .free_slot = record.free_slot});
   const std::size_t size = bytes.size();
+  compress_payloads(record, size);
+  if (!record.compressed.empty()) bytes = wire::encode_for_log(record);
   TRY(lsn, log_->append(std::move(bytes), begins_work(record) ? wal::Admission::ordinary
                                                               : wal::Admission::finishing));
   Ticket<Submitted> ticket(world_.fibers);
-  pending_.push_back({.lsn = lsn, .record = std::move(record), .bytes = size, .ticket = &ticket});
+  pending_.push_back({.lsn = lsn,
+                      .record = std::move(record),
+                      .bytes = size,
+                      .appended = world_.clock.steady(),
+                      .ticket = &ticket});
   pending_bytes_ += size;
   return wait_for(ticket, lsn, deadline);
+}
+
+// A record near the log's size limit stays as it is, so that the limit does not depend on the load.
+void Partition::compress_payloads(wire::Record& record, std::size_t bytes) {
+  const std::size_t bytes_min = options_.bounds.payload_bytes_min;
+  if (features_ < wire::release_9 || bytes < bytes_min || bytes > log_->record_bytes_max() / 2)
+    return;
+  for (std::uint32_t i = 0; i < record.commands.size(); ++i) {
+    const std::string* const payload = wire::payload_of(record.commands[i]);
+    if (payload == nullptr || payload->size() < bytes_min) continue;
+    std::optional<std::string> block = world_.trace.rarely("processor.compresses_anything")
+                                           ? wire::compress(*payload)
+                                           : compressor_.compress(*payload);
+    if (!block) continue;
+    record.compressed.push_back({.command = i,
+                                 .size = static_cast<std::uint32_t>(payload->size()),
+                                 .block = std::move(*block)});
+  }
 }
 
 // An operator's Pause must not cut a step short, which would then be done twice.  So while a
@@ -128,11 +156,14 @@ Result<Lsn> Partition::append_own(std::vector<wire::Command>&& commands,
       .at = world_.clock.wall(),
       .producer = wire::SelfProducer{.epoch = epoch_, .seq = next_seq_, .applied = applied_},
       .commands = std::move(commands)};
-  std::string bytes = wire::encode(record);
-  const std::size_t size = bytes.size();
-  const Result<void> space =
+  const std::size_t size = wire::encoded_size(record);
+  Result<void> space =
       about ? handlers_.check_disks(owner_.partition, size, /*is_new_work=*/false) : Result<void>();
-  Result<Lsn> lsn = space ? log_->append(std::move(bytes), wal::Admission::finishing)
+  // The log's window counts compressed bytes, so it does not bound the records in memory.
+  if (about && pending_bytes_ >= options_.bounds.append_bytes)
+    space = fail(Code::retry_later, "the partition is busy");
+  if (space) compress_payloads(record, size);
+  Result<Lsn> lsn = space ? log_->append(wire::encode_for_log(record), wal::Admission::finishing)
                           : std::unexpected(space.error());
   if (!lsn) {
     commands = std::move(record.commands);  // not taken
@@ -142,7 +173,11 @@ Result<Lsn> Partition::append_own(std::vector<wire::Command>&& commands,
     return fail(busy ? Code::retry_later : Code::fenced, lsn.error().detail);
   }
   ++next_seq_;
-  pending_.push_back({.lsn = *lsn, .record = std::move(record), .bytes = size, .about = about});
+  pending_.push_back({.lsn = *lsn,
+                      .record = std::move(record),
+                      .bytes = size,
+                      .appended = world_.clock.steady(),
+                      .about = about});
   pending_bytes_ += size;
   return lsn;
 }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "engine/base/probe.h"
 #include "engine/tables/payloads.h"
 
 namespace perdure::processor {
@@ -37,6 +38,16 @@ void purge_payload(Context& context, std::uint64_t number, WallTime until) {
 bool is_large_payload(const Context& context, std::size_t bytes) {
   const std::uint64_t bytes_min = context.partition.payload_bytes_min;
   return bytes_min > 0 && bytes >= bytes_min;
+}
+
+std::string payload_row(const Context& context, std::string_view payload, std::string* buffer) {
+  const std::string_view rest = context.uncompressed;
+  const bool is_rest = payload.data() == rest.data() && payload.size() == rest.size();
+  if (context.compressed == nullptr || !(is_rest || payload.ends_with(rest)))
+    return buffer != nullptr ? std::move(*buffer) : std::string(payload);
+  PROBE("processor.payload_stored_compressed");
+  payload.remove_suffix(rest.size());
+  return tables::compressed_payload_row(payload, *context.compressed);
 }
 
 void put_large_frame(Context& context, Live& live, std::string& frames, wire::MessageType type,

@@ -22,7 +22,11 @@ namespace perdure::processor {
 // Whether the payload of a frame gets a row of its own.
 bool is_large_payload(const Context&, std::size_t bytes);
 
-// Stores the payload for this invocation, and appends a reference to it to `frames`.
+// The row for a payload, which reuses the record's LZ4 block if the payload ends with its bytes.
+// `buffer`, if it is not null, holds the payload and may be moved from.
+std::string payload_row(const Context&, std::string_view payload, std::string* buffer);
+
+// Stores a payload row for this invocation, and appends a reference to it to `frames`.
 void put_large_frame(Context&, Live&, std::string& frames, wire::MessageType, std::string payload);
 
 // Records the result of the Output entry that was appended last, whose payload had this size.

@@ -28,6 +28,9 @@ Result<void> check_submitted(const wire::Record& record) {
   if (std::holds_alternative<wire::SelfProducer>(record.producer)) {
     return fail(Code::invalid, "a submitted record cannot name the leader as its producer");
   }
+  if (!record.compressed.empty() || record.free_slot) {
+    return fail(Code::invalid, "a submitted record cannot have a field that the leader adds");
+  }
   for (const auto& command : record.commands) {
     if (command.body.index() == 0)
       return fail(Code::invalid,

@@ -6,6 +6,7 @@
 #include "engine/base/probe.h"
 #include "engine/processor/commands.h"
 #include "engine/processor/gather.h"
+#include "engine/processor/state_rows.h"
 #include "engine/tables/state_ttl.h"
 
 namespace perdure::processor {
@@ -81,8 +82,7 @@ bool expire_object(Context& context, std::string_view service, std::string_view 
     queue_object(context, service, object, std::max(idle->last_used, context.at));
     return false;
   }
-  const tables::KeyRange state = tables::state_range(name);
-  context.store.erase_range(state.from, state.to);
+  erase_all_state(context, name);
   return true;
 }
 

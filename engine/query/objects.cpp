@@ -1,4 +1,6 @@
 // What belongs to objects: their state, who holds them, who waits, promises of workflows.
+#include <algorithm>
+
 #include "engine/query/raw_rows.h"
 #include "engine/query/scopes.h"
 #include "engine/tables/lock.h"
@@ -9,6 +11,57 @@ namespace perdure::query {
 namespace {
 namespace object_tables {  // Other files of the batch have columns of the same names.
 
+// The rows of the objects with one service and key, by partition key.
+class RowsOfKey {
+ public:
+  // Without a scope, the index of scoped state names them.
+  RowsOfKey(const Reading& reading, tables::Kind kind, std::string service, std::string key,
+            const std::optional<std::string>& scope)
+      : reading_(reading),
+        kind_(kind),
+        service_(std::move(service)),
+        key_(std::move(key)),
+        scopes_{scope.value_or("")},
+        needs_index_(!scope) {}
+
+  Result<const RawRows::Row*> next() {
+    if (std::exchange(needs_index_, false)) {
+      TRY(scopes, scopes_with_state(reading_, service_, key_));
+      scopes_.insert(scopes_.end(), scopes.begin(), scopes.end());
+      std::ranges::sort(scopes_, std::greater(), [this](const std::string& scope) {
+        return wire::partition_key_of(scope, key_);
+      });
+    }
+    for (; !scopes_.empty(); scopes_.pop_back()) {
+      TRY(row, (rows_ ? *rows_ : open(scopes_.back())).next());
+      if (row != nullptr) return row;
+      rows_.reset();
+    }
+    return nullptr;
+  }
+
+ private:
+  RawRows& open(const std::string& scope) {
+    const tables::ObjectName object{.partition_key = wire::partition_key_of(scope, key_),
+                                    .service = service_,
+                                    .key = key_,
+                                    .scope = scope};
+    // A lock is one row. The keys of the object's other rows begin like its key.
+    tables::KeyRange range = tables::range_of_prefix(tables::lock_key(object));
+    range.from.front() = range.to.front() = static_cast<char>(kind_);
+    return rows_.emplace(reading_,
+                         wire::partition_of(object.partition_key, reading_.source.partitions()),
+                         std::move(range));
+  }
+
+  const Reading reading_;
+  const tables::Kind kind_;
+  const std::string service_, key_;
+  std::vector<std::string> scopes_;  // The last is being read.
+  bool needs_index_;
+  std::optional<RawRows> rows_;
+};
+
 // The rows of a kind that has an object in its keys, or those of one object.
 class ObjectRows {
  public:
@@ -18,18 +71,9 @@ class ObjectRows {
     if (!wanted.service || !wanted.service_key) return;
     std::optional<std::string> in = wanted.scope;
     if (!in && wanted.plan != nullptr) in = wanted.plan->scope();
-    if (!in && may_have_scopes(reading)) return;
-    const std::string only_scope = in.value_or("");
-    const tables::ObjectName object{
-        .partition_key = wire::partition_key_of(only_scope, *wanted.service_key),
-        .service = *wanted.service,
-        .key = *wanted.service_key,
-        .scope = only_scope};
-    // A lock's row is one; what else an object has begins like it.
-    tables::KeyRange range = tables::range_of_prefix(tables::lock_key(object));
-    range.from.front() = range.to.front() = static_cast<char>(kind);
-    one_.emplace(reading, wire::partition_of(object.partition_key, reading.source.partitions()),
-                 std::move(range));
+    if (!in && !may_have_scopes(reading)) in = "";
+    if (in || (kind == tables::Kind::state && can_find_state_scopes(reading)))
+      one_.emplace(reading, kind, *wanted.service, *wanted.service_key, in);
   }
 
   Result<bool> next() {
@@ -51,7 +95,7 @@ class ObjectRows {
 
  private:
   RawRowsOfAll all_;
-  std::optional<RawRows> one_;
+  std::optional<RowsOfKey> one_;
 };
 
 using O = ObjectRows;

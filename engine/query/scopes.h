@@ -1,10 +1,14 @@
 // Finds out whether a query must allow for scopes.
 //
 // An unscoped object is stored under the hash of its key, and a scoped one under the hash of its
-// scope. So a key alone locates its rows only while no partition has ever stored a scope.
+// scope. So a key alone locates its rows only while no partition has ever stored a scope. After
+// that, only state has an index of its scopes.
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
 
 #include "engine/query/scan_plan.h"
 #include "engine/query/table.h"
@@ -17,6 +21,12 @@ Result<void> learn_scopes(const Reading& reading, const Wanted& wanted);
 inline bool may_have_scopes(const Reading& reading) {
   return reading.known.has_scopes.value_or(true);
 }
+
+// False while a partition is still indexing its state after an upgrade.
+bool can_find_state_scopes(const Reading& reading);
+// Parks. The scopes in which this object has state, in any order.
+Result<std::vector<std::string>> scopes_with_state(const Reading& reading, std::string_view service,
+                                                   std::string_view key);
 
 // The range that has all rows for which the plan's condition holds.
 inline PartitionKeys planned_keys(const Reading& reading, const ScanPlan& plan) {

@@ -10,6 +10,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -61,6 +62,8 @@ struct Known {
   std::optional<wire::Schema> schema;
   std::optional<bool> has_scopes;  // whether any partition has; see scopes.h
   bool needs_scan = false;         // a cursor has found that the index cannot answer the query
+  // With `has_scopes`: the partitions that have, and whether each has indexed its scoped state.
+  std::map<PartitionId, bool> scoped_partitions = {};
 };
 
 // While one query runs.

@@ -65,8 +65,10 @@ These queries do not read all completed invocations. Any other query scans its t
 | list | `ORDER BY` a *time*, optionally then `id`, with a `LIMIT` of at most 100,000 |
 | split work | `WHERE partition_key BETWEEN … AND …`; on `state` also `ORDER BY partition_key LIMIT …` |
 
-Once scopes are in use, a key may exist in any scope. Add `scope = …` or `scope IS NULL` to a condition on
-`service_key` or `target_service_key`, or the query scans. `scope = …` alone reads only that scope.
+Once scopes are in use, a key may exist in any scope. On `state`, an index finds those scopes with one read per
+partition; after an upgrade, the query scans until the leaders have built it. On other tables, add `scope = …` or
+`scope IS NULL` to a condition on `service_key` or `target_service_key`, or the query scans. With such a condition it
+reads only one partition. `scope = …` alone reads only that scope.
 
 The group columns are `status`, `target_service_name`, `target_handler_name`, `target_service_ty`,
 `pinned_deployment_id` and `completion_result`. The times are `created_at`, `modified_at` and

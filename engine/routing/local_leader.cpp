@@ -19,7 +19,7 @@ using ingress::Submission;
 using ingress::Wait;
 
 constexpr Duration confirm_within = std::chrono::seconds(5);
-constexpr std::size_t stamp_bytes_max = 16;  // The leader appends a wire::Stamp to the record.
+constexpr std::size_t stamp_bytes_max = 48;  // The leader appends a wire::Stamp to the record.
 
 Answer answer_of(processor::InvocationStatus status) {
   return {.outcome = std::move(status.outcome),

@@ -21,6 +21,7 @@
 //   16-17 see history.h
 //   18-19 see state_ttl.h
 //   1a    see flow.h
+//   1b    see scoped_state.h
 //   20    outbox     seq u64                                     OutboxRow
 //   21    timer      due ms, timer kind u8, id, completion u32   empty, or PromiseTimerRow
 //   22-25 see flow.h

@@ -3,11 +3,38 @@
 #include <array>
 #include <utility>
 
+#include "engine/wire/compression.h"
+
 namespace perdure::tables {
 namespace {
 
 // In the header of a stored frame. A handler never receives it.
 constexpr std::uint16_t reference_flag = 0x0001;
+
+constexpr std::string_view compressed_marker = "\x07LZ4";  // Protobuf has no wire type 7.
+
+// What follows the marker.
+struct CompressedRow {
+  std::string_view head;
+  std::uint32_t size = 0;
+  std::string_view block;
+  static constexpr auto fields = wire::list(wire::field(1, "head", &CompressedRow::head),
+                                            wire::field(2, "size", &CompressedRow::size),
+                                            wire::field(3, "block", &CompressedRow::block));
+};
+
+// A block expands straight into the frame.
+Result<void> put_frame_of_row(std::string& frames, wire::MessageType type, std::string_view row) {
+  if (!row.starts_with(compressed_marker)) {
+    wire::put_frame(frames, type, row);
+    return {};
+  }
+  TRY(parts, wire::decode<CompressedRow>(row.substr(compressed_marker.size())));
+  const std::size_t length_at = frames.size() + wire::frame_header_bytes - sizeof(std::uint32_t);
+  wire::put_frame(frames, type, parts.head);
+  put_be(frames.data() + length_at, static_cast<std::uint32_t>(parts.head.size() + parts.size));
+  return wire::decompress_to(frames, parts.block, parts.size);
+}
 
 bool has_references(std::string_view frames) {
   while (const auto frame = wire::next_frame(frames)) {
@@ -61,20 +88,36 @@ std::optional<std::uint64_t> referenced_payload(const wire::FrameView& frame) {
   return get_be<std::uint64_t>(frame.payload);
 }
 
+std::string compressed_payload_row(std::string_view head, const wire::CompressedPayload& rest) {
+  std::string row(compressed_marker);
+  wire::encode_to(row, CompressedRow{.head = head, .size = rest.size, .block = rest.block});
+  return row;
+}
+
+Result<std::string_view> payload_in_row(std::string_view row, std::string& buffer) {
+  if (!row.starts_with(compressed_marker)) return row;
+  TRY(parts, wire::decode<CompressedRow>(row.substr(compressed_marker.size())));
+  buffer = parts.head;
+  TRY_VOID(wire::decompress_to(buffer, parts.block, parts.size));
+  return buffer;
+}
+
 Result<bool> resolve_references(std::string& frames, const ReadPayload& read) {
   if (!has_references(frames)) return true;
   std::string resolved;
   std::string_view rest = frames;
   while (const auto frame = wire::next_frame(rest)) {
-    const auto append = [&](std::string_view payload) {
-      wire::put_frame(resolved, frame->header.type, payload);
+    Result<void> appended;
+    const auto append = [&](std::string_view row) {
+      appended = put_frame_of_row(resolved, frame->header.type, row);
     };
     const std::optional<std::uint64_t> number = referenced_payload(*frame);
     if (!number) {
-      append(frame->payload);
+      wire::put_frame(resolved, frame->header.type, frame->payload);
       continue;
     }
     TRY(found, read(payload_key(*number), append));
+    TRY_VOID(appended);
     if (!found) return false;
   }
   frames = std::move(resolved);
@@ -82,7 +125,9 @@ Result<bool> resolve_references(std::string& frames, const ReadPayload& read) {
 }
 
 Result<wire::Outcome> outcome_in_payload(std::string_view payload) {
-  TRY(output, wire::decode<wire::OutputCommand>(payload));
+  std::string buffer;
+  TRY(whole, payload_in_row(payload, buffer));
+  TRY(output, wire::decode<wire::OutputCommand>(whole));
   return std::move(output.result);
 }
 

@@ -18,7 +18,8 @@
 //   - A payload belongs to one invocation. While that is unfinished, its row lists the payload.
 //     Afterwards the payload is deleted, or an expiry row names the hour after which it is.
 //
-// Needs `release_5`.
+// Needs `release_5`. From `release_9` on, a row may have the end of its payload as an LZ4 block.
+// Such a row begins with a marker that no protobuf message begins with.
 #pragma once
 
 #include <cstdint>
@@ -48,6 +49,11 @@ void put_reference(std::string& frames, wire::MessageType, std::uint64_t number)
 // Absent if the frame holds its payload itself.
 std::optional<std::uint64_t> referenced_payload(const wire::FrameView&);
 
+// The row of a payload that consists of `head` and what `rest` expands to.
+std::string compressed_payload_row(std::string_view head, const wire::CompressedPayload& rest);
+// The payload of any row. It borrows the row or `buffer`. Error: corrupt.
+Result<std::string_view> payload_in_row(std::string_view row, std::string& buffer);
+
 // Passes the value of a payload row to `use`. Returns false if there is no such row. May park.
 using UsePayload = std::function<void(std::string_view payload)>;
 using ReadPayload = std::function<Result<bool>(std::string_view key, const UsePayload& use)>;
@@ -56,7 +62,7 @@ using ReadPayload = std::function<Result<bool>(std::string_view key, const UsePa
 // payload is gone, which means that the journal was deleted after it was read.
 Result<bool> resolve_references(std::string& frames, const ReadPayload& read);
 
-// The result in the payload of an Output entry. Error: corrupt.
+// The result in the payload row of an Output entry. Error: corrupt.
 Result<wire::Outcome> outcome_in_payload(std::string_view payload);
 
 }  // namespace perdure::tables

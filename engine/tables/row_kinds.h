@@ -29,6 +29,7 @@
   CONSTANT(state_ttl, 0x18, release_6)          \
   CONSTANT(idle, 0x19, release_6)               \
   CONSTANT(held_queue, 0x1a, release_8)         \
+  CONSTANT(scoped_state, 0x1b, release_9)       \
   ENUMERATOR(outbox, 0x20, release_1)           \
   ENUMERATOR(timer, 0x21, release_1)            \
   CONSTANT(waiting, 0x22, release_6)            \

@@ -58,6 +58,9 @@ struct PartitionRow {
   bool has_scopes = false;              // It has ever stored an invocation or state in a scope.
   std::uint64_t state_ttls = 0;         // the number of its `state_ttl` rows (state_ttl.h)
   WallTime last_removed_request = {};   // the latest `submitted_at` of a removed invocation
+  // From this key on, the index of scoped state may lack rows (scoped_state.h). Empty: it lacks
+  // none.
+  std::string unindexed_state = {};
   // 8 was the version of a schema.
   static constexpr auto fields =
       wire::list(wire::field(1, "applied", &PartitionRow::applied),
@@ -82,7 +85,8 @@ struct PartitionRow {
                  wire::field(30, "has_scopes", &PartitionRow::has_scopes),
                  wire::field(21, "waiting", &PartitionRow::waiting),
                  wire::field(25, "state_ttls", &PartitionRow::state_ttls),
-                 wire::field(31, "last_removed_request", &PartitionRow::last_removed_request));
+                 wire::field(31, "last_removed_request", &PartitionRow::last_removed_request),
+                 wire::field(32, "unindexed_state", &PartitionRow::unindexed_state));
 };
 
 struct Scheduled {

@@ -297,6 +297,14 @@ struct SealIndex {
                                       field(3, "is_filled", &SealIndex::is_filled));
 };
 
+// Adds state from before `release_9` to the index of scoped state (tables/scoped_state.h).
+struct IndexScopedState {
+  std::vector<std::string> keys;  // of state rows; those that are gone are skipped
+  std::string resume_at;          // The search goes on at this key. Empty: it is finished.
+  static constexpr auto fields = list(field(1, "keys", &IndexScopedState::keys),
+                                      field(2, "resume_at", &IndexScopedState::resume_at));
+};
+
 // A node begins to lead.  From here on only records of this epoch's Self count, and what a
 // record may hold is what these features are.
 struct AnnounceLeader {
@@ -390,6 +398,16 @@ struct RequestProducer {
            field(3, "first_attempt", &RequestProducer::first_attempt));
 };
 
+// The payload of a command in LZ4's block format (compression.h).
+struct CompressedPayload {
+  std::uint32_t command = 0;  // its position in the record
+  std::uint32_t size = 0;     // before compression
+  std::string block;
+  static constexpr auto fields = list(field(1, "command", &CompressedPayload::command),
+                                      field(2, "size", &CompressedPayload::size),
+                                      field(3, "block", &CompressedPayload::block));
+};
+
 // Protobuf messages concatenate, so bytes of a Record without its `at`, made where the
 // request came in, become the whole record when the leader appends its stamp:
 //     record bytes = bytes ‖ encode(Stamp{at})
@@ -397,13 +415,19 @@ struct Record {
   WallTime at;  // the leader's wall clock when it appended; the only time apply knows
   std::variant<std::monostate, SelfProducer, SourceProducer, RequestProducer> producer;
   std::vector<Command> commands;
+  // Only the leader adds these two, from `release_9` on.
+  std::vector<CompressedPayload> compressed = {};  // in the order of the commands
+  std::optional<FreeSlot> free_slot = {};
   static constexpr auto fields =
       list(field(1, "at", &Record::at), one_of("producer", &Record::producer, 2, 3, 4),
-           field(5, "commands", &Record::commands));
+           field(5, "commands", &Record::commands), field(6, "compressed", &Record::compressed),
+           field(7, "free_slot", &Record::free_slot));
 };
 struct Stamp {
   WallTime at;
-  static constexpr auto fields = list(field(1, "at", &Stamp::at));
+  std::optional<FreeSlot> free_slot = {};
+  static constexpr auto fields =
+      list(field(1, "at", &Stamp::at), field(7, "free_slot", &Stamp::free_slot));
 };
 
 }  // namespace perdure::wire

@@ -12,46 +12,47 @@
 #include "engine/base/stored_kind.h"
 #include "engine/wire/features.h"
 
-#define PERDURE_COMMANDS(COMMAND)         \
-  COMMAND(Invoke, 1, release_1)           \
-  COMMAND(Pin, 2, release_1)              \
-  COMMAND(Entry, 3, release_1)            \
-  COMMAND(CompleteRun, 4, release_1)      \
-  COMMAND(Suspend, 5, release_1)          \
-  COMMAND(End, 6, release_1)              \
-  COMMAND(Pause, 7, release_1)            \
-  COMMAND(Fail, 8, release_1)             \
-  COMMAND(Respond, 9, release_1)          \
-  COMMAND(Signal, 10, release_1)          \
-  COMMAND(Cancel, 11, release_1)          \
-  COMMAND(Kill, 12, release_1)            \
-  COMMAND(Resume, 13, release_1)          \
-  COMMAND(Attach, 14, release_1)          \
-  COMMAND(Purge, 15, release_1)           \
-  COMMAND(PatchState, 16, release_1)      \
-  COMMAND(Fire, 17, release_1)            \
-  COMMAND(TruncateOutbox, 18, release_1)  \
-  COMMAND(AnnounceLeader, 19, release_1)  \
-  COMMAND(RecordFailure, 21, release_4)   \
-  COMMAND(SealIndex, 22, release_4)       \
-  COMMAND(Enqueue, 23, release_6)         \
-  COMMAND(Dispatch, 24, release_6)        \
-  COMMAND(RequestPermit, 25, release_6)   \
-  COMMAND(GrantPermit, 26, release_6)     \
-  COMMAND(PermitGranted, 27, release_6)   \
-  COMMAND(ReleasePermit, 28, release_6)   \
-  COMMAND(MarkRate, 29, release_6)        \
-  COMMAND(PutSchedule, 30, release_6)     \
-  COMMAND(DeleteSchedule, 31, release_6)  \
-  COMMAND(PauseSchedule, 32, release_6)   \
-  COMMAND(TriggerSchedule, 33, release_6) \
-  COMMAND(AdvanceSchedule, 34, release_6) \
-  COMMAND(SetStateTtl, 35, release_6)     \
-  COMMAND(TrackObjects, 36, release_6)    \
-  COMMAND(ExpireState, 37, release_6)     \
-  COMMAND(CalleeQueued, 40, release_6)    \
-  COMMAND(MarkTopic, 38, release_6)       \
-  COMMAND(ForgetSubscription, 39, release_6)
+#define PERDURE_COMMANDS(COMMAND)            \
+  COMMAND(Invoke, 1, release_1)              \
+  COMMAND(Pin, 2, release_1)                 \
+  COMMAND(Entry, 3, release_1)               \
+  COMMAND(CompleteRun, 4, release_1)         \
+  COMMAND(Suspend, 5, release_1)             \
+  COMMAND(End, 6, release_1)                 \
+  COMMAND(Pause, 7, release_1)               \
+  COMMAND(Fail, 8, release_1)                \
+  COMMAND(Respond, 9, release_1)             \
+  COMMAND(Signal, 10, release_1)             \
+  COMMAND(Cancel, 11, release_1)             \
+  COMMAND(Kill, 12, release_1)               \
+  COMMAND(Resume, 13, release_1)             \
+  COMMAND(Attach, 14, release_1)             \
+  COMMAND(Purge, 15, release_1)              \
+  COMMAND(PatchState, 16, release_1)         \
+  COMMAND(Fire, 17, release_1)               \
+  COMMAND(TruncateOutbox, 18, release_1)     \
+  COMMAND(AnnounceLeader, 19, release_1)     \
+  COMMAND(RecordFailure, 21, release_4)      \
+  COMMAND(SealIndex, 22, release_4)          \
+  COMMAND(Enqueue, 23, release_6)            \
+  COMMAND(Dispatch, 24, release_6)           \
+  COMMAND(RequestPermit, 25, release_6)      \
+  COMMAND(GrantPermit, 26, release_6)        \
+  COMMAND(PermitGranted, 27, release_6)      \
+  COMMAND(ReleasePermit, 28, release_6)      \
+  COMMAND(MarkRate, 29, release_6)           \
+  COMMAND(PutSchedule, 30, release_6)        \
+  COMMAND(DeleteSchedule, 31, release_6)     \
+  COMMAND(PauseSchedule, 32, release_6)      \
+  COMMAND(TriggerSchedule, 33, release_6)    \
+  COMMAND(AdvanceSchedule, 34, release_6)    \
+  COMMAND(SetStateTtl, 35, release_6)        \
+  COMMAND(TrackObjects, 36, release_6)       \
+  COMMAND(ExpireState, 37, release_6)        \
+  COMMAND(CalleeQueued, 40, release_6)       \
+  COMMAND(MarkTopic, 38, release_6)          \
+  COMMAND(ForgetSubscription, 39, release_6) \
+  COMMAND(IndexScopedState, 41, release_9)
 
 namespace perdure::wire {
 

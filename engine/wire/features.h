@@ -20,6 +20,8 @@
 //     8   release_8: held queues of objects; permits by arrival, and withdrawn requests for them;
 //         topic ids and complete marks; deferred invocations of jobs; traces of schedules; a
 //         promise command removes an expired workflow
+//     9   release_9: compressed payloads; scoped invocations that skip their lane; the index of
+//         scoped state
 //
 //     a node starts ──► its entry says what its build knows
 //     all of them know 2 ──► the nodes configuration says: 2 is in use   (membership/nodes.h)
@@ -33,7 +35,7 @@
 
 namespace perdure::wire {
 
-inline constexpr std::uint32_t features_known = 8;  // by this build
+inline constexpr std::uint32_t features_known = 9;  // by this build
 
 // Those that somebody asks for, by name.
 inline constexpr std::uint32_t release_1 = 1;
@@ -46,5 +48,6 @@ inline constexpr std::uint32_t release_5 = 5;
 inline constexpr std::uint32_t release_6 = 6;
 inline constexpr std::uint32_t release_7 = 7;
 inline constexpr std::uint32_t release_8 = 8;
+inline constexpr std::uint32_t release_9 = 9;
 
 }  // namespace perdure::wire

@@ -54,6 +54,15 @@ struct Dispatch {
            field(7, "releases_lock", &Dispatch::releases_lock));
 };
 
+// Accompanies a record whose only command is a scoped Invoke that no limit holds back. If all lanes
+// are empty when it is applied, the invocation takes its slot without a Dispatch.
+struct FreeSlot {
+  DeploymentId deployment;  // as in Dispatch
+  std::uint64_t schema_version = 0;
+  static constexpr auto fields = list(field(1, "deployment", &FreeSlot::deployment),
+                                      field(2, "schema_version", &FreeSlot::schema_version));
+};
+
 // What decides which cluster limits apply to an invocation.
 struct PermitGroup {
   std::string service, handler;

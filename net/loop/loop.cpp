@@ -29,6 +29,12 @@ void TurnClock::refresh() {
       WallTime(std::chrono::duration_cast<std::chrono::milliseconds>(read_clock(CLOCK_REALTIME)));
 }
 
+void TurnClock::refresh_after_wait() {
+  const Instant before = steady_;
+  refresh();
+  idle_ += steady_ - before;
+}
+
 Loop::Loop()
     : scheduler(clock),
       epoll_(::epoll_create1(EPOLL_CLOEXEC)),
@@ -92,12 +98,13 @@ void Loop::wait() {
     const std::scoped_lock lock(mutex_);
     if (!inbox_.empty()) timeout = 0;
   }
+  if (timeout != 0) clock.refresh();
   const int count =
       ::epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()), timeout);
   asleep_.store(false);
   const bool waited = count >= 0 || errno == EINTR;
   CHECK(waited);
-  clock.refresh();
+  timeout != 0 ? clock.refresh_after_wait() : clock.refresh();
   for (int i = 0; i < count; ++i) {
     const epoll_event& event = events[static_cast<std::size_t>(i)];
     if (event.data.ptr != nullptr) {

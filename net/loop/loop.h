@@ -34,9 +34,12 @@ class TurnClock : public io::Clock {
   TurnClock() { refresh(); }
   Instant steady() const override { return steady_; }
   WallTime wall() const override { return wall_; }
+  Duration idle() const override { return idle_; }
   void refresh();
+  void refresh_after_wait();  // The time since the last refresh counts as idle.
 
  private:
+  Duration idle_{};
   Instant steady_;
   WallTime wall_;
 };

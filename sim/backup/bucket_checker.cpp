@@ -9,6 +9,7 @@
 #include "engine/backup/histories.h"
 #include "engine/base/bytes.h"
 #include "engine/base/number.h"
+#include "engine/wire/compression.h"
 #include "sim/bucket/bucket.h"
 
 namespace perdure::sim {
@@ -72,7 +73,7 @@ void BucketChecker::segment_written(const std::string& key, const std::string& b
   Lsn lsn = segment.first;
   for (const std::string& record : body_of<backup::SegmentBody>(key, bytes).records) {
     const Ledger::Entry* const applied = ledger_.at(partition, lsn);
-    const std::uint64_t hash = hash64(wire::encode(wire::decode<wire::Record>(record).value()));
+    const std::uint64_t hash = hash64(wire::encode(wire::decode_from_log(record).value()));
     if (applied == nullptr || applied->record != hash) {
       return fail(
           "backup-log",

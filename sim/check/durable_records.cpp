@@ -2,6 +2,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/wire/command.h"
+#include "engine/wire/compression.h"
 
 namespace perdure::sim {
 
@@ -33,7 +34,7 @@ void DurableRecords::read_segment(const std::string& bytes, SegmentFrames& segme
   segment.read_on(bytes, [this](const wal::Header& header, std::uint32_t, std::string_view frame) {
     if (header.kind != wal::Kind::record) return;
     // Encoded anew: a leader's stamp may stand behind what it stamps.
-    const auto record = wire::decode<wire::Record>(frame);
+    const auto record = wire::decode_from_log(frame);
     if (record) records_.insert(hash64(wire::encode(*record)));
   });
 }

@@ -16,6 +16,9 @@ std::string exceeds_feature_level(const wire::Record& record, const std::set<std
   const auto partition = wire::decode<tables::PartitionRow>(stored->second);
   if (!partition) return "the partition's own row cannot be decoded";
   const std::uint32_t level = std::max(partition->features, wire::release_1);
+  if (level < wire::release_9 && (!record.compressed.empty() || record.free_slot))
+    return fmt::format("the log has a compressed payload or a free slot at feature level {}",
+                       level);
   for (const wire::Command& command : record.commands) {
     if (wire::feature_level_of(command) <= level) continue;
     return fmt::format("the log has {} at feature level {}", wire::name_of(command), level);

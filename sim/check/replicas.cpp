@@ -13,6 +13,7 @@
 #include "sim/check/index_rules.h"
 #include "sim/check/payload_rules.h"
 #include "sim/check/row_rules.h"
+#include "sim/check/scoped_state_rules.h"
 #include "sim/check/state_expiry_rules.h"
 #include "sim/model/reference/comparison.h"
 #include "sim/world/universe.h"
@@ -105,6 +106,7 @@ struct Replicas::Shadow {
     if (broken.empty()) broken = index_rules.broken_after(record, written.keys);
     if (broken.empty()) broken = payload_rules.broken_after(written);
     if (broken.empty()) broken = expiry_rules.broken_after(record, written);
+    if (broken.empty()) broken = wrong_scoped_state(record, changed, rows.rows());
     if (broken.empty()) broken = exceeds_feature_level(record, written.keys, rows.rows());
     model.apply(record);
     difference = reference::first_difference(model, rows.rows(), changed, changes);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <forward_list>
 #include <vector>
 
 #include "engine/base/bytes.h"
@@ -109,12 +110,15 @@ struct RowRules::Journal {
   std::uint32_t chunks = 0, entries = 0, commands = 0;
   IntervalSet completions, failures;
   std::vector<std::pair<wire::FrameView, std::uint32_t>> asking;  // with what answers them
+  std::forward_list<std::string> buffers;                         // of compressed payloads
 
   void add(std::string_view frames, const RowRules& rules) {
     while (auto frame = wire::next_frame(frames)) {
       if (const auto number = tables::referenced_payload(*frame)) {
         const std::string* const payload = rules.row(tables::payload_key(*number));
-        if (payload != nullptr) frame->payload = *payload;  // PayloadRules reports a missing one
+        // PayloadRules reports a missing one.
+        if (payload != nullptr)
+          frame->payload = tables::payload_in_row(*payload, buffers.emplace_front()).value();
       }
       ++entries;
       if (!wire::is_notification(frame->header.type)) {

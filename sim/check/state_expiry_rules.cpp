@@ -27,6 +27,8 @@ std::string StateExpiryRules::broken_after(const wire::Record& record,
     std::string broken;
     if (const auto* expire = std::get_if<wire::ExpireState>(&command.body)) {
       for (const tables::KeyRange& range : written.erased) {
+        if (tables::kind_of(range.from) == tables::scoped_state_kind)
+          continue;  // see scoped_state_rules.h
         if (broken.empty()) broken = check_deletion(range, std::min(record.at, expire->as_of));
       }
     } else if (const auto* track = std::get_if<wire::TrackObjects>(&command.body)) {

@@ -114,6 +114,8 @@ void FlowChecker::follow_invocation(const CommittedRecord& committed, const Id& 
   count_in(partition, id, invocation, true);
   const tables::FlowState& flow = invocation.flow;
   invocation.is_paused = std::holds_alternative<tables::Paused>(row->status);
+  const bool skipped_lane = holds_slot(flow) && flow.ticket != before.ticket;
+  if (skipped_lane) check_free_slot(committed, id, invocation);
   invocation.has_run |= flow.stage == tables::FlowStage::running || row->deployment.has_value();
   if (flow.stage == tables::FlowStage::backing_off && before.stage != flow.stage) {
     universe_.recorder.count("check.flow.backed_off", 1);
@@ -121,9 +123,26 @@ void FlowChecker::follow_invocation(const CommittedRecord& committed, const Id& 
   if (runs_on_permit(flow) && !granted_.contains({id, flow.ticket})) {
     report("flow-limit", committed, id.text() + " runs on a permit that is not granted");
   }
-  if (holds_slot(flow) && flow.ticket != before.ticket) {
-    report("flow-limit", committed, id.text() + " has a slot for which it has not waited");
+}
+
+void FlowChecker::check_free_slot(const CommittedRecord& committed, const Id& id,
+                                  Invocation started) {
+  const std::optional<wire::FreeSlot>& slot = committed.record.free_slot;
+  if (!slot)
+    return report("flow-limit", committed, id.text() + " has a slot for which it has not waited");
+  for (const FlowCounter& counter : started.counters) {
+    if (!counter.is_cluster_wide &&
+        limits_.constant_rate(counter, {slot->schema_version, slot->schema_version}))
+      return report("flow-limit", committed,
+                    id.text() + " has bypassed the rate of " + counter.name);
   }
+  const std::uint64_t ticket = std::exchange(started.flow, {}).ticket;
+  check_dispatch(committed,
+                 {.id = id,
+                  .ticket = ticket,
+                  .deployment = slot->deployment,
+                  .schema_version = slot->schema_version},
+                 started);
 }
 
 void FlowChecker::check_unlimited_start(const CommittedRecord& committed, const Id& id,

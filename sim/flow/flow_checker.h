@@ -67,6 +67,7 @@ class FlowChecker {
   void check_unlimited_start(const CommittedRecord& committed, const Id& id,
                              const Invocation& started, wire::DeploymentId deployment);
   void count_in(Partition& partition, const Id& id, const Invocation& invocation, bool is_added);
+  void check_free_slot(const CommittedRecord& committed, const Id& id, Invocation started);
   void check_dispatch(const CommittedRecord& committed, const wire::Dispatch& dispatch,
                       const Invocation& before);
   void follow_permit(const CommittedRecord& committed, const std::string& key);

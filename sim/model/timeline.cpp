@@ -112,7 +112,8 @@ void Timeline::follow_changes(const CommittedRecord& committed) {
         const auto number = tables::referenced_payload(*frame);
         const std::string* payload =
             number ? row_at(committed, tables::payload_key(*number)) : nullptr;
-        if (payload != nullptr) frame->payload = *payload;
+        std::string buffer;
+        if (payload != nullptr) frame->payload = tables::payload_in_row(*payload, buffer).value();
         generation.journal.push_back({frame->header.type, payload_hash(frame->payload)});
         if (wire::is_command(frame->header.type)) ++generation.commands;
       }

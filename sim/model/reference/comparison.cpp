@@ -205,7 +205,7 @@ class Comparison {
     if (result == nullptr) return "";
     tables::InvocationRow stored = decoded<tables::CompletedRow>(*result).invocation;
     if (const std::string* payload = row(tables::payload_key(ended.output_payload))) {
-      stored.output = decoded<wire::OutputCommand>(*payload).result;
+      stored.output = tables::outcome_in_payload(*payload).value();
     }
     if (!has_same_request(stored, model.invocation)) return "its retained request";
     return same(stored.output, model.invocation.output) ? "" : "its result";
@@ -213,12 +213,13 @@ class Comparison {
 
   bool has_journal(const Invocation& model, std::string_view retained_tail) const {
     auto next = model.journal.begin();
+    std::string buffer;
     const auto continues_with = [&](std::string_view frames) {
       for (; auto frame = wire::next_frame(frames); ++next) {
         if (const auto number = tables::referenced_payload(*frame)) {
           const std::string* payload = row(tables::payload_key(*number));
           if (payload == nullptr) return false;
-          frame->payload = *payload;
+          frame->payload = tables::payload_in_row(*payload, buffer).value();
         }
         if (next == model.journal.end() || next->type != frame->header.type) return false;
         if (next->payload != frame->payload) return false;

@@ -1,5 +1,6 @@
 // The model of an invocation's life cycle, from its request to the expiry of its result.
 #include <algorithm>
+#include <ranges>
 
 #include "sim/model/reference/model.h"
 
@@ -100,6 +101,11 @@ void Model::admit(Invocation& invocation) {
     locked.holder = invocation.id();
   }
   ask_for_slot(invocation);
+  if (!record_->free_slot || invocation.slot != Slot::waiting) return;
+  const auto is_ahead = [&](const Invocation& other) {
+    return other.slot == Slot::waiting && &other != &invocation;
+  };
+  if (std::ranges::none_of(std::views::values(state_.live), is_ahead)) give_slot(invocation);
 }
 
 void Model::on(const wire::Pin& command) {

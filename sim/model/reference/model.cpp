@@ -99,9 +99,10 @@ void Model::on(const wire::AnnounceLeader& command) {
   feature_level_ = std::max(feature_level_, command.features);
 }
 
-// These change only what the model leaves out: the history, the index and a hint to the leader.
+// These change only what the model leaves out: the history, the indexes and a hint to the leader.
 void Model::on(const wire::RecordFailure& /*command*/) {}
 void Model::on(const wire::SealIndex& /*command*/) {}
+void Model::on(const wire::IndexScopedState& /*command*/) {}
 void Model::on(const wire::CalleeQueued& /*command*/) {}
 
 // --- messages ---

@@ -5,6 +5,7 @@
 //                                                      The service Cart has an exclusive handler.
 //   decide [attempts=16] [others=4] [max=2] [hold]     `hold` leaves the record unapplied
 //   apply                                              applies the record that was held
+//   ask SCOPE[/LIMIT_KEY] [undecided=2] [attempts=16] [in_invoker=9]      for a free slot
 //   end 1 2      kill 3      granted 4      failover
 #include <map>
 #include <memory>
@@ -24,6 +25,7 @@ class Driver {
   std::string answer(const tests::Command& c) {
     if (rules_.apply(c)) return "";
     if (c.verb == "add") return add(c);
+    if (c.verb == "ask") return ask(c);
     if (c.verb == "decide") return decide(c);
     if (c.verb == "apply") return apply();
     if (c.verb == "failover") return fail_over();
@@ -113,6 +115,23 @@ class Driver {
       text += apply_record();
     } while (left > 0 && leader_->scheduler.has_work());
     return summary(text);
+  }
+
+  std::string ask(const tests::Command& c) const {
+    const std::string& name = c.words.at(0);
+    const std::size_t slash = name.find('/');
+    const wire::Target target{
+        .service = "Svc",
+        .handler = "run",
+        .scope = name.substr(0, slash),
+        .limit_key = slash == std::string::npos ? "" : name.substr(slash + 1)};
+    const Capacity capacity{.limit = tests::number(c, "attempts", 1000),
+                            .used = running(),
+                            .dispatched = tests::number(c, "in_invoker")};
+    return leader_->scheduler.free_slot_for(rules_.schema, id_of(0), target, capacity,
+                                            tests::number(c, "undecided"))
+               ? "free\n"
+               : "must wait\n";
   }
 
   std::size_t running() const {

@@ -94,10 +94,10 @@ class PartitionNode final : private processor::Handlers, private processor::Outb
       }
     }));
   }
-  void lead() {
-    ASSERT_TRUE(run([this] {
+  void lead(std::uint32_t features = 0) {
+    ASSERT_TRUE(run([this, features] {
       for (auto& partition : all) {
-        const auto led = partition->lead(partition->epoch().next());
+        const auto led = partition->lead(partition->epoch().next(), features);
         ASSERT_TRUE(led) << led.error().detail;
       }
     }));

@@ -369,6 +369,58 @@ TEST_F(IndexedSql, PagesThroughTheKeysOfAService) {
   EXPECT_LT(source_.rows_read[tables::Kind::state], 30);
 }
 
+TEST_F(IndexedSql, ReadsOnlyTheStateOfOneKeyInAllScopes) {
+  const auto patch = [&](const std::string& scope, const std::string& key,
+                         std::vector<wire::KeyValue> state) {
+    source_.apply({.partition_key = wire::partition_key_of(scope, key)},
+                  {wire::PatchState{.target = {.service_type = wire::ServiceType::virtual_object,
+                                               .service = "Cart",
+                                               .key = key,
+                                               .scope = scope},
+                                    .state = std::move(state)}},
+                  false);
+  };
+  source_.announce(wire::release_9);
+  for (const char* scope : {"", "k", "a", "b", "c", "d"}) {
+    for (const char* key : {"k", "kk", "j"}) patch(scope, key, {{"x", "1"}, {"y", "2"}});
+  }
+  patch("d", "k", {});
+  const std::string sql =
+      "SELECT partition_key FROM state WHERE service_name = 'Cart' AND service_key ";
+  const std::string scanned = ask(sql + "LIKE 'k' ORDER BY partition_key LIMIT 99", false);
+  EXPECT_EQ(ask(sql + "= 'k' ORDER BY partition_key LIMIT 99"), scanned);
+  ask(sql + "= 'k'");
+  EXPECT_EQ(source_.rows_read[tables::Kind::state], 10);
+  EXPECT_EQ(source_.rows_read[tables::scoped_state_kind], 8);
+}
+
+TEST_F(IndexedSql, FindsScopedStateThatIsNotIndexedYet) {
+  source_.announce(wire::release_8);
+  source_.apply({.partition_key = wire::partition_key_of("a", "k")},
+                {wire::PatchState{.target = {.service_type = wire::ServiceType::virtual_object,
+                                             .service = "Cart",
+                                             .key = "k",
+                                             .scope = "a"},
+                                  .state = {{"x", "1"}}}},
+                false);
+  source_.announce(wire::release_9);
+  EXPECT_EQ(ask("SELECT scope FROM state WHERE service_name = 'Cart' AND service_key = 'k'"),
+            R"({"rows":[{"scope":"a"}]})");
+}
+
+TEST_F(IndexedSql, TheCliReadsNoResultsToFindTheHoldersOfLocks) {
+  source_.announce(wire::release_4);
+  succeed(invoke_echo());
+  const wire::InvocationId running = invoke_echo();
+  const std::string rest =
+      ", status FROM sys_invocation WHERE status != 'pending' AND target_service_name IN ('Echo') "
+      "GROUP BY status";
+  EXPECT_TRUE(
+      ask("SELECT first_value(id) as invocation_holding_lock" + rest).contains(running.text()));
+  EXPECT_EQ(results_read(), 0);
+  EXPECT_TRUE(ask("SELECT first_value(id) as other" + rest).contains("completed"));
+}
+
 TEST_F(IndexedSql, FindsAKeyInEveryScope) {
   source_.announce(wire::release_6);
   std::map<PartitionId, std::uint64_t> tickets;
