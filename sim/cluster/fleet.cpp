@@ -82,8 +82,12 @@ Fleet::Fleet(Experiment& experiment, const FleetShape& shape, const node::Option
     hosts_.push_back(&universe.add_host({.name = names_.back(), .shards = shards_max}));
     hosts_.back()->use_shards(shape.shards[i]);
   }
-  const auto levels_back = static_cast<std::uint32_t>(
-      1 + experiment.dice("cluster.old_level").below(wire::features_known - wire::release_6));
+  // Half of the upgrades begin at the oldest supported release, and the others at level 6 or later.
+  Dice levels = experiment.dice("cluster.old_level");
+  const std::uint64_t recent =
+      wire::release_6 + levels.below(wire::features_known - wire::release_6);
+  const auto old_features =
+      static_cast<std::uint32_t>(levels.below(2) == 0 ? wire::births : recent);
   for (std::uint32_t i = 0; i < shape.nodes; ++i) {
     Host& host = *hosts_[i];
     node::Options own = options;
@@ -101,10 +105,6 @@ Fleet::Fleet(Experiment& experiment, const FleetShape& shape, const node::Option
       return std::make_unique<CloseTrace>(universe, host, group, below);
     };
     const std::uint32_t upgraded_in = shape.upgraded_in.empty() ? 0 : shape.upgraded_in[i];
-    // Most upgrades begin at the oldest release that is supported, and the others at level 6 or
-    // later.
-    const std::uint32_t old_features =
-        upgraded_in > 0 && shape.upgraded_in[0] > 1 ? wire::births : own.features - levels_back;
     host.start([&universe, &host, own, closer, first = i == 0, upgraded_in, old_features,
                 changes = shape.restarts_change_settings,
                 prepare](std::span<const io::World> worlds) -> std::unique_ptr<Guest> {
