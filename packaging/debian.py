@@ -12,7 +12,8 @@ from pathlib import Path
 
 import licenses
 from manual import manual_files
-from release import Release, run, write_directory
+from optimize import optimized_server
+from release import ROOT, Release, run, write_directory
 
 
 def debian_package(release: Release, out: Path) -> Path:
@@ -21,6 +22,8 @@ def debian_package(release: Release, out: Path) -> Path:
     directory = release.work / "cpack"
     shutil.rmtree(directory, ignore_errors=True)
     run("env", f"SOURCE_DATE_EPOCH={release.time}", "cpack", "-B", directory,
+        "-D", f"CPACK_PRE_BUILD_SCRIPTS={ROOT}/cmake/package/replace_server.cmake",
+        "-D", f"CPACK_PERDURE_SERVER={optimized_server(release.build)}",
         "-D", f"CPACK_DEBIAN_PACKAGE_RELEASE={revision}", cwd=release.build)
     return Path(shutil.copy(next(directory.glob("*.deb")), out))
 

@@ -14,6 +14,7 @@ from pathlib import Path
 from archives import npm_package, tarball, wheel
 from debian import debian_package
 from image import image, image_root
+from optimize import optimized_server
 from release import ROOT, PackagingError, Release, say
 
 ARTIFACTS: dict[str, Callable[[Release, Path], Path]] = {
@@ -24,6 +25,7 @@ KINDS = ARTIFACTS | {"image-root": image_root}  # The Dockerfile's build stage m
 
 def build_artifacts(kinds: list[str], out: Path) -> dict[str, Path]:
     release = Release.of(ROOT / "build/release")
+    optimized_server(release.build)
     shutil.rmtree(out, ignore_errors=True)  # Artifacts of different commits must not mix.
     out.mkdir()
     paths = {}

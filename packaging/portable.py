@@ -5,6 +5,7 @@ import shutil
 from pathlib import Path
 
 import debian_sources
+import optimize
 from release import ROOT, PackagingError, Release, run, say
 
 GLUE = ROOT / "packaging/portable"
@@ -16,7 +17,8 @@ RUNTIME = ("stdc++", "m", "c")
 
 def link_inputs(build: Path, program: str) -> tuple[list[str], list[str]]:
     """Return the project's objects and archives in the program's link command, and the other libraries' names."""
-    words = shlex.split(run("ninja", "-C", build, "-t", "commands", "-s", program))
+    words = optimize.link_command(build) if program == "perdure" else shlex.split(
+        run("ninja", "-C", build, "-t", "commands", "-s", program))
     libraries = [found[1] or found[2] for word in words
                  if (found := re.fullmatch(r"-l(.+)|/.*/lib([^/]+)\.so[.\d]*", word))]
     return [word for word in words if word.endswith((".o", ".a"))], list(dict.fromkeys(libraries))

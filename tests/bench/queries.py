@@ -92,6 +92,7 @@ def count_completed(node: Node) -> int:
 def prepare(node: Node, unfinished: int) -> None:
     send(node, ["/Orders/checkout"], 100)  # These stay the oldest, and rare.
     wait_until(lambda: count_completed(node) == 300, 60, "the first invocations have completed")
+    send(node, [f"/restate/scope/s{n}/call/Cart/k{n}/add" for n in range(100)], 100)
     send(node, ["/Cart/held/hold/send"], 50)
     send(node, ["/Mail/remind/send?delay=12h"], unfinished)
 
@@ -117,6 +118,11 @@ def main_queries(node: Node) -> dict[str, str]:
     parent = query(node, newest.format("target_service_name = 'Orders'"))[0]["id"]
     deployment = query(node, "SELECT id FROM sys_deployment")[0]["id"]
     ids = ", ".join(f"'{row['id']}'" for row in query(node, newest.format("status = 'completed'")))
+    cart = "target_service_name = 'Cart' AND scope IS NULL AND target_service_key"
+    bound = "SELECT created_at FROM sys_invocation WHERE true ORDER BY created_at DESC, id LIMIT 1 OFFSET 2000"
+    search = " OR ".join(f"contains(lower({column}), lower('nowhere'))"
+                         for column in ("target", "idempotency_key", "last_failure", "completion_failure", "trace_id"))
+    searched = [query(node, sql)[0]["created_at"] for sql in (bound, newest.format("true"))]
     return {
         "Count by status": "SELECT status, count(*) FROM sys_invocation GROUP BY status",
         "Count by status, result, service and handler": counts.format("true"),
@@ -129,9 +135,11 @@ def main_queries(node: Node) -> dict[str, str]:
         "Last modified page": f"SELECT {columns} FROM sys_invocation ORDER BY modified_at DESC, id LIMIT 51",
         "Newest that failed": newest.format("completion_result IN ('failure')"),
         "Newest of a rare service": newest.format("target_service_name = 'Orders'"),
-        "Newest of a key": newest.format("target_service_name = 'Cart' AND target_service_key = 'k7'"),
-        "Newest of a frequent key": newest.format("target_service_name = 'Cart' AND target_service_key = 'hot'"),
+        "Newest of a key": newest.format(f"{cart} = 'k7'"),
+        "Newest of a frequent key": newest.format(f"{cart} = 'hot'"),
         "A page in the middle": newest.format(f"created_at < {at} OR (created_at = {at} AND id > '{cursor['id']}')"),
+        "Search: its bound": bound,
+        "Search: no match": newest.format(f"({search}) AND created_at BETWEEN '{searched[0]}' AND '{searched[1]}'"),
         "One invocation": f"SELECT * FROM sys_invocation WHERE id IN ('{parent}')",
         "Its journal": f"SELECT index, appended_at, entry_lite_json FROM sys_journal WHERE id = '{parent}' "
                        "ORDER BY index",
@@ -153,15 +161,13 @@ def main_queries(node: Node) -> dict[str, str]:
             "FIRST_VALUE(id ORDER BY created_at ASC) FROM sys_invocation WHERE target_service_name IN "
             "('Cart', 'Catalog', 'Mail', 'Orders', 'Payments') "
             "GROUP BY target_service_name, target_handler_name, status ORDER BY target_handler_name",
+        "CLI: `services status`, keys":
+            "SELECT target_service_name, target_service_key, status, first_value(id) as invocation_holding_lock, "
+            "sum(retry_count) FROM sys_invocation WHERE status != 'pending' AND target_service_name IN ('Cart') "
+            "GROUP BY target_service_name, target_service_key, status",
         "CLI: `deployments list --extra`": "SELECT COUNT(1) FROM sys_invocation_status "
                                            f"WHERE pinned_deployment_id = '{deployment}' AND status != 'completed'",
     }
-
-
-# It returns a row for every key that has a completed invocation, and is timed once, apart from the others.
-KEYS_QUERY = ("SELECT target_service_name, target_service_key, status, first_value(id), first_value(created_at), "
-              "sum(retry_count) FROM sys_invocation WHERE status != 'pending' AND target_service_name IN ('Cart') "
-              "GROUP BY target_service_name, target_service_key, status")
 
 
 def ingress_p99(node: Node, options: argparse.Namespace, queries: dict[str, str],
@@ -189,7 +195,6 @@ def measure(node: Node, options: argparse.Namespace) -> None:
     unfinished = query(node, "SELECT count(*) AS n FROM sys_invocation WHERE status != 'completed'")[0]["n"]
     print(f"{count_completed(node):,} completed and {unfinished:,} unfinished invocations\n")
     idle = {name: [milliseconds_of(node, sql) for _ in range(5)] for name, sql in queries.items()}
-    keys = milliseconds_of(node, KEYS_QUERY)
     loaded: dict[str, list[float]] = defaultdict(list)
     rounds = [(ingress_p99(node, options, {}, loaded), ingress_p99(node, options, queries, loaded))
               for _ in range(options.rounds)]
@@ -197,7 +202,6 @@ def measure(node: Node, options: argparse.Namespace) -> None:
     for name in queries:
         print(f"| {name} | {statistics.median(idle[name]):.0f} | {statistics.median(loaded[name]):.0f} "
               f"| {max(idle[name] + loaded[name]):.0f} |")
-    print(f"| CLI: `services status`, keys (a scan) | {keys:.0f} | | |")
     ratios = [with_queries / without for without, with_queries in rounds]
     without, with_queries = (statistics.median(each) for each in zip(*rounds, strict=True))
     print(f"\nIngress p99 at {options.rate:,} requests/s: {without:.1f} ms without queries and {with_queries:.1f} ms "

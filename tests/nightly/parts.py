@@ -284,6 +284,7 @@ def upgrade(run: Run) -> str:
 def package(run: Run) -> str:
     """Build the release artifacts, and try each one outside the checkout, once. It needs root."""
     run.require("package", ROOT / "dev", "package")
+    run.require("e2e", ROOT / "tests/e2e/run", ROOT / "build/release/packaging/perdure")  # optimised and static
     checkout_of(run, FIRST_RELEASE)
     return run.require("artifacts", sys.executable, ROOT / "tests/artifacts/check.py", run.directory).splitlines()[-1]
 

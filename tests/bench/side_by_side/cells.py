@@ -21,6 +21,7 @@ def on_state(handler: str, entries: int) -> Workload:
 WORK = {
     "echo": Workload("echo", has_payload=True),
     "echo-idem": Workload("echo", {"idempotency": True}, has_payload=True),
+    "echo-scoped": Workload("echo", {"path": "/restate/scope/{}/call/Bench/echo", "paths": 32}, has_payload=True),
     "chain": Workload("chain", has_payload=True),
     "send": Workload("send", has_payload=True),
     "add": Workload("add", {"verify": True}),

@@ -34,6 +34,7 @@ SECTIONS = (
         "Throughput",
         {
             "echo:256": "Echo, 64 B",
+            "echo-scoped:256": "Echo in 32 scopes",
             "add:256": "Add to a counter",
             "steps10:64": "Ten steps",
             "chain:64": "Call another handler",

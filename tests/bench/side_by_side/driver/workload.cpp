@@ -99,7 +99,7 @@ void Calls::set_path(Request& request, std::size_t key) const {
 }
 
 void Calls::fill(Request& request) {
-  set_path(request, request.number - 1);
+  set_path(request, (request.number - 1) % options_.paths);
   if (options_.scenario == Scenario::steps) {
     request.body.head = std::to_string(options_.steps);
   } else if (options_.scenario == Scenario::sleep) {
