@@ -64,8 +64,9 @@ def _build_hot_object(build: Path, options: tuple[str, ...]) -> None:
     commands = _hot_commands(build)
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         objects = list(pool.map(compile_one, commands))
-    run(commands[0][0], "-r", "-nostdlib", "-O2", "-w", "-flto=auto", "-flinker-output=nolto-rel", "-o", HOT_OBJECT,
-        *objects, cwd=build)
+    # g++ 12 has an internal error when it partitions this link.
+    run(commands[0][0], "-r", "-nostdlib", "-O2", "-w", "-flto", "-flto-partition=none", "-flinker-output=nolto-rel",
+        "-o", HOT_OBJECT, *objects, cwd=build)
 
 
 def optimized_server(build: Path) -> Path:
