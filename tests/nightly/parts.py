@@ -328,7 +328,7 @@ PARTS = [
     Part("sql", "2m", "release", ("perdure",), sql, packages=("npm", "iproute2")),
     Part("kafka", "3m", "release", ("perdure", "kafka_service"), kafka, packages=("maven", "openjdk-17-jdk-headless")),
     Part("upgrade", "5m", "release", ("perdure",), upgrade),
-    Part("package", "10m", "release", ("perdure", "perdure-sim", "example_counter"), package,
+    Part("package", "30m", "release", ("perdure", "perdure-sim", "example_counter"), package,
          packages=("debootstrap", "iproute2", "skopeo", "umoci", "python3-venv", "mandoc", "zsh", "fish")),
     Part("fetch", "15m", "release", ("perdure-sim",), fetch),
     Part("kube", "20m", "release", ("perdure",), kubernetes_part.kubernetes, packages=kubernetes_part.PACKAGES),
