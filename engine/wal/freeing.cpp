@@ -53,9 +53,11 @@ void Wal::tell_what_was_put_off() {
 // next start would find the loglet again, and not what it was.
 void Wal::tell_all() {
   std::size_t dead = 0;
-  while (dead + 1 < segments_.in_use() && loglets_.live_in(segments_.at(dead).number).frames == 0) ++dead;
+  while (dead + 1 < segments_.in_use() && loglets_.live_in(segments_.at(dead).number).frames == 0)
+    ++dead;
   const std::uint32_t oldest = segments_.at(dead).number;
-  const Position told = put_here({.kind = Kind::roster, .offset = Offset(oldest), .bytes = encode_roster(loglets_.roster())});
+  const Position told = put_here(
+      {.kind = Kind::roster, .offset = Offset(oldest), .bytes = encode_roster(loglets_.roster())});
   if (std::exchange(oldest_needed_, oldest) != oldest) freed_at_ = told;
   if (!std::exchange(has_put_off_, false)) return;
   freed_at_ = told;

@@ -34,7 +34,7 @@ namespace perdure::wal {
 struct Recovered {
   Position head;  // where the next batch begins; all before it is durable
   std::uint64_t frames = 0;
-  std::uint64_t zeroed_bytes = 0;  // of a torn tail
+  std::uint64_t zeroed_bytes = 0;   // of a torn tail
   std::uint32_t oldest_needed = 0;  // the segment that the last roster names; 0 if none is named
 };
 

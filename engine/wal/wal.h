@@ -289,7 +289,9 @@ class Wal {
   bool house_has_work(bool went_well) const;
   Instant next_spare_expiry() const;
   bool retirement_needs_roster() const;
-  bool may_retire_oldest() const { return oldest_is_dead() && (!retirement_needs_roster() || can_tell()); }
+  bool may_retire_oldest() const {
+    return oldest_is_dead() && (!retirement_needs_roster() || can_tell());
+  }
   Result<void> retire_oldest();
   Result<void> move_survivors();
   Result<void> move_each(std::uint32_t segment);
@@ -324,7 +326,7 @@ class Wal {
   Position freed_at_;         // position of the last frame that set something free
   bool has_put_off_ = false;  // trims or drops
   std::set<LogletId> drops_put_off_;
-  std::uint32_t oldest_needed_ = 0;  // see Recovered
+  std::uint32_t oldest_needed_ = 0;      // see Recovered
   std::optional<std::uint32_t> moving_;  // the segment for whose survivors room is kept
   Ring<Batch> batches_;                  // the front one may be in flight, the last one may be open
   std::vector<Touched> touched_unused_;  // its memory is
