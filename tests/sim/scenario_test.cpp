@@ -9,20 +9,22 @@
 namespace perdure::sim {
 namespace {
 
-TEST(Scenarios, HonestOnesPassAndRepeat) {
+class ScenariosAtSeed : public testing::TestWithParam<std::uint64_t> {};
+INSTANTIATE_TEST_SUITE_P(First, ScenariosAtSeed, testing::Values(1, 2, 3, 4));
+
+TEST_P(ScenariosAtSeed, HonestOnesPassAndRepeat) {
+  const std::uint64_t seed = GetParam();
   for (const Scenario& scenario : scenarios()) {
     if (!scenario.must_find.empty()) continue;
-    for (std::uint64_t seed = 1; seed <= 4; ++seed) {
-      const Verdict once = scenario.run({.seed = seed});
-      ASSERT_TRUE(once.passed()) << scenario.name << " " << seed << ": " << once.finding->check
-                                 << " " << once.finding->detail;
-      // Telling the story changes nothing of it.
-      trace::Story story;
-      const Verdict again = scenario.run({.seed = seed, .story = &story});
-      EXPECT_EQ(once.digest, again.digest);
-      EXPECT_EQ(once.events, again.events);
-      EXPECT_GT(story.size(), once.events);
-    }
+    const Verdict once = scenario.run({.seed = seed});
+    ASSERT_TRUE(once.passed()) << scenario.name << " " << seed << ": " << once.finding->check << " "
+                               << once.finding->detail;
+    // Telling the story changes nothing of it.
+    trace::Story story;
+    const Verdict again = scenario.run({.seed = seed, .story = &story});
+    EXPECT_EQ(once.digest, again.digest);
+    EXPECT_EQ(once.events, again.events);
+    EXPECT_GT(story.size(), once.events);
   }
 }
 
