@@ -28,8 +28,8 @@ struct FleetShape {
   std::uint32_t copies = 2;           // of the log, and of partitions
   std::uint32_t zones = 1;            // that those span
   std::vector<std::uint32_t> shards;  // of each node
-  // In which life each node starts with this release; before it has the last one, which knows one
-  // feature less.  Empty: there is no upgrade.
+  // In which life each node starts with this release; until then it has an earlier feature
+  // level.  Empty: there is no upgrade.
   std::vector<std::uint32_t> upgraded_in;
   std::string prefix = "n";  // of the hosts' names
   // With four nodes or more: the second is no worker, the third has no log, and only the first
