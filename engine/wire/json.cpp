@@ -24,18 +24,30 @@ std::size_t character(std::string_view text) {
   return size;
 }
 
+// A callback of the parser could check this, but makes an array of objects take quadratic time.
+bool is_nested_deeper(std::string_view text, int levels_max) {
+  int depth = 0;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (c == '}' || c == ']') --depth;
+    if (depth > levels_max && c > ' ') return true;
+    if (c == '{' || c == '[') ++depth;
+    if (c != '"') continue;
+    for (++i; i < text.size() && text[i] != '"'; ++i) {
+      if (text[i] == '\\') ++i;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 template <class Json>
 Result<Json> json_from_text(std::string_view text, int levels_max) {
-  struct TooDeep {};
-  try {
-    return Json::parse(text, [levels_max](int depth, typename Json::parse_event_t, Json&) {
-      if (depth > levels_max) throw TooDeep();
-      return true;
-    });
-  } catch (const TooDeep&) {
+  if (is_nested_deeper(text, levels_max))
     return fail(Code::invalid, "nested deeper than " + std::to_string(levels_max) + " levels");
+  try {
+    return Json::parse(text);
   } catch (const typename Json::exception& broken) {
     std::string_view why =
         broken.what();  // "[json.exception.parse_error.101] parse error at line …"
