@@ -5,6 +5,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/number.h"
+#include "engine/wire/ids.h"
 
 namespace perdure::kafka {
 namespace {
@@ -64,6 +65,26 @@ Feed::Feed(const Marks& marks) : destinations_(marks.size()) {
       last_ = reached->anchor;
     }
   }
+}
+
+wire::TopicMark Feed::merge(std::uint32_t partition,
+                            std::vector<wire::TopicHeadStart>& head_starts) const {
+  wire::TopicHeadStart& added = head_starts.emplace_back(partition);
+  for (const Destination& each : destinations_) added.next.push_back(each.next);
+  CHECK(std::ranges::min(added.next) == position_);
+  std::erase_if(head_starts, [&](const wire::TopicHeadStart& each) {
+    return each.partition == partition &&
+           std::ranges::all_of(each.next, [this](std::uint64_t next) { return next <= position_; });
+  });
+  return {.origin = origin_, .next = position_, .anchor = last_, .topic_id = topic_id_};
+}
+
+bool is_in_head_start(const std::vector<wire::TopicHeadStart>& head_starts, std::uint32_t partition,
+                      std::uint64_t offset, std::uint64_t partition_key) {
+  return std::ranges::any_of(head_starts, [&](const wire::TopicHeadStart& each) {
+    return each.partition == partition && !each.next.empty() &&
+           offset < each.next[wire::partition_of(partition_key, each.next.size()).raw()];
+  });
 }
 
 Feed::Range Feed::check(io::KafkaWatermarks watermarks) const {

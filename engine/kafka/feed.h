@@ -40,6 +40,10 @@ Result<std::uint64_t> choose_origin(std::string_view subscription,
                                     io::KafkaWatermarks watermarks, Reset reset,
                                     std::optional<std::int64_t> at_subscribing = {});
 
+// Whether the record at `offset` was applied before an import, although no mark says so.
+bool is_in_head_start(const std::vector<wire::TopicHeadStart>& head_starts, std::uint32_t partition,
+                      std::uint64_t offset, std::uint64_t partition_key);
+
 class Feed {
  public:
   using Marks = std::vector<std::optional<wire::TopicMark>>;  // by destination
@@ -63,6 +67,11 @@ class Feed {
 
   // Precondition: at least one destination has a mark. The others are at its origin.
   explicit Feed(const Marks& marks);
+
+  // Returns one mark for any number of new destinations, and updates `head_starts` with what the
+  // old ones have beyond it. Precondition: nothing was added.
+  wire::TopicMark merge(std::uint32_t partition,
+                        std::vector<wire::TopicHeadStart>& head_starts) const;
 
   Range check(io::KafkaWatermarks watermarks) const;
   // Where to read from: a little before position(), so that an anchor is seen again.

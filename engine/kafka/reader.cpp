@@ -207,7 +207,11 @@ void Reader::accept(io::KafkaRecord record) {
                                                .defaults = options.handler_defaults,
                                                .record_bytes_max = options.record_bytes_max},
                                               partition_, std::move(record));
-  if (invoke) {
+  if (invoke && is_in_head_start(parts_.subscription.head_starts, partition_, anchor.offset,
+                                 invoke->id.partition_key)) {
+    PROBE("kafka.record_in_head_start");
+    feed_->skip(anchor);
+  } else if (invoke) {
     invoke->random_seed = world_.random.draw("kafka.seed");
     invoke->traceparent = parts_.needs.node.begin_trace(*invoke, trace_headers);
     const PartitionId destination =

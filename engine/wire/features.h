@@ -22,6 +22,7 @@
 //         promise command removes an expired workflow
 //     9   release_9: compressed payloads; scoped invocations that skip their lane; the index of
 //         scoped state
+//     10  release_10: the head starts of subscriptions, which only an import writes
 //
 //     a node starts ──► its entry says what its build knows
 //     all of them know 2 ──► the nodes configuration says: 2 is in use   (membership/nodes.h)
@@ -35,7 +36,7 @@
 
 namespace perdure::wire {
 
-inline constexpr std::uint32_t features_known = 9;  // by this build
+inline constexpr std::uint32_t features_known = 10;  // by this build
 
 // Those that somebody asks for, by name.
 inline constexpr std::uint32_t release_1 = 1;
@@ -49,5 +50,6 @@ inline constexpr std::uint32_t release_6 = 6;
 inline constexpr std::uint32_t release_7 = 7;
 inline constexpr std::uint32_t release_8 = 8;
 inline constexpr std::uint32_t release_9 = 9;
+inline constexpr std::uint32_t release_10 = 10;
 
 }  // namespace perdure::wire

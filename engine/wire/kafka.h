@@ -29,6 +29,15 @@ struct TopicSkip {
       list(field(1, "partition", &TopicSkip::partition), field(2, "through", &TopicSkip::through));
 };
 
+// What some partitions of an exported cluster had received beyond the others. Needs `release_10`.
+struct TopicHeadStart {
+  std::uint32_t partition = 0;
+  // For each of so many equal ranges of partition keys: its records below this offset are applied.
+  std::vector<std::uint64_t> next;
+  static constexpr auto fields = list(field(1, "partition", &TopicHeadStart::partition),
+                                      field(2, "next", &TopicHeadStart::next));
+};
+
 // Only `skips` ever changes.
 struct Subscription {
   std::string id;  // "sub_1..."
@@ -38,12 +47,14 @@ struct Subscription {
   std::vector<KeyValue> options;  // sorted by key; with secrets, and always with `group.id`
   WallTime created_at;
   std::vector<TopicSkip> skips;  // at most one per partition
+  std::vector<TopicHeadStart> head_starts = {};
   static constexpr auto fields = list(
       field(1, "id", &Subscription::id), field(2, "cluster", &Subscription::cluster),
       field(3, "topic", &Subscription::topic), field(4, "service", &Subscription::service),
       field(5, "handler", &Subscription::handler), field(6, "is_keyed", &Subscription::is_keyed),
       field(7, "options", &Subscription::options),
-      field(8, "created_at", &Subscription::created_at), field(9, "skips", &Subscription::skips));
+      field(8, "created_at", &Subscription::created_at), field(9, "skips", &Subscription::skips),
+      field(10, "head_starts", &Subscription::head_starts));
 
   std::string source() const { return "kafka://" + cluster + "/" + topic; }
   std::string sink() const { return "service://" + service + "/" + handler; }

@@ -7,6 +7,8 @@
 //     check low=N high=N
 //     add OFFSET... to=N            skip OFFSET        advance OFFSET        flush
 //     recognizes OFFSET hash=N      take to=N [records=N] [bytes=N]          applied to=N
+//     merge                         as an export does
+//     skipped OFFSET...             for each quarter of the partition keys, after the merges
 #include <optional>
 #include <string>
 
@@ -71,7 +73,22 @@ std::string check(const Feed& feed, const Command& command) {
 
 struct Destinations {
   Feed::Marks stored, in_flight;
+  std::vector<perdure::wire::TopicHeadStart> head_starts;
 };
+
+std::string skipped(const Destinations& marks, const Command& command) {
+  std::string text;
+  for (const std::string& offset : command.words) {
+    text += offset + ":";
+    for (std::uint64_t quarter = 0; quarter < 4; ++quarter)
+      text +=
+          perdure::kafka::is_in_head_start(marks.head_starts, 0, std::stoull(offset), quarter << 62)
+              ? " skip"
+              : " send";
+    text += "\n";
+  }
+  return text;
+}
 
 std::string take(Feed& feed, Destinations& marks, PartitionId to, const Command& command) {
   if (!feed.has_batch(to)) return "nothing\n";
@@ -85,12 +102,18 @@ std::string take(Feed& feed, Destinations& marks, PartitionId to, const Command&
 
 std::string answer(std::optional<Feed>& feed, Destinations& marks, const Command& command) {
   if (command.verb == "origin") return origin(command);
-  if (command.verb == "start") marks = {marks_of(command), marks_of(command)};
+  if (command.verb == "start") marks.stored = marks.in_flight = marks_of(command);
   if (command.verb == "start" || command.verb == "restart") feed.emplace(marks.stored);
   if (!feed) return "no feed\n";
   const PartitionId to(number(command, "to"));
   if (command.verb == "check") return check(*feed, command);
   if (command.verb == "take") return take(*feed, marks, to, command);
+  if (command.verb == "skipped") return skipped(marks, command);
+  if (command.verb == "merge") {
+    const std::uint64_t next = feed->merge(0, marks.head_starts).next;
+    return "mark " + std::to_string(next) +
+           ", head starts: " + std::to_string(marks.head_starts.size()) + "\n";
+  }
   if (command.verb == "recognizes") {
     return tests::yes_or_no(feed->recognizes(
         {.offset = std::stoull(command.words.at(0)), .hash = number(command, "hash")}));
