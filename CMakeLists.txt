@@ -18,8 +18,8 @@ set(COMPILED_ALONE engine/admin/views.cpp net/verbs/talk.cpp sim/program.cpp sim
 # Folders in which neither an invocation nor a simulated step spends its time. They are optimised less.
 set(COLD_CODE
   compat/query engine/admin engine/backup engine/console engine/jobs engine/metadata engine/ops engine/query/sql
-  engine/registry engine/s3 engine/schedule engine/scrub engine/serverless faults
-  net net/config net/orchestration net/serverless net/tools net/verbs
+  engine/migration engine/registry engine/s3 engine/schedule engine/scrub engine/serverless faults
+  net net/config net/migration net/orchestration net/serverless net/tools net/verbs
   sim sim/backup sim/bucket sim/cli sim/cluster sim/components sim/exam sim/flow sim/generator sim/kafka
   sim/orchestration sim/races sim/rehearsal sim/s3 sim/scripts sim/selftest sim/serverless sim/service_test sim/shrink
   sim/trace sim/upgrade_check sim/workload tests/support)
@@ -67,6 +67,8 @@ room(engine/replica    ON engine/base engine/io engine/wire engine/rpc engine/lo
                           engine/membership engine/metadata engine/cluster engine/routing)
 room(engine/backup     ON engine/base engine/io engine/wire engine/rpc engine/log engine/tables engine/processor
                           engine/metadata engine/registry engine/cluster engine/replica)
+room(engine/migration  ON engine/base engine/io engine/wire engine/tables engine/processor engine/kafka engine/s3
+                          engine/serverless engine/backup USES json)
 room(engine/scrub      ON engine/base engine/io engine/rpc engine/wal engine/log engine/tables engine/cluster engine/replica)
 room(engine/jobs       ON engine/base engine/io engine/wire engine/admin engine/metadata USES json)
 room(engine/console    ON engine/base engine/io engine/wire)
@@ -76,7 +78,7 @@ room(engine/node       ON engine/base engine/io engine/wire engine/rpc engine/wa
                           engine/invoker engine/ingress engine/admin engine/membership engine/metadata engine/registry
                           engine/cluster engine/routing engine/reads engine/replica engine/backup engine/scrub engine/ops
                           engine/jobs engine/console engine/telemetry engine/reshard engine/query engine/serverless
-                          engine/kafka)
+                          engine/kafka engine/migration)
 # floor 5: hosts, each ignorant of the other; what both need is in host.  Handlers in C++ know
 # the service protocol, not the engine; sdk/serve makes a program of them
 generate_build_info(build_info_source)
@@ -85,8 +87,10 @@ room(host              ON engine/base engine/io USES context)
 room(sdk               ON build_info engine/base engine/io engine/wire USES json)
 room(net/tools         ON engine/base engine/io engine/wire engine/rpc engine/wal engine/log engine/tables engine/metadata
                           engine/membership engine/registry engine/cluster engine/replica engine/backup engine/ops USES json)
+room(net/migration     ON engine/base engine/io engine/wire engine/tables engine/processor engine/query engine/kafka engine/s3
+                          engine/registry engine/migration USES crypto json)
 room(net               ON build_info host net/tools engine/node engine/backup engine/console engine/query engine/http engine/rocks engine/s3 engine/wire engine/io engine/base
-                          engine/serverless engine/telemetry engine/schedule
+                          engine/serverless engine/telemetry engine/schedule engine/migration net/migration
                        USES fmt spdlog cli11 tomlplusplus json ssl)
 room(net/allocator)
 room(net/kafka         ON net engine/io engine/base USES rdkafka)
@@ -96,6 +100,7 @@ proto(sim_text sim/scenario.proto)
 proto(sim_mutant_text sim/exam/mutant.proto)
 room(sim               ON build_info host engine/node engine/backup engine/processor engine/tables engine/metadata engine/http engine/rocks engine/log
                           engine/s3 engine/serverless engine/wal engine/raft engine/rpc engine/wire engine/io engine/base faults sdk
+                          engine/migration
                        USES fmt cli11 json rocksdb sim_text sim_mutant_text)  # rooms below node: each without the rest of a node
 texts(${CMAKE_BINARY_DIR}/scenario_texts.cpp scenarios)
 target_sources(sim PRIVATE ${CMAKE_BINARY_DIR}/scenario_texts.cpp)
@@ -103,8 +108,8 @@ target_sources(sim PRIVATE ${CMAKE_BINARY_DIR}/scenario_texts.cpp)
 room(sim/service_test  ON sim net host faults engine/node engine/wal engine/registry engine/invoker engine/processor engine/tables
                           engine/schedule engine/http engine/wire engine/io engine/base USES fmt cli11 json)
 include(cmake/clock_library.cmake)
-room(sim/upgrade_check ON sim/service_test sim engine/query engine/invoker engine/wire engine/io engine/base
-                          USES fmt cli11 json crypto)
+room(sim/upgrade_check ON sim/service_test sim net/migration engine/query engine/invoker engine/wire engine/io engine/base
+                          USES fmt cli11 json)
 
 # The page's parts go into the program as they are (sim/trace/page.h).
 set_source_files_properties(sim/trace/page.cpp PROPERTIES COMPILE_DEFINITIONS PERDURE_PAGE_FOLDER="${CMAKE_SOURCE_DIR}/sim/trace"

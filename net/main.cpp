@@ -286,6 +286,9 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
   settings.node.backup.open = [&host = **process](const io::World& world, std::string_view url) {
     return open_bucket(url, host.bucket_parts(world.peers.self().shard));
   };
+  settings.node.backup.open_export = [&host = **process](const io::World&, std::string_view url) {
+    return open_export(url, host.bucket_parts(0));
+  };
   CloudEnvironment cloud(**process, environment, signer);
   settings.node.serverless.environment = &cloud;
   settings.node.leaves_on_stop = [&] { return leaves_the_cluster(**process, settings); };

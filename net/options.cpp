@@ -323,10 +323,11 @@ std::vector<Option> storage_options() {
   };
 }
 
-Option bucket_url(Words words, Find<std::string> find) {
-  const auto parse = [](std::string_view value) -> Result<std::string> {
+Option bucket_url(Words words, Find<std::string> find,
+                  Result<std::string> (*canonical)(std::string_view) = canonical_bucket_url) {
+  const auto parse = [canonical](std::string_view value) -> Result<std::string> {
     const std::string_view bare = wire::bare_value(value);
-    return bare.empty() ? Result<std::string>() : canonical_bucket_url(bare);
+    return bare.empty() ? Result<std::string>() : canonical(bare);
   };
   return field(words, "string", "URL", find, parse, as_is);
 }
@@ -395,6 +396,15 @@ std::vector<Option> backup_options() {
       text({"restore-to",
             "Restore point, as 'perdure backup list' names it. If unset, the latest one."},
            "POINT", [](Settings& s) -> std::string& { return s.node.backup.restore_to; }),
+      truth({"repartition",
+             "Restore to as many partitions as 'partitions' says, instead of the backup's number."},
+            [](Settings& s) -> auto& { return s.node.backup.repartition; }),
+      bucket_url(
+          {"import-from",
+           "Folder or bucket that 'perdure export' has filled. Used only when the cluster is "
+           "created."},
+          [](Settings& s) -> std::string& { return s.node.backup.import_from; },
+          canonical_export_url),
       truth(
           {"start-paused",
            "Start no handler in the cluster until 'perdure cluster resume', or until this node is "

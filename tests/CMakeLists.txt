@@ -27,6 +27,7 @@ tests(tests/engine/routing   ON engine/routing)
 tests(tests/engine/reads     ON engine/reads host)
 tests(tests/engine/replica   ON engine/replica host)
 tests(tests/engine/backup    ON engine/backup)
+tests(tests/engine/migration ON engine/migration)
 tests(tests/engine/jobs      ON engine/jobs)
 tests(tests/engine/console   ON engine/console host)
 tests(tests/engine/query     ON engine/query engine/processor host)
@@ -186,6 +187,13 @@ if(NOT PERDURE_SANITIZE)
     set_tests_properties(backup/${script} PROPERTIES ${real_processes} TIMEOUT 600)
   endforeach()
   set_tests_properties(backup/full_disk PROPERTIES SKIP_RETURN_CODE 77)
+  foreach(script repartition refusals recorded_restate)
+    add_test(NAME migration/${script}
+             COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/migration/${script}.py
+                     $<TARGET_FILE:perdure> $<TARGET_FILE:backup_bank>)
+    set_tests_properties(migration/${script} PROPERTIES ${real_processes} COST 900 TIMEOUT 600
+                         ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/backup)
+  endforeach()
 endif()
 
 add_subdirectory(codec)

@@ -45,6 +45,11 @@ struct Options {
 
   // Between two readings of the newest restore point. Zero: only `backup create` checks it.
   Duration verify_every = std::chrono::hours(1);
+
+  // Both apply only when this node creates a cluster (engine/migration/migration.h).
+  bool repartition = false;
+  std::string import_from = {};
+  decltype(open) open_export = {};
 };
 
 }  // namespace perdure::backup

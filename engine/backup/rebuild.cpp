@@ -19,11 +19,6 @@ constexpr std::string_view scratch_prefix = "rebuild-";
 constexpr std::size_t batch_bytes = 64u << 10;       // applied in one turn
 constexpr std::uint64_t dirty_bytes_max = 8u << 20;  // between two checkpoints
 
-// Both the column family and the folder.
-std::string scratch_of(PartitionId id) {
-  return std::string(scratch_prefix) + std::to_string(id.raw());
-}
-
 Result<void> remove_scratch(io::World& world, PartitionId id) {
   Result<void> removed = world.disk.remove_folder(scratch_of(id));
   if (!removed && removed.error().code != Code::not_found) return removed;
@@ -103,12 +98,6 @@ Result<void> replay(io::World& world, processor::Partition& partition, Source& s
   return {};
 }
 
-Result<void> save(io::Family& family, Lsn applied, tables::Snapshots& into) {
-  TRY_VOID(into.take_replacing_all(family, applied));
-  TRY_VOID(into.take(family, applied));
-  return {};
-}
-
 Result<Rebuilt> rebuild_in_scratch(io::World& world, const processor::Owner& owner, Source& source,
                                    const RebuildTarget& target, tables::Snapshots& into) {
   TRY(base, import_base(world, owner.partition, source, target.through));
@@ -136,7 +125,7 @@ Result<Rebuilt> rebuild_in_scratch(io::World& world, const processor::Owner& own
     store.put(tables::source_key(sender), std::move(mark));
   }
   TRY_VOID(partition.checkpoint());
-  TRY_VOID(save(*family, partition.applied(), into));
+  TRY_VOID(save_snapshots(*family, partition.applied(), into));
   return Rebuilt{.applied = partition.applied(),
                  .epoch = partition.epoch(),
                  .last_record = last_record,
@@ -152,7 +141,7 @@ Result<Rebuilt> save_empty(io::World& world, const processor::Owner& owner,
   const std::string row = wire::encode(tables::PartitionRow{
       .applied = applied, .partition = owner.partition, .partitions = owner.partitions});
   TRY_VOID(family->ingest({.erase_ranges = {}, .changes = {{.key = key, .value = row}}}));
-  TRY_VOID(save(*family, applied, into));
+  TRY_VOID(save_snapshots(*family, applied, into));
   return Rebuilt{.applied = applied, .timeline = {.first = applied, .last = applied, .lost = true}};
 }
 
@@ -166,6 +155,16 @@ Result<Rebuilt> finish(io::World& world, PartitionId id, Result<Rebuilt> rebuilt
 }
 
 }  // namespace
+
+std::string scratch_of(PartitionId id) {
+  return std::string(scratch_prefix) + std::to_string(id.raw());
+}
+
+Result<void> save_snapshots(io::Family& family, Lsn applied, tables::Snapshots& into) {
+  TRY_VOID(into.take_replacing_all(family, applied));
+  TRY_VOID(into.take(family, applied));
+  return {};
+}
 
 Result<Rebuilt> rebuild(io::World& world, const processor::Owner& owner, Source& source,
                         const RebuildTarget& target, tables::Snapshots& into) {

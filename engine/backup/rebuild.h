@@ -60,6 +60,11 @@ Result<Rebuilt> rebuild(io::World&, const processor::Owner&, Source&, const Rebu
 // Saves the state of a partition that has lost all its data. Parks.
 Result<Rebuilt> rebuild_empty(io::World&, const processor::Owner&, tables::Snapshots& into);
 
+// The name of both the column family and the folder in which a partition is rebuilt.
+std::string scratch_of(PartitionId);
+// Replaces the snapshots in `into` with two of `family`. Parks.
+Result<void> save_snapshots(io::Family& family, Lsn applied, tables::Snapshots& into);
+
 // Deletes what interrupted rebuilds of the chosen partitions left on disk. Parks.
 Result<void> remove_leftovers(io::World&, const std::function<bool(PartitionId)>& is_chosen);
 

@@ -30,7 +30,7 @@ class Restore {
     TRY(histories, load_histories(repository));
     TRY(choice, choose_point(histories, wanted));
     const Catalog& catalog = choice.catalog;
-    if (catalog.cluster_name != cluster_name) {
+    if (!cluster_name.empty() && catalog.cluster_name != cluster_name) {
       return fail(Code::invalid, "the backup is of cluster '" + catalog.cluster_name + "', not '" +
                                      std::string(cluster_name) +
                                      "'; check the URL, or set --cluster-name to the backup's");
@@ -83,7 +83,8 @@ class Restore {
     Seed seed{.cut = point.cut,
               .epochs = std::vector<Epoch>(catalog.partitions()),
               .schema = {},
-              .origin = {.cluster = catalog.cluster, .generation = catalog.generation}};
+              .origin = {.cluster = catalog.cluster, .generation = catalog.generation},
+              .at = point.at};
     if (point.schema_version > 0) {
       TRY(schema, repository.get(Keys(catalog.cluster).schema(point.schema_version)));
       seed.schema = std::move(schema);

@@ -94,7 +94,13 @@ Result<void> begin_restore(io::World& world) {
 Result<void> save_seed(io::World& world, const Seed& seed) {
   CHECK(seed.cut.size() == seed.epochs.size());
   TRY(file, world.disk.open(seed_file, io::Open::existing));
+  TRY_VOID(file->truncate(0));
   return file->write_and_sync(0, as_bytes(seal(seed_file, wire::encode(seed))));
+}
+
+Result<Seed> load_seed(io::World& world) {
+  TRY(file, world.disk.open(seed_file, io::Open::existing));
+  return read_seed(*file);
 }
 
 Result<void> discard_restore(io::World& world) {

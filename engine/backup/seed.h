@@ -24,9 +24,11 @@ struct Seed {
   std::vector<Epoch> epochs;  // the last of each partition
   std::string schema;
   Origin origin;
+  WallTime at = {};  // of the restore point, if there is one
   static constexpr auto fields =
       wire::list(wire::field(1, "cut", &Seed::cut), wire::field(2, "epochs", &Seed::epochs),
-                 wire::field(3, "schema", &Seed::schema), wire::field(4, "origin", &Seed::origin));
+                 wire::field(3, "schema", &Seed::schema), wire::field(4, "origin", &Seed::origin),
+                 wire::field(5, "at", &Seed::at));
 };
 
 // All of these park.
@@ -34,6 +36,7 @@ struct Seed {
 // Error: invalid, if the directory has tables, snapshots or a log.
 Result<void> begin_restore(io::World&);
 Result<void> save_seed(io::World&, const Seed&);
+Result<Seed> load_seed(io::World&);
 // For a directory without a storage marker. Does nothing unless a restore was begun.
 Result<void> discard_restore(io::World&);
 // For the founder, before it creates its cluster's configuration. `config` gives all but the number

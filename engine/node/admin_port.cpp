@@ -1,6 +1,7 @@
 #include "engine/node/admin_port.h"
 
 #include "engine/console/routes.h"
+#include "engine/node/export_route.h"
 #include "engine/node/monitoring.h"
 #include "engine/node/node_port.h"
 #include "engine/node/rooms.h"
@@ -9,7 +10,7 @@
 namespace perdure::node {
 
 void serve_admin_port(Shard::Rooms& r, io::Exchange& exchange) {
-  if (serve_series(r, exchange)) return;
+  if (serve_series(r, exchange) || serve_export(r, exchange)) return;
   const console::Sources sources{.assets = r.options.console_assets,
                                  .status = [&r] { return cluster_text(r); },
                                  .placement = [&r] { return ops::plan_text(r.world, *r.metadata); },

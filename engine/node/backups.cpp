@@ -6,16 +6,31 @@
 
 #include "engine/backup/rebuild.h"
 #include "engine/backup/restore.h"
+#include "engine/migration/migration.h"
 #include "engine/node/rooms.h"
 
 namespace perdure::node {
 
 Result<void> restore_if_asked(Shard::Rooms& r) {
-  if (r.options.backup.restore_from.empty()) return {};
+  const backup::Options& options = r.options.backup;
+  if (options.restore_from.empty() && options.import_from.empty()) return {};
   if (!r.is(membership::NodeRole::worker)) {
-    return fail(Code::invalid, "the node that restores a backup needs the worker role");
+    return fail(Code::invalid, "the node that restores a backup or imports needs the worker role");
   }
-  return backup::restore(r.world, r.options.backup, r.options.cluster_name, r.options.features);
+  const bool migrates = options.repartition || !options.import_from.empty();
+  IMPLIES(migrates, r.options.features >= wire::release_10);
+  // The new tables have this release's feature level, so they may use its formats from the start.
+  if (migrates && r.options.on_features) r.options.on_features(r.options.features);
+  const migration::Shape shape{.partitions = r.options.partitions,
+                               .payload_bytes_min = r.options.bounds.payload_bytes_min};
+  if (options.import_from.empty()) {
+    TRY_VOID(backup::restore(r.world, options, r.options.cluster_name, r.options.features));
+    return options.repartition ? migration::repartition_restored(r.world, shape) : Result<void>();
+  }
+  TRY(bucket, options.open_export(r.world, options.import_from));
+  Result<void> done = migration::import_export(r.world, *bucket, shape);
+  if (!done) done.error().detail.insert(0, "cannot import from " + options.import_from + ": ");
+  return done;
 }
 
 Result<void> open_archiver(Shard::Rooms& r) {

@@ -74,7 +74,8 @@ std::string why_without_effect(const Option& option, const Settings& settings) {
     }
   }
   const bool tunes_backups = option.section == "Backup" && option.name != "snapshot-destination" &&
-                             option.name != "start-paused" && !option.name.starts_with("restore-");
+                             option.name != "start-paused" && option.name != "repartition" &&
+                             option.name != "import-from" && !option.name.starts_with("restore-");
   if (tunes_backups && node.backup.destination.empty()) return "'snapshot-destination' is not set";
   if (option.name == "leave-timeout" && !settings.leave_on_stop && settings.stateful_set.empty()) {
     return "neither 'leave-on-stop' nor 'stateful-set' is set";
@@ -98,6 +99,14 @@ Result<void> check_combination(const Settings& settings) {
   }
   if (!settings.node.backup.restore_to.empty() && settings.node.backup.restore_from.empty()) {
     return fail(Code::invalid, "--restore-to needs --restore-from, the bucket that has the point");
+  }
+  if (settings.node.backup.repartition && settings.node.backup.restore_from.empty()) {
+    return fail(Code::invalid,
+                "--repartition needs --restore-from; without a backup, use 'perdure export' and "
+                "--import-from");
+  }
+  if (!settings.node.backup.import_from.empty() && !settings.node.backup.restore_from.empty()) {
+    return fail(Code::invalid, "give either --import-from or --restore-from, not both");
   }
   if (settings.node.rejoin && settings.node.join.empty()) {
     return fail(Code::invalid, "--rejoin needs --join, or a removed node would create a cluster");

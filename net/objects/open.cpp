@@ -1,5 +1,7 @@
 #include "net/objects/open.h"
 
+#include <filesystem>
+
 #include "engine/http/http_over_streams.h"
 #include "net/loop/loop.h"
 #include "net/loop/offload.h"
@@ -25,6 +27,19 @@ Result<std::unique_ptr<io::Objects>> open_bucket(std::string_view url, const Buc
 Result<std::string> canonical_bucket_url(std::string_view url) {
   TRY(parsed, parse_bucket_url(url));
   return bucket_url_text(parsed);
+}
+
+Result<std::unique_ptr<io::Objects>> open_export(std::string_view url, const BucketParts& parts) {
+  TRY(parsed, parse_bucket_url(url));
+  const auto* const folder = std::get_if<FolderUrl>(&parsed);
+  if (folder == nullptr) return open_bucket(url, parts);
+  return std::make_unique<FolderObjects>(folder->path, parts.offload, parts.random);
+}
+
+Result<std::string> canonical_export_url(std::string_view url) {
+  if (url.empty() || url.contains(":/") || url.starts_with('~')) return canonical_bucket_url(url);
+  std::error_code ignored;  // An empty path is refused below.
+  return canonical_bucket_url(std::filesystem::absolute(url, ignored).string());
 }
 
 Result<void> with_bucket(std::string_view url, const BucketUser& body) {

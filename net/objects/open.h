@@ -46,6 +46,11 @@ Result<std::unique_ptr<io::Objects>> open_bucket(std::string_view url, const Buc
 // environment. Error: invalid.
 Result<std::string> canonical_bucket_url(std::string_view url);
 
+// The same two for an export. Its folder may be relative, and has files with the plain keys as
+// names.
+Result<std::unique_ptr<io::Objects>> open_export(std::string_view url, const BucketParts& parts);
+Result<std::string> canonical_export_url(std::string_view url);
+
 // For subcommands: starts an event loop, and runs `body` in a fiber with a large stack. Blocks
 // until `body` returns. Errors: those of open_bucket() and of `body`.
 using BucketUser = std::function<Result<void>(io::Objects& bucket, const BucketParts& parts)>;

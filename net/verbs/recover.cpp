@@ -1,5 +1,5 @@
 // perdure cluster recover
-#include "net/tools/recover.h"
+#include "net/verbs/recover.h"
 
 #include <CLI/CLI.hpp>
 #include <cstdio>
@@ -19,12 +19,6 @@
 
 namespace perdure::net {
 namespace {
-
-struct RecoverArguments {
-  std::vector<std::string> from;
-  std::string data_dir, backup;
-  bool best_effort = false;
-};
 
 // A surviving data directory, locked and opened without writing to it.
 struct SurvivingDirectory {
@@ -75,13 +69,8 @@ int run_recover(const RecoverArguments& arguments) {
       parts.factories());
   if (!process) return complain(process.error().detail, data_trouble);
   Result<tools::Recovered> recovered;
-  (*process)->on_shard(0, [&](io::World& world) {
-    std::vector<SurvivingDirectory> directories;
-    const Result<void> cleaned = backup::discard_restore(world);
-    recovered = cleaned ? recover_into(**process, world, arguments, directories)
-                        : std::unexpected(cleaned.error());
-    for (const SurvivingDirectory& directory : directories) directory.logs->close();
-  });
+  (*process)->on_shard(0,
+                       [&](io::World&) { recovered = recover_directories(**process, arguments); });
   (*process)->stop();
   if (!recovered) return complain(recovered.error().detail, data_trouble);
   std::fputs(tools::report_of(*recovered, arguments.data_dir).c_str(), stdout);
@@ -89,6 +78,15 @@ int run_recover(const RecoverArguments& arguments) {
 }
 
 }  // namespace
+
+Result<tools::Recovered> recover_directories(Process& process, const RecoverArguments& arguments) {
+  io::World& world = process.worlds().front();
+  TRY_VOID(backup::discard_restore(world));
+  std::vector<SurvivingDirectory> directories;
+  Result<tools::Recovered> recovered = recover_into(process, world, arguments, directories);
+  for (const SurvivingDirectory& directory : directories) directory.logs->close();
+  return recovered;
+}
 
 void add_recover(CLI::App& cluster, const Chosen& chosen) {
   CLI::App* const command = cluster.add_subcommand(

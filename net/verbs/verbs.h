@@ -37,5 +37,6 @@ void add_log(CLI::App& app, const Chosen& chosen);          // log.cpp
 void add_log_bench(CLI::App& log, const Chosen& chosen);    // log_bench.cpp
 void add_backup(CLI::App& app, const Chosen& chosen);       // backup.cpp
 void add_recover(CLI::App& cluster, const Chosen& chosen);  // recover.cpp
+void add_export(CLI::App& app, const Chosen& chosen);       // export.cpp
 
 }  // namespace perdure::net

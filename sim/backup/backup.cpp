@@ -12,6 +12,7 @@
 #include "engine/node/rooms.h"
 #include "sim/backup/cluster_backup.h"
 #include "sim/backup/guarded_bucket.h"
+#include "sim/backup/migration.h"
 #include "sim/backup/transfers.h"
 #include "sim/check/trims.h"
 #include "sim/cluster/disk_accidents.h"
@@ -37,9 +38,10 @@ constexpr Duration backup_heal = seconds(240);
 
 // Where a crash is worth more than at any other moment.
 const std::vector<std::string> backup_marks = {
-    "backup.log.uploaded",    "backup.snapshot.uploaded",   "backup.point.created",
-    "backup.restore.started", "backup.restore.done",        "backup.restore.applied",
-    "tables.snapshot.taken",  "processor.leader.announced", "node.snapshot.fetched"};
+    "backup.log.uploaded",      "backup.snapshot.uploaded",   "backup.point.created",
+    "backup.restore.started",   "backup.restore.done",        "backup.restore.applied",
+    "tables.snapshot.taken",    "processor.leader.announced", "node.snapshot.fetched",
+    "migration.import.started", "migration.import.read",      "migration.import.done"};
 
 FleetShape draw_shape(Experiment& experiment, const std::string& prefix, const char* nodes_setting,
                       const char* copies_setting) {
@@ -96,11 +98,12 @@ class RestoredWitness final : public processor::Witness {
     Replicas restored;
     std::map<PartitionId, Lsn> cut = {};
     std::function<void(const wire::Record&)> on_record = {};
+    bool is_migrated = false;  // Migration then prepares the model.
   };
   RestoredWitness(Shared& shared, Host& host) : shared_(shared), host_(host) {}
 
   void opened(const processor::Owner& owner, Lsn applied) override {
-    if (!host_.dying() && applied > Lsn(0) &&
+    if (!shared_.is_migrated && !host_.dying() && applied > Lsn(0) &&
         shared_.cut.emplace(owner.partition, applied).second) {
       shared_.restored.inherit(shared_.original, shared_.cut);
     }
@@ -215,11 +218,17 @@ class BackupRun {
     options.witness = &witnesses_.try_emplace(host.name(), restore_, host).first->second;
     options.partitions += 1;  // the backup's number must win
     options.start_paused = starts_paused_ && !resumed_;
-    options.backup.restore_from = options.backup.destination;
-    options.backup.restore_to = restore_to_ ? std::to_string(*restore_to_) : "";
-    options.backup.open =
-        bucket_opener([this](std::string_view key) { bucket_.check_isolated(key); });
+    options.backup = restore_options();
+    migration_.configure(options);
     return restoring_;
+  }
+
+  backup::Options restore_options() {
+    backup::Options options = options_.backup;
+    options.restore_from = options.destination;
+    options.restore_to = restore_to_ ? std::to_string(*restore_to_) : "";
+    options.open = bucket_opener([this](std::string_view key) { bucket_.check_isolated(key); });
+    return options;
   }
 
   // Only the bucket then has what was trimmed, so this needs an archive without gaps.
@@ -279,6 +288,7 @@ class BackupRun {
       if (restores_manual_point_ && options_.backup.retention.points > 2)
         choose_manual_point(catalog);
     }
+    migration_.start(replicas_, restore_.restored, restore_options());
     for (Host* const host : restored_->hosts()) restart(*host, /*wipe=*/false);
     if (original_survives_) return;
     for (Host* const host : original_->hosts()) restart(*host, /*wipe=*/true);
@@ -304,6 +314,7 @@ class BackupRun {
     const backup::Point* const point = restored_point();
     if (point == nullptr) return;
     if (starts_paused_) resume();
+    if (!migration_.keeps_backups()) transfers_.expect_no_backups();
     transfers_.start_audit(restored_->names(), *point);
     if (!experiment_->heal(backup_heal, [this] { return transfers_.audited(); })) return;
     schedules_.finish(restored_->names(), /*is_restored=*/true);
@@ -314,7 +325,7 @@ class BackupRun {
     if (!experiment_->heal(backup_heal, [this] { return flow_->finished(); })) return;
     const std::uint64_t restored =
         rooms_on(*restored_->hosts().front()).front()->layout.fingerprint;
-    check_garbage(restored);
+    if (migration_.keeps_backups()) check_garbage(restored);
     // The point after the snapshot may have been under way.
     if (old_copy_ && bucket_.catalog(bucket_.original())->generation > copied_at_ + 1)
       start_old_copy();
@@ -385,7 +396,8 @@ class BackupRun {
 
   const backup::Point* restored_point() {
     backup::Cut cut;
-    for (const auto& [partition, lsn] : restore_.cut) cut.push_back(lsn);
+    for (const auto& [partition, lsn] : migration_.is_enabled() ? migration_.cut() : restore_.cut)
+      cut.push_back(lsn);
     for (const auto& [number, point] : bucket_.published()) {
       const bool is_acceptable =
           restore_to_ ? number == *restore_to_ : number >= oldest_acceptable_;
@@ -423,11 +435,13 @@ class BackupRun {
   RaftGroup group_, restored_group_;
   Ledger ledger_;
   BucketChecker bucket_;
+  Migration migration_{*experiment_, bucket_};
   Transfers transfers_;
   BackgroundSchedules schedules_;
   TopicWorkload topics_;
   RestoredWitness::Shared restore_{.original = replicas_,
-                                   .restored = {universe_, report_, restored_shape_.copies}};
+                                   .restored = {universe_, report_, restored_shape_.copies},
+                                   .is_migrated = migration_.is_enabled()};
   std::map<std::string, RestoredWitness> witnesses_;  // by host
   std::optional<Fleet> original_, restored_;
   std::optional<FlowWorkload> flow_;

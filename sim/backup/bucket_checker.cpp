@@ -48,6 +48,7 @@ Lsn BucketChecker::newest_snapshot(PartitionId partition, std::uint64_t cluster)
 
 void BucketChecker::changed(std::string_view name, const std::string* bytes) {
   const std::string key(name);
+  if (key.starts_with("part-") || key == "manifest.json") return;  // of an export
   if (bytes == nullptr) {
     universe_.recorder.count("check.backup.deletions", 1);
     for (const auto& [cluster, catalog] : catalogs_) {

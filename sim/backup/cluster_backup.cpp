@@ -90,6 +90,12 @@ Lsn ClusterBackup::kept_for_restored(PartitionId partition) const {
   return std::max(latest_cut().at(partition), bucket_.newest_snapshot(partition, running_));
 }
 
+Lsn ClusterBackup::newest_of_restored(PartitionId partition) const {
+  return running_ == 0 || running_ == bucket_.original()
+             ? Lsn(0)
+             : bucket_.newest_snapshot(partition, running_);
+}
+
 std::string ClusterBackup::unarchived() {
   const std::map<PartitionId, Lsn> cut = latest_cut();
   for (const auto& [partition, archived] : cut) {

@@ -32,6 +32,7 @@ class ClusterBackup {
   std::map<PartitionId, Lsn> latest_cut() const;
   // How far the bucket has a partition of the restored cluster without that cluster's log.
   Lsn kept_for_restored(PartitionId partition) const;
+  Lsn newest_of_restored(PartitionId partition) const;  // its own snapshot; 0 if it has none
   // Names a partition that had records at the first call which no restore point has yet.
   std::string unarchived();
   // Starts to verify the backup of the original, which must have stopped writing.

@@ -157,7 +157,7 @@ void Transfers::run_audit(io::World& world, const Nodes& nodes, const backup::Po
     if (!send(world, nodes, request, never_gives_up)) return;
   }
   if (!lists_become(world, nodes, all, "after every request was repeated")) return;
-  audited_ = create_point(world, nodes, never_gives_up).has_value();
+  audited_ = !has_backups_ || create_point(world, nodes, never_gives_up).has_value();
 }
 
 bool Transfers::lists_become(io::World& world, const Nodes& nodes,

@@ -31,6 +31,7 @@ class Transfers {
 
   // Checks the cluster that was restored from `point`, and then asks it for a restore point.
   void start_audit(const std::vector<std::string>& nodes, const backup::Point& point);
+  void expect_no_backups() { has_backups_ = false; }  // of the audited cluster
   bool audited() const { return audited_; }
 
  private:
@@ -57,7 +58,7 @@ class Transfers {
   const std::uint32_t clients_, operations_, keys_;
   const Duration gap_;
   std::vector<Request> requests_;
-  bool stopped_ = false, audited_ = false;
+  bool stopped_ = false, audited_ = false, has_backups_ = true;
 };
 
 }  // namespace perdure::sim

@@ -99,6 +99,15 @@ std::string FlowRowRules::broken_after(const std::set<std::string>& written,
   return fmt::format("the partition counts {} waiting rows, but has {}", counted, waiting_);
 }
 
+std::string FlowRowRules::broken_at_start() {
+  for (const auto& [key, value] : rows_) {
+    if (is_mirrored_flow_row(key)) told_[key] = value;
+    if (tables::kind_of(key) != tables::Kind::live) continue;
+    if (std::string wrong = follow_live_row(key, 0); !wrong.empty()) return wrong;
+  }
+  return "";
+}
+
 std::string FlowRowRules::follow_live_row(const std::string& key, std::uint64_t last_ticket) {
   const wire::InvocationId id = tables::id_in_live(key);
   Expected before;

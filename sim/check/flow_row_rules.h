@@ -26,6 +26,7 @@ class FlowRowRules {
 
   // Describes the first rule that the record has broken; empty if there is none.
   std::string broken_after(const std::set<std::string>& written, const processor::Changes& changes);
+  std::string broken_at_start();  // for rows that an import has written
 
  private:
   struct Expected {

@@ -124,6 +124,41 @@ struct Replicas::Shadow {
     return {};
   }
 
+  // Returns what is wrong with the imported rows, or nothing.
+  std::string load(const tables::AllRows& imported,
+                   const std::map<PartitionId, std::unique_ptr<Shadow>>& exported,
+                   const std::function<void(const CommittedRecord&)>& observer) {
+    if (imported.empty()) return "it has no rows";
+    for (const auto& [key, value] : imported) {
+      store.put(key, value);
+      rows.set(key, &value);
+    }
+    const tables::Store::Written all = std::exchange(written, {});
+    std::vector<const reference::Model*> models;
+    for (const auto& [partition, old] : exported) {
+      models.push_back(&old->model);
+      rules.inherit(old->rules);
+    }
+    model.inherit(models, imported);
+    const Lsn lsn = reference::decoded<tables::PartitionRow>(imported.begin()->second).applied;
+    after.resize(lsn.raw(), {.record = 0, .rows = rows.digest()});
+    const wire::Record record;
+    const processor::Changes changes;
+    for (const std::string& wrong :
+         {model.effects().violation,
+          reference::first_difference(model, imported, all.keys, changes),
+          rules.broken_at_start(all.keys), index_rules.broken_after(record, all.keys),
+          payload_rules.broken_after(all), expiry_rules.broken_at_start(),
+          wrong_scoped_state(record, all.keys, imported),
+          exceeds_feature_level(record, all.keys, imported)}) {
+      if (!wrong.empty()) return wrong;
+    }
+    if (observer)
+      observer({owner.partition, lsn, record, changes, all.keys, rows.rows(), &model,
+                /*is_import=*/true});
+    return "";
+  }
+
   // Call this before `rows` follow what was written.
   std::set<std::string> changed_keys() const {
     std::set<std::string> keys = written.keys;
@@ -158,6 +193,7 @@ class Replicas::View final : public processor::Witness {
 
   void opened(const processor::Owner& owner, Lsn applied) override {
     if (host_.dying()) return;
+    if (all_.before_opening_) std::exchange(all_.before_opening_, {})();
     ++all_.openings_;
     MirrorRows& rows = rows_[owner.partition] = {};
     const bool whole = host_.visit_rows(
@@ -309,6 +345,37 @@ void Replicas::inherit(const Replicas& original, const std::map<PartitionId, Lsn
     if (!cut.contains(partition) || restored.applied() >= cut.at(partition).raw()) continue;
     const Result<void> applied = restored.apply(bytes, observer_);
     CHECK(applied.has_value());
+  }
+}
+
+// In the order that engine/migration/messages.h states.
+void Replicas::deliver_messages(WallTime at) {
+  for (bool may_have_more = true; std::exchange(may_have_more, false);) {
+    for (const auto& [from, sender] : shadows_) {
+      for (const auto& [seq, message] : sender->model.state().outbox) {
+        Shadow& receiver = *shadows_.at(message.to);
+        if (receiver.model.has_received(from, seq)) continue;
+        may_have_more = true;
+        const wire::Record record{.at = at,
+                                  .producer = wire::SourceProducer{.partition = from, .seq = seq},
+                                  .commands = {message.command}};
+        const Result<void> applied = receiver.apply(wire::encode(record), observer_);
+        CHECK(applied.has_value());
+      }
+    }
+  }
+}
+
+void Replicas::repartition(std::uint64_t old_count, WallTime at,
+                           const std::vector<tables::AllRows>& imported) {
+  for (std::uint64_t p = 0; p < old_count; ++p)
+    shadow({.partition = PartitionId(p), .partitions = old_count});
+  deliver_messages(at);
+  exported_ = std::exchange(shadows_, {});
+  for (std::uint64_t p = 0; p < imported.size(); ++p) {
+    Shadow& created = shadow({.partition = PartitionId(p), .partitions = imported.size()});
+    const std::string wrong = created.load(imported[p], exported_, observer_);
+    if (!wrong.empty()) fail("import-matches-model", created.owner, "after the import, " + wrong);
   }
 }
 

@@ -63,6 +63,9 @@ struct CommittedRecord {
   const std::set<std::string>& written;                         // keys
   const std::map<std::string, std::string, std::less<>>& rows;  // all; outlive the call
   const reference::Model* model = nullptr;  // after the record; outlives the call
+  // The record is empty, and an import has written all rows. The new partitions come in order.
+  bool is_import = false;
+  bool replaces_partitions() const { return is_import && partition.raw() == 0; }
 };
 
 class Replicas {
@@ -87,6 +90,11 @@ class Replicas {
   // For a restored cluster, before it opens these partitions: replays the records of `original` up
   // to the given LSNs, so that the model and the observers go on from there.
   void inherit(const Replicas& original, const std::map<PartitionId, Lsn>& cut);
+  // After inherit(): delivers the messages between the `old_count` partitions, and replaces those
+  // with the imported ones, which it compares with the model.
+  void repartition(std::uint64_t old_count, WallTime at,
+                   const std::vector<std::map<std::string, std::string, std::less<>>>& imported);
+  void before_first_opening(std::function<void()> action) { before_opening_ = std::move(action); }
   // The harness has corrupted a log file of this host, which hides the records after that byte.
   // Its disk counts as lost until this is called with nullptr.
   void set_corrupted(const Host* host) { corrupted_ = host; }
@@ -103,12 +111,14 @@ class Replicas {
   struct Shadow;
 
   Shadow& shadow(const processor::Owner& owner);
+  void deliver_messages(WallTime at);
   void fail(std::string check, const processor::Owner& owner, std::string detail);
 
   const Universe& universe_;
   const History::Report report_;
   const std::size_t copies_;
-  std::map<PartitionId, std::unique_ptr<Shadow>> shadows_;
+  std::map<PartitionId, std::unique_ptr<Shadow>> shadows_, exported_;
+  std::function<void()> before_opening_;
   std::map<std::string, std::unique_ptr<View>> views_;  // by host
   std::function<void(const CommittedRecord&)> observer_;
   std::vector<std::pair<PartitionId, std::string>> committed_;  // in the order of their first apply

@@ -191,6 +191,17 @@ std::string RowRules::broken_after(const wire::Record& record, const std::set<st
   return outbox_ && partition ? of_outbox(*partition) : "";
 }
 
+// A new leader derives from the rows what changes would have told it.
+std::string RowRules::broken_at_start(const std::set<std::string>& keys) {
+  if (std::string wrong = flow_.broken_at_start(); !wrong.empty()) return wrong;
+  for (const std::string& key : keys) touch(key);
+  told_timers_ = timers_;
+  for (const auto& [id, row] : live_) {
+    if (runs(id)) told_to_run_.insert(id);
+  }
+  return broken_after({}, keys, {});
+}
+
 void RowRules::touch(const std::string& key) {
   const std::string* const value = row(key);
   switch (static_cast<RowKind>(key.front())) {

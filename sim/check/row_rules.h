@@ -49,6 +49,12 @@ class RowRules {
   std::string broken_after(const wire::Record&, const std::set<std::string>& written,
                            const processor::Changes&);
 
+  // For rows that an import has written: call the first for each exported partition.
+  void inherit(const RowRules& old) {
+    dropped_waiters_.insert(old.dropped_waiters_.begin(), old.dropped_waiters_.end());
+  }
+  std::string broken_at_start(const std::set<std::string>& keys);
+
  private:
   using Id = wire::InvocationId;
   struct Journal;

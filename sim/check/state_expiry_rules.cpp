@@ -57,6 +57,18 @@ std::string StateExpiryRules::broken_after(const wire::Record& record,
   return "";
 }
 
+// The reference model has checked the times in these rows.
+std::string StateExpiryRules::broken_at_start() {
+  for (const auto& [key, value] : rows_within(rows_, tables::all_of(tables::idle_kind)))
+    last_used_[std::string(tables::object_in_idle(key))] =
+        wire::decode<tables::IdleRow>(value).value().last_used;
+  for (const auto& [key, value] : rows_within(rows_, tables::state_ttl_range())) {
+    if (std::string broken = check_service(tables::service_in_state_ttl(key)); !broken.empty())
+      return broken;
+  }
+  return "";
+}
+
 std::optional<tables::StateTtlRow> StateExpiryRules::setting_of(std::string_view service) const {
   const auto found = rows_.find(tables::state_ttl_key(service).str());
   if (found == rows_.end()) return std::nullopt;

@@ -24,6 +24,7 @@ class StateExpiryRules {
 
   // The first rule that is broken after a record that wrote this, or an empty string.
   std::string broken_after(const wire::Record& record, const tables::Store::Written& written);
+  std::string broken_at_start();  // for rows that an import has written
 
  private:
   std::optional<tables::StateTtlRow> setting_of(std::string_view service) const;

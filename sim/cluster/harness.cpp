@@ -7,6 +7,7 @@
 
 #include "faults/catalogue.h"
 #include "sim/backup/cluster_backup.h"
+#include "sim/backup/migration.h"
 #include "sim/check/at_rest.h"
 #include "sim/check/failover_probe.h"
 #include "sim/check/idle_cluster.h"
@@ -306,6 +307,7 @@ class ClusterRun {
     Dice dice = experiment.dice("cluster.backups");
     if (experiment.extra("limit.backups", dice.below(3) == 0) != 0) {
       backup_.emplace(experiment);
+      migration_.emplace(experiment, backup_->bucket());
       restores_ = workload_.can_move() && experiment.extra("limit.restore", dice.below(2)) != 0;
       trims_.count_bucket([this](PartitionId id) { return backup_->bucket().newest_snapshot(id); });
     }
@@ -465,9 +467,17 @@ class ClusterRun {
     shape.upgraded_in.clear();
     CheckedCluster& restored = restored_.emplace(universe_, std::move(shape));
     trims_.follow_next_cluster();
-    trims_.count_bucket([this](PartitionId id) { return backup_->kept_for_restored(id); });
+    trims_.count_bucket([this](PartitionId id) {
+      return migration_->is_enabled()
+                 ? std::max(migration_->first_lsn(), backup_->newest_of_restored(id))
+                 : backup_->kept_for_restored(id);
+    });
+    node::Options restoring;
+    backup_->configure_restored(restoring);
+    migration_->start(original_.replicas, restored.replicas, restoring.backup);
     restored.start(*experiment_, options_, [this](Host& /*host*/, node::Options& options) {
       backup_->configure_restored(options);
+      migration_->configure(options);
       return true;
     });
     if (disks_go_) set_budget(*experiment_, *restored.fleet, restored.shape);
@@ -490,6 +500,7 @@ class ClusterRun {
   Trims trims_;
   node::Options options_;
   std::optional<ClusterBackup> backup_;
+  std::optional<Migration> migration_;
   std::optional<CheckedCluster> restored_;
   std::optional<Operator> operator_;
   Host* corrupted_ = nullptr;

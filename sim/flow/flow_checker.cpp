@@ -50,8 +50,31 @@ const FlowChecker::Invocation* FlowChecker::find(const Id& id) const {
   return found == invocations_.end() ? nullptr : &found->second;
 }
 
+// The same invocations wait and run as before, with new tickets.
+void FlowChecker::follow_import(const CommittedRecord& committed) {
+  if (committed.replaces_partitions()) {
+    partitions_.clear();
+    for (auto& [permit, counters] : std::exchange(granted_, {})) {
+      const auto row = committed.rows.lower_bound(tables::permit_key(permit.first, 0).str());
+      granted_[{permit.first, tables::ticket_in(row->first)}] = std::move(counters);
+    }
+  }
+  Partition& partition = partitions_[committed.partition] = {.rows = &committed.rows};
+  for (auto& [id, invocation] : invocations_) {
+    const auto row = committed.rows.find(tables::live_key(id).str());
+    if (row == committed.rows.end()) continue;
+    invocation.flow.ticket = wire::decode<tables::InvocationRow>(row->second)
+                                 .value()
+                                 .flow.value_or(tables::FlowState())
+                                 .ticket;
+    if (invocation.flow.stage == tables::FlowStage::waiting)
+      partition.lanes[lane_name(invocation)].insert(invocation.flow.ticket);
+  }
+}
+
 void FlowChecker::follow(const CommittedRecord& committed) {
   limits_.sample();
+  if (committed.is_import) return follow_import(committed);
   if (committed.changes.verdict != processor::Verdict::applied) return;
   Partition& partition = partitions_[committed.partition];
   partition.rows = &committed.rows;

@@ -63,6 +63,7 @@ class FlowChecker {
     std::map<std::string, std::set<std::uint64_t>> lanes;  // their tickets
   };
 
+  void follow_import(const CommittedRecord& committed);
   void follow_invocation(const CommittedRecord& committed, const Id& id);
   void check_unlimited_start(const CommittedRecord& committed, const Id& id,
                              const Invocation& started, wire::DeploymentId deployment);

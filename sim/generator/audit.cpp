@@ -19,6 +19,7 @@ std::chrono::milliseconds retention_or_default(bool is_declared, std::uint32_t m
 void Audit::follow(const CommittedRecord& committed) {
   const reference::State& state = committed.model->state();
   const reference::Effects& effects = committed.model->effects();
+  if (committed.replaces_partitions()) partitions_.clear();
   partitions_[committed.partition] = &state;
   read_indexes_.follow(committed);
   for (const reference::Arrival& arrival : effects.arrivals) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "engine/base/bytes.h"
+#include "engine/tables/all_rows.h"
 #include "engine/tables/keys.h"
 #include "engine/tables/lock.h"
 #include "engine/tables/payloads.h"
@@ -55,7 +56,21 @@ Timeline::Timeline(Universe& universe, Replicas& replicas)
 
 // --- following the log ---------------------------------------------------------------------------
 
+void Timeline::follow_import(const CommittedRecord& committed) {
+  WallTime latest;
+  for (const auto& [number, partition] : partitions_) latest = std::max(latest, partition.latest);
+  if (committed.replaces_partitions()) {
+    partitions_.clear();
+    deliveries_ = {};
+  }
+  Partition& partition =
+      partitions_[committed.partition] = {.rows = &committed.rows, .latest = latest};
+  for (const auto& [key, row] : tables::rows_of_kind(committed.rows, tables::Kind::live))
+    partition.live.insert(tables::id_in_live(key));
+}
+
 void Timeline::follow(const CommittedRecord& committed) {
+  if (committed.is_import) return follow_import(committed);
   Partition& partition = partitions_[committed.partition];
   partition.rows = &committed.rows;
   partition.latest = std::max(partition.latest, committed.record.at);

@@ -78,6 +78,7 @@ class Timeline final : public HandlerWatch {
   };
 
   void follow(const CommittedRecord& committed);
+  void follow_import(const CommittedRecord& committed);
   void follow_changes(const CommittedRecord& committed);
   void follow_rows(const CommittedRecord& committed, const Id& id);
   void check_turn(const CommittedRecord& committed, const Id& id, Lsn queued_at);

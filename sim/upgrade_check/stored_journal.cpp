@@ -1,12 +1,11 @@
 #include "sim/upgrade_check/stored_journal.h"
 
 #include <charconv>
-#include <map>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "engine/base/number.h"
-#include "engine/query/journal_json.h"
+#include "net/migration/restate_values.h"
 #include "sim/service_test/text.h"
 
 namespace perdure::sim::upgrade_check {
@@ -17,16 +16,7 @@ using nlohmann::json;
 constexpr int journal_format = 1;
 
 Result<wire::MessageType> type_named(const std::string& name) {
-  static const auto types = [] {
-    std::map<std::string, wire::MessageType> all;
-    for (std::uint16_t number = 0; number < UINT16_MAX; ++number) {
-      const wire::MessageType type{number};
-      const bool is_entry = wire::is_command(type) || wire::is_notification(type);
-      if (is_entry && wire::name_of(type) != "unknown") all[query::entry_type(type)] = type;
-    }
-    return all;
-  }();
-  if (const auto found = types.find(name); found != types.end()) return found->second;
+  if (const auto type = migration::entry_type_named(name)) return *type;
   return fail(Code::invalid,
               "it has an entry of the unknown type '" + service_test::printable(name, 60) + "'");
 }

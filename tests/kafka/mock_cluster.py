@@ -5,6 +5,7 @@
 import base64
 import json
 import re
+import subprocess
 import sys
 import time
 import urllib.request
@@ -42,6 +43,21 @@ def crash(binary, folder):
         yield "a subscription has threads", kafka_threads(node) > 0
         request(node, "admin", "DELETE", f"/subscriptions/{subscription}")
         yield "they end with the subscription", eventually(lambda: kafka_threads(node) == 0)
+
+
+def repartition(binary, folder):
+    with MockCluster() as kafka, Producer(kafka.address) as producer, servers(binary, SERVICE, folder) as (node,):
+        kafka.create_topic("orders", 2)
+        add_cluster(node, "mock", {"bootstrap.servers": kafka.address})
+        sequences = Sequences(producer, "orders", keys=10)
+        sequences.write(500)
+        subscribe(node, "mock", "orders")
+        yield "records begin to arrive", eventually(lambda: sequences.received(node, sequences.keys[0]) > 0)
+        node.kill()
+        subprocess.run([binary, "export", "--from", node.folder, "--to", f"{folder}/export"], check=True)
+        node.folder, node.partitions, node.arguments = f"{folder}/new", 3, ["--import-from", f"{folder}/export"]
+        node.start()
+        yield "another number of partitions loses and repeats nothing", sequences.arrive(node)
 
 
 def headers(binary, folder):
@@ -119,4 +135,4 @@ def rebalance(binary, folder):
 
 
 if __name__ == "__main__":
-    sys.exit(run(crash, headers, undeliverable, rebalance))
+    sys.exit(run(crash, repartition, headers, undeliverable, rebalance))

@@ -236,13 +236,13 @@ def chaos(run: Run) -> str:
     return f"{rounds} rounds, {operations} linearizable operations"
 
 
-def restate_server(run: Run) -> Path:
+def restate_server(run: Run, version: str = RESTATE_VERSION) -> Path:
     """Return its program, which may run only WITHOUT_NETWORK."""
-    restate = run.directory / f"restate-{RESTATE_VERSION}"
+    restate = run.directory / f"restate-{version}"
     binary = restate / "node_modules/@restatedev/restate-server-linux-x64/bin/restate-server"
     if not binary.exists():
         run.require("npm", "npm", "install", "--no-save", "--ignore-scripts", "--prefix", restate,
-                    f"@restatedev/restate-server@{RESTATE_VERSION}")
+                    f"@restatedev/restate-server@{version}")
     return binary
 
 
@@ -312,6 +312,18 @@ def journals(run: Run) -> str:
     return f"10,000 journals from Perdure, and 100 from Restate {RESTATE_VERSION}"
 
 
+def migration(run: Run) -> str:
+    """Move a bank with unfinished work from Restate's own servers, and follow the guide, once."""
+    versions = (RESTATE_VERSION, "1.7.12")
+    run.require("typescript", ROOT / "tests/e2e/install")
+    run.require("python", ROOT / "tests/sdks/build", "python")
+    for version in versions:
+        run.require(version, *WITHOUT_NETWORK, "env", f"PYTHONPATH={ROOT}/tests/backup:{ROOT}/tests/kafka",
+                    sys.executable, ROOT / "tests/migration/from_restate.py", run.build / "perdure",
+                    run.build / "tests/backup_bank", restate_server(run, version))
+    return "from Restate " + " and ".join(versions)
+
+
 PARTS = [
     Part("asan", "1h", "asan", ("all",), asan),
     Part("tsan", "10m", "tsan", ("tests_host", "tests_net", "tests_kafka", "perdure", "kafka_service"), tsan),
@@ -335,6 +347,7 @@ PARTS = [
     Part("services", "20m", "release", ("perdure-sim",), services, packages=SDK_PACKAGES),
     Part("journals", "5m", "release", ("perdure", "perdure-sim"), journals,
          packages=(*SDK_PACKAGES, "cargo-web", "iproute2")),
+    Part("migration", "3m", "release", ("perdure", "backup_bank"), migration, packages=("python3-venv", "iproute2")),
     Part("seeds", "1h", "release", ("perdure-sim",), seeds),
     Part("probes", "15m", "release", ("perdure-sim",), probes),
     Part("coverage", "30m", "release", ("perdure-sim-coverage",), coverage),

@@ -1,5 +1,5 @@
-// Compares the engine's rows with the reference model after a record. This is the only part of the
-// model that knows the layout of rows.
+// Compares the engine's rows with the reference model after a record. Only this and repartition.cpp
+// know the layout of rows.
 #pragma once
 
 #include <map>

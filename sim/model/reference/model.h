@@ -16,7 +16,9 @@
 #include <string_view>
 #include <tuple>
 #include <utility>
+#include <vector>
 
+#include "engine/tables/all_rows.h"
 #include "sim/model/reference/state.h"
 
 namespace perdure::sim::reference {
@@ -28,6 +30,11 @@ class Model {
 
   // Takes each record of the log once, in order, from the first.
   void apply(const wire::Record& record);
+  // Instead of the first records: takes its share of the partitions that were exported.
+  void inherit(const std::vector<const Model*>& exported, const tables::AllRows& rows);
+  bool has_received(PartitionId from, std::uint64_t seq) const {
+    return source_seqs_.contains(from) && source_seqs_.at(from) >= seq;
+  }
 
   std::uint32_t feature_level() const { return feature_level_; }
   const State& state() const { return state_; }
@@ -53,6 +60,12 @@ class Model {
   void respond(const wire::Waiter& waiter, wire::NotificationResult result);
   void add_timer(const Timer& timer, ExpiringPromise promise = {});
   void remove_timers(const Id& id, wire::TimerKind kind);
+
+  // repartition.cpp
+  bool owns(std::uint64_t key) const { return wire::partition_of(key, partitions_) == partition_; }
+  void inherit_invocations(const State& old, const tables::AllRows& rows);
+  void inherit_objects(const State& old);
+  void inherit_permits(const State& old, const tables::AllRows& rows);
 
   // invocations.cpp
   Invocation* find(const Id& id);

@@ -1,0 +1,28 @@
+"""Restate's own server as a process. It starts only in a network namespace that has nothing but loopback."""
+import os
+import socket
+import subprocess
+
+from bank import insist
+from processes import Node
+
+
+class RestateServer(Node):
+    def __init__(self, binary, folder):
+        super().__init__(binary, folder, 0)
+
+    def __enter__(self):
+        if [name for _, name in socket.if_nameindex()] != ["lo"]:
+            raise RuntimeError("run this in a network namespace with loopback alone, as ./dev nightly migration does")
+        address = {kind: f"127.0.0.1:{port}" for kind, port in self.ports.items()}
+        settings = {"BASE_DIR": self.folder, "DEFAULT_NUM_PARTITIONS": "4", "LISTEN_MODE": "tcp",
+                    "BIND_ADDRESS": address["node"], "ADVERTISED_ADDRESS": self.url("node"),
+                    "INGRESS__BIND_ADDRESS": address["ingress"], "ADMIN__BIND_ADDRESS": address["admin"],
+                    "DISABLE_TELEMETRY": "true", "LOG_FILTER": "warn"}
+        self.process = subprocess.Popen([self.binary, *self.arguments], stdout=self._log, stderr=self._log,
+                                        env=os.environ | {f"RESTATE_{name}": value for name, value in settings.items()})
+        insist(self, "admin", "POST", "/query", {"query": "select count(*) from state"})
+        return self
+
+    def __exit__(self, *_):
+        self.kill()
