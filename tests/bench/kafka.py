@@ -98,9 +98,13 @@ def main() -> None:
     parser.add_argument("--keys", type=int, default=1000)
     parser.add_argument("--bytes", type=int, default=100, help="the size of a record's value")
     parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--download", action="store_true", help="only download the broker")
     options = parser.parse_args()
     data = pathlib.Path(DATA)
-    with alone_on_the_machine(), Broker(download_jars(data / "jars"), data / "broker") as broker:
+    jars = download_jars(data / "jars")
+    if options.download:
+        return
+    with alone_on_the_machine(), Broker(jars, data / "broker") as broker:
         with Producer(broker.address) as producer:
             value = b"1".ljust(options.bytes)
             producer.send_all("events", ((b"k%d" % (n % options.keys), value) for n in range(options.records)))

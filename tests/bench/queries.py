@@ -20,6 +20,7 @@ from collections.abc import Iterator
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "cluster"))
+from overload import peak_bytes
 from processes import Node, wait_until
 
 CARTS = 10_000
@@ -193,7 +194,8 @@ def ingress_p99(node: Node, options: argparse.Namespace, queries: dict[str, str]
 def measure(node: Node, options: argparse.Namespace) -> None:
     queries = main_queries(node)
     unfinished = query(node, "SELECT count(*) AS n FROM sys_invocation WHERE status != 'completed'")[0]["n"]
-    print(f"{count_completed(node):,} completed and {unfinished:,} unfinished invocations\n")
+    print(f"{count_completed(node):,} completed and {unfinished:,} unfinished invocations; "
+          f"peak memory so far: {peak_bytes(node.process.pid) >> 20} MiB\n")
     idle = {name: [milliseconds_of(node, sql) for _ in range(5)] for name, sql in queries.items()}
     loaded: dict[str, list[float]] = defaultdict(list)
     rounds = [(ingress_p99(node, options, {}, loaded), ingress_p99(node, options, queries, loaded))
