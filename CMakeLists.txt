@@ -86,7 +86,8 @@ room(build_info        USES build_info_source)
 room(host              ON engine/base engine/io USES context)
 room(sdk               ON build_info engine/base engine/io engine/wire USES json)
 room(net/tools         ON engine/base engine/io engine/wire engine/rpc engine/wal engine/log engine/tables engine/metadata
-                          engine/membership engine/registry engine/cluster engine/replica engine/backup engine/ops USES json)
+                          engine/membership engine/registry engine/cluster engine/replica engine/backup engine/ops
+                          engine/admin engine/jobs USES json)
 room(net/migration     ON engine/base engine/io engine/wire engine/tables engine/processor engine/query engine/kafka engine/s3
                           engine/registry engine/migration USES crypto json)
 room(net               ON build_info host net/tools engine/node engine/backup engine/console engine/query engine/http engine/rocks engine/s3 engine/wire engine/io engine/base

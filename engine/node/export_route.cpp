@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "engine/jobs/store.h"
 #include "engine/migration/exporter.h"
 #include "engine/migration/item_json.h"
 #include "engine/node/rooms.h"
@@ -56,6 +57,10 @@ class LiveExport final : private migration::RowSource {
   // A deposed leader's rows would look unchanged. Confirming a leader writes a record, so that
   // happens before and after export_rows() compares the LSNs.
   Result<Versions> check_rest() {
+    TRY(list, jobs::Store(r_.world, *r_.metadata).read());
+    const auto job = std::ranges::find_if(list.jobs, &jobs::StoredJob::is_running);
+    if (job != list.jobs.end())
+      return fail(Code::conflict, "the bulk job " + job->job.id.text() + " is running");
     Versions versions;
     for (std::uint64_t p = 0; p < partitions(); ++p) {
       TRY_VOID(leaders_.confirm(PartitionId(p), deadline()));

@@ -11,8 +11,10 @@
 #include "engine/cluster/identity.h"
 #include "engine/cluster/loss_reports.h"
 #include "engine/io/random.h"
+#include "engine/jobs/job.h"
 #include "engine/metadata/metadata_chains.h"
 #include "engine/registry/registry.h"
+#include "engine/wire/json.h"
 #include "engine/wire/time_text.h"
 
 namespace perdure::tools {
@@ -50,6 +52,21 @@ std::map<PartitionId, std::uint64_t> marks_to_lower(const std::vector<backup::Ti
     if (event.seq > used) lowered[event.peer] = used;
   }
   return lowered;
+}
+
+// A damaged list must not prevent a recovery.
+std::map<std::string, std::string> unfinished_jobs_in(const LogDirectory& directory) {
+  const auto list = wire::decode<jobs::JobList>(directory.metadata().get(jobs::jobs_key).value);
+  if (!list) return {{"jobs", "the list of bulk jobs is damaged"}};
+  std::map<std::string, std::string> unfinished;
+  for (const jobs::StoredJob& stored : list->jobs) {
+    if (!stored.is_running()) continue;
+    std::string why = "this bulk job does not go on; its action is " +
+                      std::string(admin::action_name(stored.job.action)) + ", and its filter ";
+    wire::append_json(why, stored.job.filter);
+    unfinished.emplace(stored.job.id.text(), std::move(why));
+  }
+  return unfinished;
 }
 
 class Recovery {
@@ -191,7 +208,8 @@ class Recovery {
                                       ", or "
                                       "accept lost and repeated calls with --best-effort");
     }
-    Recovered recovered{.cluster_name = best_.marker().cluster};
+    Recovered recovered{.cluster_name = best_.marker().cluster,
+                        .unfinished_jobs = unfinished_jobs_in(best_)};
     recovered.is_consistent = cut && std::ranges::none_of(timelines, &backup::Timeline::lost);
     if (!cut) {
       cut = backup::Cut();
@@ -287,7 +305,9 @@ Result<Recovered> recover(io::World& world, const RecoverOptions& options) {
 }
 
 std::string report_of(const Recovered& recovered, const std::string& data_dir) {
-  std::string nodes, losses;
+  std::string nodes, losses, jobs;
+  for (const auto& [id, why] : recovered.unfinished_jobs)
+    jobs.append(id).append(": ").append(why).append("\n");
   for (const std::string& name : recovered.lost_nodes) nodes += (nodes.empty() ? "" : ", ") + name;
   for (std::size_t p = 0; p < recovered.partitions.size(); ++p) {
     const std::string loss = loss_of(recovered.partitions[p]);
@@ -301,6 +321,7 @@ std::string report_of(const Recovered& recovered, const std::string& data_dir) {
   return "recovered " + std::to_string(recovered.partitions.size()) + " partitions of cluster '" +
          recovered.cluster_name + "'" + (nodes.empty() ? "" : " without " + nodes) + "\n" +
          (losses.empty() ? "no acknowledged invocation or state change was lost\n" : losses) +
+         jobs +
          "check that the deployments registered last are there, because the survivors' metadata "
          "may "
          "have been behind\nstart the first node with: perdure serve --data-dir " +

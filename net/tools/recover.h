@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -44,6 +45,8 @@ struct Recovered {
   std::vector<std::string> lost_nodes;
   std::vector<RecoveredPartition> partitions;
   bool is_consistent = true;
+  // Bulk jobs that do not go on: the id of each, and how to repeat it.
+  std::map<std::string, std::string> unfinished_jobs = {};
 };
 
 // `world` has the new, empty directory, and is empty again after an error. Parks.

@@ -65,7 +65,11 @@ Result<void> read_server(io::World& world, const ExportSource& source, const Lin
   // Only Perdure has this route.
   const Result<std::string> session = admin.get("/console/session");
   if (!session && session.error().code == Code::failed) return std::unexpected(session.error());
-  if (session && session->starts_with(R"({"tokens":)")) return read_perdure_server(admin, lines);
+  if (session && session->starts_with(R"({"tokens":)")) {
+    if (!source.ingress.empty())
+      return fail(Code::invalid, "--ingress applies only to Restate, and this is a Perdure server");
+    return read_perdure_server(admin, lines);
+  }
 
   migration::RestateSource restate{.admin = admin, .is_dry_run = source.is_dry_run};
   const std::string url =
@@ -79,8 +83,8 @@ Result<void> read_server(io::World& world, const ExportSource& source, const Lin
   return migration::export_restate(restate, items);
 }
 
-Result<void> restore_directories(Process& process, const ExportSource& source) {
-  const Result<tools::Recovered> recovered = recover_directories(process, {.from = source.from});
+Result<tools::Recovered> restore_directories(Process& process, const ExportSource& source) {
+  Result<tools::Recovered> recovered = recover_directories(process, {.from = source.from});
   // The advice after the semicolon names flags of `perdure cluster recover`.
   const std::string why =
       recovered ? "acknowledged records may be missing from these directories"
@@ -88,8 +92,21 @@ Result<void> restore_directories(Process& process, const ExportSource& source) {
   const auto is_complete = [](const tools::RecoveredPartition& each) {
     return each.outcome == tools::RecoveredPartition::Outcome::complete;
   };
-  if (recovered && std::ranges::all_of(recovered->partitions, is_complete)) return {};
+  if (recovered && std::ranges::all_of(recovered->partitions, is_complete)) return recovered;
   return fail(Code::invalid, why + "; stop the cluster, and give --from once for each node");
+}
+
+Result<void> read_directories(Process& process, const ExportSource& source,
+                              const migration::Sink& items) {
+  TRY(recovered, restore_directories(process, source));
+  return migration::export_restored(
+      process.worlds().front(), [&](migration::Item item) -> Result<void> {
+        if (std::holds_alternative<migration::End>(item)) {
+          for (const auto& [id, why] : recovered.unfinished_jobs)
+            TRY_VOID(items(migration::Omission{.id = id, .why = why}));
+        }
+        return items(std::move(item));
+      });
 }
 
 Result<void> restore_backup(Process& process, const ExportSource& source) {
@@ -128,8 +145,8 @@ Result<void> read_export_source(Process& process, const ExportSource& source,
     return sink(line);
   };
   if (is_server(source.from.front())) return read_server(world, source, sink, items);
-  TRY_VOID(is_data_directory(source.from.front()) ? restore_directories(process, source)
-                                                  : restore_backup(process, source));
+  if (is_data_directory(source.from.front())) return read_directories(process, source, items);
+  TRY_VOID(restore_backup(process, source));
   return migration::export_restored(world, items);
 }
 

@@ -5,7 +5,7 @@ import os
 import pathlib
 import sys
 
-from bank import PATIENT, Bank, Site, request, run, sql, wait_until
+from bank import PATIENT, Bank, Site, insist, log_says, request, run, sql, wait_until
 from exports import contents, exported, items_of, of_kind, write_export
 from processes import free_port
 
@@ -100,6 +100,38 @@ def busy_cluster(binary, folder):
         yield from bank.audit(site.cluster(1, "--restore-from", f"{folder}/backup")[0], bank.receipts, "its backup")
 
 
+def bulk_jobs(binary, folder):
+    """A job may end before the export or the kill, so each is repeated until one has not."""
+    with Site(binary, folder) as site:
+        [node] = site.cluster(1)
+        site.register(node)
+        for _ in range(1000):
+            insist(node, "ingress", "POST", "/Account/a/add/send?delay=1d", 1)
+
+        def start_job():
+            return insist(node, "admin", "POST", "/jobs", {"action": "resume", "filter": "1 = 1"})["id"]
+
+        def is_refused():
+            return f"the bulk job {start_job()} is running" in request(node, "admin", "POST", "/export")[1]
+
+        yield "a server with a running job is not at rest", any(is_refused() for _ in range(20))
+        for attempt in range(20):
+            job = start_job()
+            node.kill()
+            omissions = of_kind(exported(site, node.folder, f"export{attempt}"), "omission")
+            why = "".join(each["why"] for each in omissions if each["id"] == job)
+            if why:
+                break
+            node.start(PATIENT)
+        node.kill()
+        yield "the export of a stopped server lists its unfinished job", 'resume, and its filter "1 = 1"' in why
+        yield "so does a recovery", \
+            f"{job}: {why}" in site.perdure("cluster", "recover", "--from", node.folder, "--data-dir", f"{folder}/new")[1]
+        imported = site.node("--import-from", f"{folder}/export{attempt}")
+        imported.start(PATIENT)
+        yield "and the import", log_says(imported, "migration.import.omission", job)
+
+
 def tokens(binary, folder):
     with Site(binary, folder) as site:
         reader, admin = "r" * 32, "a" * 32
@@ -111,9 +143,11 @@ def tokens(binary, folder):
             result = site.perdure("export", "--from", node.url("admin"), "--dry-run")
             yield f"an export needs the role admin: {result}", \
                 result[0] == code and ("RESTATE_AUTH_TOKEN" in result[2]) == (code == 1)
+        code, _, err = site.perdure("export", "--from", node.url("admin"), "--dry-run", "--ingress", "none")
+        yield "--ingress is not ignored", code == 1 and "only to Restate" in err
         status, text = request(node, "admin", "POST", "/export", {"pause": True}, {"authorization": f"Bearer {admin}"})
         yield "the route ignores no body", status == 400 and "no body" in json.loads(text)["message"]
 
 
 if __name__ == "__main__":
-    sys.exit(run(damaged_exports, busy_cluster, tokens))
+    sys.exit(run(damaged_exports, busy_cluster, bulk_jobs, tokens))
