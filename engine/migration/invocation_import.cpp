@@ -4,6 +4,7 @@
 
 #include "engine/base/knob.h"
 #include "engine/base/probe.h"
+#include "engine/processor/compressor.h"
 #include "engine/processor/context.h"
 #include "engine/tables/payloads.h"
 #include "engine/wire/compression.h"
@@ -12,7 +13,6 @@ namespace perdure::migration {
 namespace {
 
 constexpr std::size_t imported_chunk_bytes = 32u << 10;
-constexpr std::size_t compressed_percent_max = 85;
 
 bool is_output_with(const Entry& entry, const wire::Outcome& outcome) {
   const auto* const value = std::get_if<wire::Value>(&outcome);
@@ -41,7 +41,7 @@ bool InvocationWriter::is_large(std::size_t bytes) const {
 std::uint64_t InvocationWriter::put_payload(std::string payload) {
   const wire::CompressedPayload compressed{.size = static_cast<std::uint32_t>(payload.size()),
                                            .block = wire::compress(payload)};
-  if (compressed.block.size() * 100 <= payload.size() * compressed_percent_max)
+  if (compressed.block.size() * 100 <= payload.size() * processor::useful_block_percent)
     payload = tables::compressed_payload_row("", compressed);
   partition_.store.put(tables::payload_key(++partition_.row.last_payload), std::move(payload));
   return partition_.row.last_payload;

@@ -11,7 +11,6 @@ namespace {
 // The size of a block, in percent of its payload's. LZ4 makes a tiny one faster than the payload
 // could be copied to the log and the tables.
 constexpr std::size_t tiny_block_percent = 25;
-constexpr std::size_t useful_block_percent = 85;
 constexpr std::size_t sample_bytes = 4 << 10;
 constexpr std::size_t repetition_sample_bytes = 512;  // enough to recognise a tiny block
 

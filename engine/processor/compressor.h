@@ -12,6 +12,9 @@
 
 namespace perdure::processor {
 
+// A payload is stored compressed only if its block has at most this share of its size.
+inline constexpr std::size_t useful_block_percent = 85;
+
 class Compressor {
  public:
   explicit Compressor(const io::Clock& clock)
