@@ -13,6 +13,9 @@ constexpr std::size_t mark_bytes = 12, sealed_mark_bytes = mark_bytes + 8;
 constexpr std::uint64_t small_file_bytes_max = 1 << 20;
 constexpr std::string_view refusal_advice =
     "; see 'An old copy of a data directory' in docs/user/recovery.md";
+// Stored, and compared.
+constexpr std::string_view other_history_refusal =
+    "the metadata store has gone back in time, so this node's log belongs to another history";
 
 Result<std::optional<std::string>> read_if_present(io::Disk& disk, std::string_view path) {
   const auto file = disk.open(path, io::Open::existing);
@@ -73,6 +76,15 @@ Result<void> check_not_refused(io::Disk& disk) {
   if (!why) return {};
   return fail(Code::invalid, "an earlier start has refused this data directory: " +
                                  why->substr(0, why->find('\n')) + std::string(refusal_advice));
+}
+
+Error refuse_other_history(io::Disk& disk) {
+  return refuse_directory(disk, std::string(other_history_refusal));
+}
+
+Result<bool> has_other_history(io::Disk& disk) {
+  TRY(why, read_if_present(disk, refusal_file));
+  return why && why->starts_with(other_history_refusal);
 }
 
 }  // namespace perdure::cluster

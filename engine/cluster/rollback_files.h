@@ -21,4 +21,8 @@ Error refuse_directory(io::Disk& disk, const std::string& why);
 // Errors: invalid, if the directory was refused; the disk's.
 Result<void> check_not_refused(io::Disk& disk);
 
+// The refusal of a node whose write marks the metadata store has lost.
+Error refuse_other_history(io::Disk& disk);
+Result<bool> has_other_history(io::Disk& disk);
+
 }  // namespace perdure::cluster

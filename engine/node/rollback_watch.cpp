@@ -44,6 +44,10 @@ std::string describe(const cluster::WriteMark& missing, const cluster::StreamMar
          std::to_string(missing.count);
 }
 
+constexpr std::string_view metadata_went_back =
+    "the metadata store has lost changes that it had acknowledged to ";
+
+// Stops the node if the metadata store has lost earlier marks, which this one would hide.
 Result<void> publish_mark(Shard::Rooms& r, std::uint32_t stream, std::uint64_t count) {
   const cluster::WriteMark mark{.stream = r.first_stream + stream, .count = count};
   wal::Wal& wal = *r.wals.at(stream);
@@ -52,9 +56,16 @@ Result<void> publish_mark(Shard::Rooms& r, std::uint32_t stream, std::uint64_t c
   if (position == wal::Wal::later) return fail(Code::full, "the log has no space for a write mark");
   TRY_VOID(wal.wait_durable(position));
   (void)cluster::store_write_mark(r.world.disk, r.layout.storage_id, stream, mark);
+  const cluster::StreamMarks held = marks_in(r, stream, wal);
   TRY_VOID(metadata::update<WriteMarks>(
       r.world, *r.metadata, cluster::write_marks_key(r.layout.node),
-      r.world.clock.steady() + publish_timeout, [&mark](WriteMarks marks) -> Result<WriteMarks> {
+      r.world.clock.steady() + publish_timeout, [&](WriteMarks marks) -> Result<WriteMarks> {
+        if (cluster::has_lost_marks(marks, held)) {
+          const Error why{Code::failed,
+                          std::string(metadata_went_back) + "this node; start it again"};
+          r.failure_watch.failed(why);
+          return std::unexpected(why);
+        }
         marks.raise(mark);
         return marks;
       }));
@@ -231,21 +242,23 @@ Result<void> check_write_marks(Shard::Rooms& r) {
           r.world.disk, "the data directory is an outdated copy: " + describe(*missing, held)));
     }
     if (!cluster::has_lost_marks(published, held)) continue;
-    TRY_VOID(cluster::report_loss(
-        r.world, *r.metadata,
-        "the metadata store has lost changes that it had acknowledged to node " +
-            r.options.node_name + ": the data directory of a metadata node must be an old copy"));
+    r.is_ahead_of_metadata = true;
+    TRY_VOID(
+        cluster::report_loss(r.world, *r.metadata,
+                             std::string(metadata_went_back) + "node " + r.options.node_name +
+                                 ": the data directory of a metadata node must be an old copy"));
   }
   return {};
 }
 
 Result<void> check_for_lost_records(Shard::Rooms& r) {
-  if (r.state->is_alone()) return {};
+  if (r.state->is_alone() && !r.is_ahead_of_metadata) return {};
   Result<std::vector<LostRecords>> lost = find_lost_records(r);
   for (; !lost; lost = find_lost_records(r)) {
     if (lost.error().code == Code::corrupt) return std::unexpected(lost.error());
     TRY_VOID(r.world.fibers.sleep_until(r.world.fibers.now() + rollback_retry_pause));
   }
+  if (r.is_ahead_of_metadata) return std::unexpected(cluster::refuse_other_history(r.world.disk));
   for (const LostRecords& records : *lost) {
     TRY(has_diverged, are_in_tables(r, records));
     if (!has_diverged) continue;

@@ -16,7 +16,8 @@ Result<std::unique_ptr<wal::Wal>> open_whole_stream(Shard::Rooms& r, std::uint32
 Result<void> check_write_marks(Shard::Rooms& r);
 
 // Reports the committed records in this shard's log that the cluster has gone on without.
-// Precondition: no replica is open. Error: invalid, if the tables contain such records.
+// Precondition: no replica is open. Error: invalid, if the tables contain such records, or if
+// check_write_marks() found that the metadata store has gone back.
 Result<void> check_for_lost_records(Shard::Rooms& r);
 
 // Starts the fibers that publish write marks, and that look for lost records after a failover.

@@ -142,6 +142,8 @@ struct Shard::Rooms {
   bool stopped = false;
   io::Group undoing_leave{world.fibers};
   bool stop_announced = false;
+  // The metadata store has lost write marks of this shard.
+  bool is_ahead_of_metadata = false;
   bool is_superseded = false;  // by a later incarnation of this node
   bool removed = false;        // The metadata store has said that this node is no longer a member.
 

@@ -10,6 +10,7 @@
 #include "engine/backup/seed.h"
 #include "engine/cluster/identity.h"
 #include "engine/cluster/loss_reports.h"
+#include "engine/cluster/rollback_files.h"
 #include "engine/io/random.h"
 #include "engine/jobs/job.h"
 #include "engine/metadata/metadata_chains.h"
@@ -23,6 +24,18 @@ namespace {
 using Outcome = RecoveredPartition::Outcome;
 
 constexpr Duration recover_bucket_timeout = std::chrono::seconds(20);
+
+Result<void> check_one_history(const std::vector<Survivor>& survivors) {
+  std::size_t others = 0;
+  for (const Survivor& survivor : survivors) {
+    TRY(is_other, cluster::has_other_history(survivor.disk));
+    others += is_other ? 1 : 0;
+  }
+  if (others == 0 || others == survivors.size()) return {};
+  return fail(Code::invalid,
+              "the --from directories have two histories; give either those whose file 'refused' "
+              "says so, or the others");
+}
 
 Result<const LogDirectory*> most_advanced(const std::vector<Survivor>& survivors) {
   const LogDirectory* best = &survivors.front().logs;
@@ -301,6 +314,7 @@ std::string loss_of(const RecoveredPartition& partition) {
 Result<Recovered> recover(io::World& world, const RecoverOptions& options) {
   CHECK(!options.survivors.empty());
   TRY(best, most_advanced(options.survivors));
+  if (!options.best_effort) TRY_VOID(check_one_history(options.survivors));
   return Recovery(world, options, *best).run();
 }
 

@@ -138,29 +138,73 @@ def copy_of_running_node(binary, folder):
         yield "nothing is lost", keys_of(a) == keys
 
 
+def raft_term(node):
+    return insist(node, "node", "GET", "/cluster/status")["metadata"]["term"]
+
+
 def loss_that_only_an_absent_node_knows(binary, folder):
+    """Both histories give their new loglets the same ids, so b's records would extend those of a and c."""
     with Site(binary, folder) as site:
-        a, b, c = nodes = three_nodes(site)
+        a, b, c = three_nodes(site)
+        keys = write_past_marks(a, b, "shared")  # and past the first checkpoints, which come early
         a.kill()
         old = snapshot(c)
         write_past_marks(b, b, "k")
-        for node in nodes:
-            node.kill()
+        c.kill()
+        lost_term = raft_term(b)
+        b.kill()
         copy_folder(old, c.folder)
         start_all([a, c])
-        keys = write(a, "later", 20)
-        b.launch()
+        while raft_term(a) < lost_term:  # Otherwise b could be elected, and a and c would be refused.
+            a.kill()
+            c.kill()
+            start_all([a, c])
+        keys |= write(a, "later", 20)
+        yield "the node with the other history is refused", is_refused(b, "another history")
         wait_until(lambda: "lost the acknowledged records" in site.ask(a, "cluster", "status")[1], PATIENT, "a report")
         yield ("it is an error and a metric",
                log_says(b, "node.data_lost") and metric(a, "perdure_data_loss_reports") > 0)
-        b.process.stdout.readline()
         yield "the cluster keeps to one history", keys_of(a) == keys
-        b.kill()
 
         version = site.ask(a, "cluster", "metadata", "get", "data-loss", "--out", os.devnull)
         site.ask(a, "cluster", "metadata", "put", "data-loss", "--file", os.devnull,
                  "--expected-version", "".join(version[1:]).split("version ")[1].split()[0].rstrip(",:"))
         wait_until(lambda: metric(c, "perdure_data_loss_reports") == 0, PATIENT, "the reports are cleared")
+        a.kill()
+        c.kill()
+        new = site.node()
+        recover = ["cluster", "recover", "--data-dir", new.folder, "--from", a.folder, "--from", c.folder]
+        yield "recover does not mix the histories", "two histories" in site.perdure(*recover, "--from", b.folder)[2]
+        site.perdure(*recover)
+        new.start()
+        yield "it takes one of them", keys_of(new) == keys
+
+
+def copy_of_only_metadata_node(binary, folder):
+    with Site(binary, folder) as site:
+        a = site.node("--replication", "2")
+        b = site.node("--join", f"127.0.0.1:{a.ports['node']}", "--roles", "log,worker,ingress,admin")
+        start_all([a, b])
+        site.register(a)
+        shared = write_past_marks(a, b, "shared")
+        old = snapshot(a)
+        write_past_marks(a, b, "k")
+        a.kill()
+        copy_folder(old, a.folder)
+        a.launch()
+
+        def has_stopped():
+            request(b, "ingress", "POST", f"/Account/{os.urandom(4).hex()}/add", 1, timeout=1)
+            return not b.running()
+
+        wait_until(has_stopped, PATIENT, "the running node stops")
+        yield f"it says why\n{b.log_end(3)}", "has lost" in b.log_end(3)
+        yield f"it stays out\n{b.log_end(3)}", is_refused(b, "another history") and is_refused(b, "an earlier start")
+        a.kill()
+        new = site.node()
+        site.perdure("cluster", "recover", "--data-dir", new.folder, "--from", a.folder)
+        new.start()
+        yield "an operator can go on from the copy", shared <= keys_of(new)
 
 
 def snapshots_of_all_nodes(binary, folder):
@@ -240,5 +284,5 @@ def one_partition_without_tables(binary, folder):
 
 if __name__ == "__main__":
     sys.exit(run(single_server_with_backup, copy_of_stopped_node, copy_of_running_node,
-                 loss_that_only_an_absent_node_knows, snapshots_of_all_nodes, single_files,
-                 one_partition_without_tables))
+                 loss_that_only_an_absent_node_knows, copy_of_only_metadata_node, snapshots_of_all_nodes,
+                 single_files, one_partition_without_tables))
