@@ -125,8 +125,8 @@ def bulk_jobs(binary, folder):
             node.start(PATIENT)
         node.kill()
         yield "the export of a stopped server lists its unfinished job", 'resume, and its filter "1 = 1"' in why
-        yield "so does a recovery", \
-            f"{job}: {why}" in site.perdure("cluster", "recover", "--from", node.folder, "--data-dir", f"{folder}/new")[1]
+        report = site.perdure("cluster", "recover", "--from", node.folder, "--data-dir", f"{folder}/new")[1]
+        yield "so does a recovery", f"{job}: {why}" in report
         imported = site.node("--import-from", f"{folder}/export{attempt}")
         imported.start(PATIENT)
         yield "and the import", log_says(imported, "migration.import.omission", job)
