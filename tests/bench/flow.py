@@ -2,7 +2,8 @@
 
 The first table gives the throughput of echo calls under limits that are never reached, and under tight ones. The
 second gives the latency of a small tenant while a large one has a backlog, as a ratio to a second server without
-that backlog. The two servers are measured in alternating rounds.
+that backlog. The two servers are measured in alternating rounds. The last line is a control: the same ratio
+beside ordinary calls, with no limit and no backlog.
 """
 
 import argparse
@@ -16,6 +17,7 @@ import statistics
 import sys
 import tempfile
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 TESTS = pathlib.Path(__file__).resolve().parent.parent
@@ -130,6 +132,19 @@ def measure_backlog(options: argparse.Namespace) -> None:
                   flush=True)
 
 
+def measure_control(options: argparse.Namespace) -> None:
+    ratios = []
+    with server(options.binary) as node, ThreadPoolExecutor(1) as background:
+        for _ in range(options.rounds):
+            alone = checked_load(node, "echo", 1, path=ONE_SCOPE, seconds=options.seconds, warmup=0.2)
+            other = background.submit(checked_load, node, "echo", 5, path="/restate/scope/large/call/Bench/echo",
+                                      seconds=options.seconds + 0.5, warmup=0)
+            beside = checked_load(node, "echo", 1, path=ONE_SCOPE, seconds=options.seconds, warmup=0.2)
+            other.result()
+            ratios.append(beside["p50"] / alone["p50"])
+    print(f"\nBeside 5 ordinary calls in flight, the ratio of p50 is {statistics.median(ratios):.2f}.")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench flow", description=__doc__)
     parser.add_argument("binary", help=argparse.SUPPRESS)
@@ -143,6 +158,7 @@ def main() -> None:
     with service():
         measure_throughput(options)
         measure_backlog(options)
+        measure_control(options)
 
 
 if __name__ == "__main__":
