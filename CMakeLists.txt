@@ -93,7 +93,7 @@ room(net/migration     ON engine/base engine/io engine/wire engine/tables engine
 room(net               ON build_info host net/tools engine/node engine/backup engine/console engine/query engine/http engine/rocks engine/s3 engine/wire engine/io engine/base
                           engine/serverless engine/telemetry engine/schedule engine/migration net/migration
                        USES fmt spdlog cli11 tomlplusplus json ssl)
-room(net/allocator)
+room(net/allocator     ON net)
 room(net/kafka         ON net engine/io engine/base USES rdkafka)
 room(sdk/serve         ON sdk net host engine/http engine/io engine/base)
 if(PERDURE_SIMULATOR)

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <boost/context/detail/fcontext.hpp>
 #include <cstring>
+#include <ranges>
 #include <utility>
 
 #if defined(__SANITIZE_ADDRESS__)
@@ -119,15 +120,16 @@ void tsan_destroy([[maybe_unused]] void* fiber) {
 }  // namespace
 
 StackPool::~StackPool() {
-  for (auto& list : unused_) {
-    for (const StackMemory& stack : list) {
+  for (const auto* lists : {&unused_, &without_pages_}) {
+    for (const StackMemory& stack : std::views::join(*lists)) {
       ::munmap(stack.bottom - guard_bytes, stack.bytes + guard_bytes);
     }
   }
 }
 
 StackMemory StackPool::take(io::Stack size) {
-  auto& unused = unused_[static_cast<std::size_t>(size)];
+  const auto index = static_cast<std::size_t>(size);
+  auto& unused = unused_[index].empty() ? without_pages_[index] : unused_[index];
   if (!unused.empty()) {
     const StackMemory stack = unused.back();
     unused.pop_back();
@@ -152,14 +154,25 @@ void StackPool::put(StackMemory stack) {
   unpoison(stack);
   check_canary(stack);
   auto& unused = unused_[static_cast<std::size_t>(stack.size)];
-  if (unused.size() >= resident_max) {
-    ::madvise(stack.bottom, stack.bytes, MADV_DONTNEED);  // reads as zeros from here on
-    if (!stack.guarded) canary_of(stack) = canary;
-  } else if (stacks_measured) {
+  if (unused.size() >= resident_max) return return_pages(stack);
+  if (stacks_measured) {
     const std::size_t clean = untouched(stack);
     std::memset(stack.bottom + clean, 0, stack.bytes - clean);
   }
   unused.push_back(stack);
+}
+
+void StackPool::return_pages(StackMemory stack) {
+  ::madvise(stack.bottom, stack.bytes, MADV_DONTNEED);  // reads as zeros from here on
+  if (!stack.guarded) canary_of(stack) = canary;
+  without_pages_[static_cast<std::size_t>(stack.size)].push_back(stack);
+}
+
+void StackPool::return_unused_pages() {
+  for (auto& unused : unused_) {
+    for (const StackMemory& stack : unused) return_pages(stack);
+    unused.clear();
+  }
 }
 
 std::size_t StackPool::high_water(const StackMemory& stack) {

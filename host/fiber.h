@@ -61,6 +61,7 @@ class StackPool {
 
   StackMemory take(io::Stack size);
   void put(StackMemory stack);  // the fiber on it has ended
+  void return_unused_pages();
 
   // The deepest use since take(), in bytes.  0 where stacks are not measured.
   static std::size_t high_water(const StackMemory& stack);
@@ -69,7 +70,10 @@ class StackPool {
  private:
   static constexpr std::size_t resident_max = 1024;  // of each size
 
-  std::array<std::vector<StackMemory>, 2> unused_;
+  void return_pages(StackMemory stack);
+
+  // By size. take() prefers a stack that still has its pages.
+  std::array<std::vector<StackMemory>, 2> unused_, without_pages_;
   std::size_t mapped_ = 0;
 };
 

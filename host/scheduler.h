@@ -111,6 +111,7 @@ class Scheduler : public io::Fibers {
   std::size_t size() const { return live_; }
   std::uint64_t steps() const { return steps_; }
   std::string_view name_of(io::FiberId fiber) const;  // "" when it is gone
+  StackPool& stacks() { return stacks_; }
   // Name to deepest stack seen, in bytes; empty unless stacks_measured.
   const std::map<std::string, std::size_t, std::less<>>& stack_use() const { return stack_use_; }
 

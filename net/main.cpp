@@ -266,6 +266,7 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
   settings.node.on_features = std::bind_front(&Parts::enable_features, &parts);
   Result<std::unique_ptr<Process>> process = Process::make(settings.process, parts.factories());
   if (!process) return refuse(process.error(), exit_code(process.error().code));
+  memory_guard.on_pressure([&host = **process] { host.post_to_shards(trim_thread_caches); });
 
   restrict_old_files(settings.process.data_dir);
   const std::jthread reloading = (*access)->keep_reloading((*process)->log());

@@ -244,6 +244,10 @@ void Process::start_on_shard(std::uint32_t index, std::function<void()> body) {
   });
 }
 
+void Process::post_to_shards(void (*work)(Loop&)) {
+  for (const auto& shard : shards_) shard->loop.post([work, &loop = shard->loop] { work(loop); });
+}
+
 int Process::wait_for_signal() {
   const sigset_t set = stop_signals();
   const Fd signals(::signalfd(-1, &set, SFD_CLOEXEC));

@@ -96,6 +96,9 @@ class Process {
   // Starts a fiber there and returns; it ends by itself or with stop().
   void start_on_shard(std::uint32_t shard, std::function<void()> body);
 
+  // Makes each loop run `work` between two turns, and returns at once. From any thread.
+  void post_to_shards(void (*work)(Loop&));
+
   // Blocks until SIGTERM or SIGINT comes, and says which; 0 after interrupt().  From
   // then on such a signal ends the process at once, for those who are in a hurry.
   int wait_for_signal();

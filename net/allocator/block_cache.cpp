@@ -14,6 +14,8 @@
 #include <new>
 #include <utility>
 
+#include "net/memory/allocator_hook.h"
+
 namespace {
 
 // mimalloc rounds every size up to a word, so all blocks of a class are interchangeable.
@@ -45,10 +47,8 @@ class OpenUntilThreadExit {
     }
   }
   ~OpenUntilThreadExit() {
-    for (SizeClass& cached : classes) {
-      while (cached.count > 0) mi_free(cached.blocks[--cached.count]);
-      cached = {};
-    }
+    perdure::net::flush_block_cache();
+    classes = {};
     mi_free(lists_);
   }
   OpenUntilThreadExit(const OpenUntilThreadExit&) = delete;
@@ -69,6 +69,12 @@ class OpenUntilThreadExit {
 std::size_t class_of(std::size_t bytes) { return (bytes - 1) / word_bytes; }
 
 }  // namespace
+
+void perdure::net::flush_block_cache() {
+  for (SizeClass& cached : classes) {
+    while (cached.count > 0) mi_free(cached.blocks[--cached.count]);
+  }
+}
 
 void* operator new(std::size_t bytes) {
   const std::size_t index = class_of(bytes);

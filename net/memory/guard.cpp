@@ -12,6 +12,8 @@
 #include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "net/loop/fd.h"
+#include "net/loop/loop.h"
+#include "net/memory/allocator_hook.h"
 
 // Only the server links mimalloc, and only without sanitizers. Elsewhere these are null.
 #pragma weak mi_collect
@@ -24,6 +26,7 @@ namespace {
 constexpr std::uint64_t retention_ends_percent = 50, short_percent = 80, reservable_percent = 90;
 constexpr Duration resident_sample_every = std::chrono::milliseconds(1);
 constexpr Duration return_pages_every = std::chrono::milliseconds(100);
+constexpr Duration trim_caches_every = std::chrono::seconds(1);
 
 // The second number of statm counts the resident pages. Returns 0 if /proc is not mounted.
 std::uint64_t resident_in_statm(const Fd& statm) {
@@ -37,6 +40,12 @@ std::uint64_t resident_in_statm(const Fd& statm) {
 }
 
 }  // namespace
+
+void trim_thread_caches(Loop& loop) {
+  loop.scheduler.stacks().return_unused_pages();
+  if (&flush_block_cache != nullptr) flush_block_cache();
+  if (&mi_collect != nullptr) mi_collect(/*force=*/true);
+}
 
 MemoryGuard::System MemoryGuard::this_process() {
   // The file stays open, because overload may use up the descriptors.
@@ -58,6 +67,8 @@ MemoryGuard::System MemoryGuard::this_process() {
 
 MemoryGuard::MemoryGuard(std::uint64_t limit_bytes, System system)
     : limit_bytes_(limit_bytes), system_(std::move(system)) {}
+
+void MemoryGuard::on_pressure(std::function<void()> trim) { trim_ = std::move(trim); }
 
 bool MemoryGuard::is_short() { return resident() > percent(short_percent); }
 
@@ -81,6 +92,10 @@ std::uint64_t MemoryGuard::resident() {
   std::uint64_t bytes = system_.resident_bytes();
   const bool keeps = bytes < percent(retention_ends_percent);
   if (keeps_freed_pages_.exchange(keeps) != keeps) system_.keep_freed_pages(keeps);
+  if (!keeps && trim_ && now >= next_trim_.load()) {
+    next_trim_ = now + trim_caches_every;
+    trim_();
+  }
   if (!keeps && now >= next_return_.load()) {
     next_return_ = now + return_pages_every;
     system_.return_freed_pages();

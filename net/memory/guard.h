@@ -17,6 +17,11 @@
 
 namespace perdure::net {
 
+class Loop;
+
+// Returns the memory that a loop's thread keeps for reuse. Call it on that thread.
+void trim_thread_caches(Loop& loop);
+
 class MemoryGuard final : public io::Memory {
  public:
   // The guard calls these from any thread.
@@ -30,6 +35,10 @@ class MemoryGuard final : public io::Memory {
 
   MemoryGuard(std::uint64_t limit_bytes, System system);
 
+  // Above the first mark, the guard calls `trim` once a second, from any thread. Without that, the
+  // caches that an overload has filled can keep an idle server short. Set it before the first use.
+  void on_pressure(std::function<void()> trim);
+
   bool is_short() override;
   bool reserve(std::uint64_t bytes) override;
   void release(std::uint64_t bytes) override;
@@ -40,7 +49,8 @@ class MemoryGuard final : public io::Memory {
 
   const std::uint64_t limit_bytes_;
   const System system_;
-  std::atomic<Instant> next_sample_{}, next_return_{};
+  std::function<void()> trim_;
+  std::atomic<Instant> next_sample_{}, next_return_{}, next_trim_{};
   std::atomic<std::uint64_t> resident_ = 0, reserved_ = 0;
   std::atomic<bool> keeps_freed_pages_ = true;
 };

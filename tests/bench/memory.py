@@ -112,7 +112,7 @@ def overload_run(options: argparse.Namespace) -> bool:
                  f"{result['ok_total']} answered, refused {result['errors_by_status']}, peak {peak // MIB} MiB",
                  peak <= options.mib * MIB and result["ok_total"] > 0 and result["wrong"] == 0)
             overload.reset_peak(node.process.pid)
-        asyncio.run(overload.overload(node, options.mib * MIB, options.scale, note))
+        asyncio.run(overload.overload(node, options.mib * MIB, options.scale, note, idle_share=0.75))
     return not failures
 
 

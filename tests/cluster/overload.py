@@ -109,7 +109,11 @@ def reset_peak(pid):
 
 
 def peak_bytes(pid):
-    return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) << 10
+    return status_bytes(pid, "VmHWM")
+
+
+def status_bytes(pid, name):
+    return int(re.search(rf"{name}:\s*(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) << 10
 
 
 async def echoes_again(node, body):
@@ -120,7 +124,18 @@ async def echoes_again(node, body):
     return False
 
 
-async def overload(node, memory, scale, note):
+async def settles_below(node, resident_bytes):
+    """A server that stays short of memory serves one request at a time."""
+    for _ in range(300):
+        clients = Clients(node)
+        await clients.many(32, "echo", b"1", requests=5)
+        if clients.statuses == {200: 160} and status_bytes(node.process.pid, "VmRSS") < resident_bytes:
+            return True
+        await asyncio.sleep(0.1)
+    return False
+
+
+async def overload(node, memory, scale, note, idle_share=0.8):
     """Runs each kind of overload, `scale` times as long as the shortest that fills `memory` bytes."""
     handlers = Handlers()
     endpoint = await asyncio.start_server(handlers.serve, "127.0.0.1", 0, backlog=4096)
@@ -160,6 +175,9 @@ async def overload(node, memory, scale, note):
     await clients.many(64, "held/send", NOISE[:2000], requests=100_000)
     handlers.released.set()
     await check("a backlog of sends is limited", clients, clients.were_shed())
+    has_settled = await settles_below(node, memory * idle_share)
+    note(f"it serves concurrent calls again, below {idle_share:.0%} of its memory: "
+         f"{status_bytes(node.process.pid, 'VmRSS') // MIB} MiB", has_settled)
     await asyncio.to_thread(node.kill)
     await asyncio.sleep(0.1)  # The handlers see their connections end.
 

@@ -216,6 +216,20 @@ TEST_F(Guard, IsShortOnlyIfReturningFreedPagesDoesNotHelp) {
   EXPECT_TRUE(keeps);
 }
 
+TEST_F(Guard, TrimsCachesOnceASecondAboveHalfOfTheLimit) {
+  int trims = 0;
+  guard.on_pressure([&] { ++trims; });
+  set_resident(499);
+  guard.is_short();
+  EXPECT_EQ(trims, 0);
+  set_resident(500);
+  for (int sample = 0; sample < 20; ++sample) {
+    guard.is_short();
+    now += std::chrono::milliseconds(100);
+  }
+  EXPECT_EQ(trims, 2);
+}
+
 TEST_F(Guard, ReservationsCountUntilTheyAreReleased) {
   set_resident(400);
   EXPECT_TRUE(guard.reserve(300));

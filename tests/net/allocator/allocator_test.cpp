@@ -10,6 +10,8 @@
 #include <thread>
 #include <vector>
 
+#include "net/memory/allocator_hook.h"
+
 namespace {
 
 struct Block {
@@ -102,6 +104,16 @@ TEST(Allocator, AThreadReturnsItsCacheWhenItEnds) {
   }).join();
   mi_collect(true);
   EXPECT_LE(blocks_in_use(), before - 90);  // Starting a thread allocates a few blocks.
+}
+
+TEST(Allocator, AFlushFreesTheCachedBlocks) {
+  std::vector<Block> blocks;
+  blocks.reserve(100);
+  for (int i = 0; i < 100; ++i) blocks.emplace_back(64, 1);
+  for (const Block& block : blocks) block.free();
+  const std::size_t before = blocks_in_use();
+  perdure::net::flush_block_cache();
+  EXPECT_LE(blocks_in_use(), before - 100);
 }
 
 TEST(Allocator, ADestructorMayAllocateAfterTheThreadsCacheHasClosed) {
