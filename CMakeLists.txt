@@ -12,7 +12,8 @@ include(cmake/librdkafka.cmake)
 # libraries of others that its .cpp files may.  Down only, never sideways.
 
 # Where files of one folder use the same names for what differs (cmake/compile_time.cmake).
-set(COMPILED_ALONE engine/admin/views.cpp net/verbs/talk.cpp sim/program.cpp sim/scripts/single_node.cpp
+set(COMPILED_ALONE engine/admin/views.cpp net/verbs/talk.cpp sim/program.cpp
+                   sim/perdure/workloads/scripts/single_node.cpp
                    tests/engine/http/h2_server_test.cpp tests/sim/disk_memory_test.cpp)
 
 # Folders in which neither an invocation nor a simulated step spends its time. They are optimised less.
@@ -20,9 +21,11 @@ set(COLD_CODE
   compat/query engine/admin engine/backup engine/console engine/jobs engine/metadata engine/ops engine/query/sql
   engine/migration engine/registry engine/s3 engine/schedule engine/scrub engine/serverless faults
   net net/config net/migration net/orchestration net/serverless net/tools net/verbs
-  sim sim/backup sim/bucket sim/cli sim/cluster sim/components sim/exam sim/flow sim/generator sim/kafka
-  sim/orchestration sim/races sim/rehearsal sim/s3 sim/scripts sim/selftest sim/serverless sim/service_test sim/shrink
-  sim/trace sim/upgrade_check sim/workload tests/support)
+  sim sim/framework sim/framework/bucket sim/framework/cli sim/framework/selftest sim/framework/shrink sim/framework/trace
+  sim/perdure sim/perdure/cluster sim/perdure/fakes/kafka sim/perdure/fakes/s3 sim/perdure/fakes/serverless
+  sim/perdure/workloads sim/perdure/workloads/backup sim/perdure/workloads/components sim/perdure/workloads/flow
+  sim/perdure/workloads/generator sim/perdure/workloads/races sim/perdure/workloads/rehearsal sim/perdure/workloads/scripts
+  sim/tools/mutation sim/tools/service_test sim/tools/upgrade_check tests/support)
 
 # floor 0
 room(engine/base       USES xxhash)
@@ -97,8 +100,8 @@ room(net/allocator     ON net)
 room(net/kafka         ON net engine/io engine/base USES rdkafka)
 room(sdk/serve         ON sdk net host engine/http engine/io engine/base)
 if(PERDURE_SIMULATOR)
-proto(sim_text sim/scenario.proto)
-proto(sim_mutant_text sim/exam/mutant.proto)
+proto(sim_text sim/framework/scenario.proto)
+proto(sim_mutant_text sim/tools/mutation/mutant.proto)
 room(sim               ON build_info host engine/node engine/backup engine/processor engine/tables engine/metadata engine/http engine/rocks engine/log
                           engine/s3 engine/serverless engine/wal engine/raft engine/rpc engine/wire engine/io engine/base faults sdk
                           engine/migration
@@ -106,15 +109,17 @@ room(sim               ON build_info host engine/node engine/backup engine/proce
 texts(${CMAKE_BINARY_DIR}/scenario_texts.cpp scenarios)
 target_sources(sim PRIVATE ${CMAKE_BINARY_DIR}/scenario_texts.cpp)
 # `perdure-sim test` needs both hosts: it calls a real endpoint from a simulated cluster.
-room(sim/service_test  ON sim net host faults engine/node engine/wal engine/registry engine/invoker engine/processor engine/tables
+room(sim/tools/service_test  ON sim net host faults engine/node engine/wal engine/registry engine/invoker engine/processor engine/tables
                           engine/schedule engine/http engine/wire engine/io engine/base USES fmt cli11 json)
 include(cmake/clock_library.cmake)
-room(sim/upgrade_check ON sim/service_test sim net/migration engine/query engine/invoker engine/wire engine/io engine/base
+room(sim/tools/upgrade_check ON sim/tools/service_test sim net/migration engine/query engine/invoker engine/wire engine/io engine/base
                           USES fmt cli11 json)
+add_library(sim_service_test ALIAS sim_tools_service_test)  # their names in release 0.2.0
+add_library(sim_upgrade_check ALIAS sim_tools_upgrade_check)
 
-# The page's parts go into the program as they are (sim/trace/page.h).
-set_source_files_properties(sim/trace/page.cpp PROPERTIES COMPILE_DEFINITIONS PERDURE_PAGE_FOLDER="${CMAKE_SOURCE_DIR}/sim/trace"
-  OBJECT_DEPENDS "${CMAKE_SOURCE_DIR}/sim/trace/page.html;${CMAKE_SOURCE_DIR}/sim/trace/page.css;${CMAKE_SOURCE_DIR}/sim/trace/page_draw.js;${CMAKE_SOURCE_DIR}/sim/trace/page_act.js")
+# The page's parts go into the program as they are (sim/framework/trace/page.h).
+set_source_files_properties(sim/framework/trace/page.cpp PROPERTIES COMPILE_DEFINITIONS PERDURE_PAGE_FOLDER="${CMAKE_SOURCE_DIR}/sim/framework/trace"
+  OBJECT_DEPENDS "${CMAKE_SOURCE_DIR}/sim/framework/trace/page.html;${CMAKE_SOURCE_DIR}/sim/framework/trace/page.css;${CMAKE_SOURCE_DIR}/sim/framework/trace/page_draw.js;${CMAKE_SOURCE_DIR}/sim/framework/trace/page_act.js")
 endif()
 
 program(perdure     net/main.cpp ON net net/kafka)
@@ -124,7 +129,7 @@ link_first(perdure ${HOTTEST_MODULES})
 include(cmake/console.cmake)
 target_link_libraries(perdure PRIVATE console_assets)
 if(PERDURE_SIMULATOR)
-  program(perdure-sim sim/main.cpp ON sim sim/service_test sim/upgrade_check)
+  program(perdure-sim sim/main.cpp ON sim sim/tools/service_test sim/tools/upgrade_check)
   link_first(perdure-sim ${HOTTEST_MODULES} sim)
 endif()
 program(example_counter  examples/counter.cpp  ON sdk/serve)

@@ -66,7 +66,7 @@ set(LIB_spdlog spdlog::spdlog)
 set(LIB_cli11 CLI11::CLI11)
 set(LIB_tomlplusplus "")  # header only
 
-# proto(sim_text sim/scenario.proto): a library of the generated code, for USES.  Of the
+# proto(sim_text sim/framework/scenario.proto): a library of the generated code, for USES.  Of the
 # simulator only; its headers are a system's, so that our warnings leave them alone.
 function(proto name file)
   set(out ${CMAKE_BINARY_DIR}/proto)

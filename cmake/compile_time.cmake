@@ -21,8 +21,8 @@ set(PRECOMPILED_common
 set(PRECOMPILED_json ${PRECOMPILED_common} <nlohmann/json.hpp>)
 set(PRECOMPILED_gtest ${PRECOMPILED_common} <gtest/gtest.h> <rapidcheck.h>)
 set(PRECOMPILED_sim ${PRECOMPILED_json} <fmt/format.h> engine/node/rooms.h engine/node/shard.h sdk/sdk.h
-  sim/check/history.h sim/check/observers.h sim/check/replicas.h sim/handlers/watch.h sim/scenario.h
-  sim/workload/requests.h sim/world/guests.h)
+  sim/perdure/check/history.h sim/perdure/check/observers.h sim/perdure/check/replicas.h sim/perdure/fakes/handlers/watch.h sim/framework/scenario.h
+  sim/perdure/workloads/requests.h sim/framework/world/guests.h)
 
 set(USES_PRECOMPILED_HEADERS FALSE)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)

@@ -13,7 +13,8 @@ function(export_module name module)
   add_library(perdure_${name} INTERFACE)
   add_library(Perdure::${name} ALIAS perdure_${name})
   target_link_libraries(perdure_${name} INTERFACE ${module} Threads::Threads)
-  target_include_directories(perdure_${name} SYSTEM INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/forwarding)
+  target_include_directories(perdure_${name} SYSTEM INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/forwarding
+                             ${PROJECT_SOURCE_DIR}/compat/include)
   target_compile_features(perdure_${name} INTERFACE cxx_std_23)
   target_link_options(perdure_${name} INTERFACE -Wl,-z,now -Wl,--as-needed)  # as in the installed package
 endfunction()

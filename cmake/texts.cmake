@@ -1,7 +1,7 @@
 # Writes OUT, a C++ file with the text of every FOLDER/**/*.txtpb by its name in there.
 file(GLOB_RECURSE files RELATIVE ${FOLDER} ${FOLDER}/*.txtpb)
 list(SORT files)
-set(code "#include \"sim/scenario_texts.h\"\n\nnamespace perdure::sim {\n\n")
+set(code "#include \"sim/framework/scenario_texts.h\"\n\nnamespace perdure::sim {\n\n")
 string(APPEND code "std::span<const ScenarioText> scenario_texts() {\n  static constexpr ScenarioText all[] = {\n")
 foreach(file ${files})
   file(READ ${FOLDER}/${file} text)

@@ -1,7 +1,7 @@
 // faults/fault.h
 //
 // Misfortunes, as values.  A fault says what happens and to whom; a Misfortune also
-// says when.  Whoever draws them (swarm.h) and whoever inflicts them (sim/nemesis.h)
+// says when.  Whoever draws them (swarm.h) and whoever inflicts them (sim/framework/nemesis.h)
 // know nothing of each other, so a schedule can be printed, cut and run again.
 //
 //     at 12 s   power_loss n1 after_effects=3 restart_after=120ms

@@ -4,10 +4,10 @@
 //     perdure-sim replay S2-af70091c2d3e-3fa2c1d0-journal-77120
 //     perdure-sim doctor
 //
-// Each verb is a file in sim/cli; the exit codes stand in sim/cli/report.h.
+// Each verb is a file in sim/framework/cli; the exit codes stand in sim/framework/cli/report.h.
 #include "sim/program.h"
-#include "sim/service_test/commands.h"
-#include "sim/upgrade_check/command.h"
+#include "sim/tools/service_test/commands.h"
+#include "sim/tools/upgrade_check/command.h"
 
 int main(int argc, char** argv) {
   perdure::sim::service_test::add_commands();

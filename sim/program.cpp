@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "build_info/build_info.h"
-#include "sim/cli/extension.h"
-#include "sim/cli/report.h"
-#include "sim/cli/verb.h"
-#include "sim/old_names.h"
+#include "sim/framework/cli/extension.h"
+#include "sim/framework/cli/report.h"
+#include "sim/framework/cli/verb.h"
+#include "sim/framework/old_names.h"
 
 namespace perdure::sim {
 

@@ -14,7 +14,7 @@
 
 #include <vector>
 
-#include "sim/scenario.h"
+#include "sim/framework/scenario.h"
 
 namespace perdure::sim {
 

@@ -16,13 +16,14 @@
 // The simulator also reports a handler that replays differently from its journal
 // (journal-mismatch), and a client or check() that never finishes (liveness.stuck).
 //
-// examples/own_simulation is a complete project. For other topologies, see sim/scenario.h.
+// examples/own_simulation is a complete project. For other topologies, see
+// sim/framework/scenario.h.
 #pragma once
 
 #include <string_view>
 #include <type_traits>
 
-#include "sim/rehearsal/rehearsal.h"
+#include "sim/perdure/workloads/rehearsal/rehearsal.h"
 
 namespace perdure::sim {
 

@@ -3,7 +3,8 @@
 //     TRY(rows, scan->next(knob("tables.range_piece_bytes", range_piece_bytes)));
 //
 // A server always gets `usual`. A seed draws one value for each name, from `least` to `usual`, for
-// all nodes and the whole run (sim/world/knobs.h). The code must be correct with each of them.
+// all nodes and the whole run (sim/framework/world/knobs.h). The code must be correct with each of
+// them.
 #pragma once
 
 #include <cstdint>

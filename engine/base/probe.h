@@ -4,8 +4,8 @@
 //       PROBE("log.read.trimmed_meanwhile");
 //
 // The linker collects the names, so the simulator also knows the probes that it never reached. It
-// can inject a fault at each (sim/world/probes.h). A probe needs no io::Trace, so a state machine
-// without I/O may have one. In a server it only tests a null pointer.
+// can inject a fault at each (sim/framework/world/probes.h). A probe needs no io::Trace, so a state
+// machine without I/O may have one. In a server it only tests a null pointer.
 #pragma once
 
 namespace perdure {

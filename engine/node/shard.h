@@ -12,7 +12,7 @@
 // diagram.  A shard cannot tell whether its World is real.
 //
 //     net/main.cpp       World of sockets and files, one process
-//     sim/cluster        World of seeded pretence, many nodes in a thread
+//     sim/perdure/cluster        World of seeded pretence, many nodes in a thread
 //
 // Life:  made ─ open() ─► leads its partitions ─ listen() ─► serves
 //             ─ drain() ─► serves other shards only ─ stop() ─► gone.

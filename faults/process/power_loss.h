@@ -1,7 +1,7 @@
 // faults/process/power_loss.h
 //
-// Each unsynced write and name is kept, dropped or torn (sim/disk/disk_store.h).  Peers get no
-// reset: they must find out by themselves.
+// Each unsynced write and name is kept, dropped or torn (sim/framework/disk/disk_store.h).  Peers
+// get no reset: they must find out by themselves.
 #pragma once
 
 #include "faults/drawer.h"

@@ -1,8 +1,8 @@
 // dlsym for the statically linked simulator.
 //
-// sim/rocks/symbols.cpp replaces functions of RocksDB and of the C library, and finds the originals
-// with dlsym(RTLD_NEXT). A static program has no next library, so the originals have second names
-// there: glibc defines its own, and packaging/portable.py adds RocksDB's.
+// sim/perdure/rocks/symbols.cpp replaces functions of RocksDB and of the C library, and finds the
+// originals with dlsym(RTLD_NEXT). A static program has no next library, so the originals have
+// second names there: glibc defines its own, and packaging/portable.py adds RocksDB's.
 #include <dlfcn.h>
 
 #include <array>

@@ -8,8 +8,8 @@ import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-# Of the paths that release 0.1.0 installed from the tree or through compat/moved_headers.txt.
-FIRST_HEADERS_SHA256 = "e5ba912ceb1766b0648d81d03b25bb7cbd756fd8f249e8a79f4adafb5c05e049"
+# Of the paths that release 0.2.0 installed from the tree or through compat/moved_headers.txt.
+RELEASED_HEADERS_SHA256 = "2aee31b99d05d1c6116eda46df81fddaf889e07883d9b68c9b28535001ef19bc"
 
 
 def problems(listed, includes):
@@ -52,9 +52,9 @@ def main():
     self_test()
     listed, includes = read_tree()
     wrong = list(problems(listed, includes))
-    first = hashlib.sha256("\n".join(sorted(header for header, reason in listed.items() if not reason)).encode())
-    if first.hexdigest() != FIRST_HEADERS_SHA256:
-        wrong.append("the headers without a reason are not those of release 0.1.0: give a new header its reason, "
+    released = hashlib.sha256("\n".join(sorted(header for header, reason in listed.items() if not reason)).encode())
+    if released.hexdigest() != RELEASED_HEADERS_SHA256:
+        wrong.append("the headers without a reason are not those of release 0.2.0: give a new header its reason, "
                      "and list one that has moved in compat/moved_headers.txt")
     print("\n".join(wrong) or f"headers: {len(listed)} are installed")
     return 1 if wrong else 0

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "engine/io/world.h"
-#include "sim/world/guests.h"
-#include "sim/world/universe.h"
+#include "sim/framework/world/guests.h"
+#include "sim/framework/world/universe.h"
 #include "tests/io/twins.h"
 
 namespace perdure::io {

@@ -20,9 +20,9 @@
 #include "net/peers/peers.h"
 #include "net/random/random.h"
 #include "net/sockets/names.h"
-#include "sim/network/network.h"
-#include "sim/world/guests.h"
-#include "sim/world/universe.h"
+#include "sim/framework/network/network.h"
+#include "sim/framework/world/guests.h"
+#include "sim/framework/world/universe.h"
 #include "tests/io/silent_trace.h"
 #include "tests/net/certificates.h"
 

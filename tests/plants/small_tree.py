@@ -18,11 +18,10 @@ project(perdure LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 23)
 add_compile_options(-Wall -Werror -iquote ${CMAKE_SOURCE_DIR})
 add_library(engine STATIC engine/sum.cpp engine/other.cpp)
-add_library(sim STATIC sim/selftest/journal.cpp)
+add_library(sim STATIC sim/framework/selftest/journal.cpp)
 add_executable(perdure-sim sim/main.cpp)
 target_link_libraries(perdure-sim PRIVATE sim engine)
 """,
-    "sim/scenario.h": "#pragma once\n",
     "engine/sum.h": """#pragma once
 #include <vector>
 int sum(const std::vector<int>& all);
@@ -52,7 +51,7 @@ int other(int x) {
   return z;
 }
 """,
-    "sim/selftest/journal.cpp": """#include <string>
+    "sim/framework/selftest/journal.cpp": """#include <string>
 std::size_t tail(const std::string& bytes) {
   std::size_t tail_ = 0;
   tail_ += bytes.size();

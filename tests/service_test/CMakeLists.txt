@@ -1,6 +1,6 @@
 # `perdure-sim test`, `serve` and `check-upgrade` against the stock SDKs. `./dev nightly services` runs them with
 # more seeds and journals, and adds Java, Rust, vitest and Restate's server.
-tests(tests/service_test ON sim/service_test)
+tests(tests/service_test ON sim/tools/service_test)
 
 # They have no deadlines that load could break, so they need not wait for the tests of real servers.
 function(service_test name script)

@@ -1,4 +1,4 @@
-#include "sim/service_test/handler_activity.h"
+#include "sim/tools/service_test/handler_activity.h"
 
 #include <gtest/gtest.h>
 

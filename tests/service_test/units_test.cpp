@@ -1,10 +1,10 @@
 #include <gtest/gtest.h>
 
-#include "sim/service_test/journal.h"
-#include "sim/service_test/retries.h"
-#include "sim/service_test/text.h"
-#include "sim/service_test/time_translation.h"
-#include "sim/service_test/workload.h"
+#include "sim/tools/service_test/journal.h"
+#include "sim/tools/service_test/retries.h"
+#include "sim/tools/service_test/text.h"
+#include "sim/tools/service_test/time_translation.h"
+#include "sim/tools/service_test/workload.h"
 
 namespace perdure::sim::service_test {
 namespace {

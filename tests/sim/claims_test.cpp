@@ -7,9 +7,9 @@
 
 #include "engine/tables/keys.h"
 #include "engine/wire/service_protocol.h"
-#include "sim/check/debt.h"
-#include "sim/check/observers.h"
-#include "sim/check/state_model.h"
+#include "sim/perdure/check/debt.h"
+#include "sim/perdure/check/observers.h"
+#include "sim/perdure/check/state_model.h"
 
 namespace perdure::sim {
 namespace {

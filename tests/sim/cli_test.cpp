@@ -7,12 +7,12 @@
 #include <fstream>
 
 #include "engine/base/check.h"
-#include "sim/cli/child.h"
-#include "sim/cli/perturb.h"
-#include "sim/cli/report.h"
-#include "sim/cli/told.h"
-#include "sim/cli/workers.h"
-#include "sim/scenario_file.h"
+#include "sim/framework/cli/child.h"
+#include "sim/framework/cli/perturb.h"
+#include "sim/framework/cli/report.h"
+#include "sim/framework/cli/told.h"
+#include "sim/framework/cli/workers.h"
+#include "sim/framework/scenario_file.h"
 
 namespace perdure::sim {
 namespace {

@@ -1,5 +1,5 @@
 // What a node says of its copies, against disks on which it is, or is not.
-#include "sim/check/copy_words.h"
+#include "sim/perdure/check/copy_words.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "engine/log/messages.h"
-#include "sim/disk/disk_store.h"
+#include "sim/framework/disk/disk_store.h"
 
 namespace perdure::sim {
 namespace {

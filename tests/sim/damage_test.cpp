@@ -1,5 +1,5 @@
 // Where damage falls on a disk, and what it leaves there.
-#include "sim/disk/damage.h"
+#include "sim/framework/disk/damage.h"
 
 #include <gtest/gtest.h>
 

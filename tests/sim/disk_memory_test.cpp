@@ -1,5 +1,5 @@
 // What a disk said once, against one that says less: a restart that forgot.
-#include "sim/check/disk_memory.h"
+#include "sim/perdure/check/disk_memory.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "sim/disk/disk_store.h"
+#include "sim/framework/disk/disk_store.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck.h>

@@ -5,11 +5,11 @@
 #include <bit>
 #include <fstream>
 
-#include "sim/exam/examiner.h"
-#include "sim/exam/graft.h"
-#include "sim/exam/plant.h"
-#include "sim/exam/result.h"
-#include "sim/exam/survey.h"
+#include "sim/tools/mutation/examiner.h"
+#include "sim/tools/mutation/graft.h"
+#include "sim/tools/mutation/plant.h"
+#include "sim/tools/mutation/result.h"
+#include "sim/tools/mutation/survey.h"
 
 namespace perdure::sim::exam {
 namespace {

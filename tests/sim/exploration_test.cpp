@@ -6,10 +6,10 @@
 
 #include "engine/tables/keys.h"
 #include "engine/tables/rows.h"
-#include "sim/cli/corpus.h"
-#include "sim/model/delivery_rules.h"
-#include "sim/model/lifecycle_rules.h"
-#include "sim/scenario_file.h"
+#include "sim/framework/cli/corpus.h"
+#include "sim/framework/scenario_file.h"
+#include "sim/perdure/model/delivery_rules.h"
+#include "sim/perdure/model/lifecycle_rules.h"
 
 namespace perdure::sim {
 namespace {

@@ -1,4 +1,4 @@
-#include "sim/check/feature_level_rules.h"
+#include "sim/perdure/check/feature_level_rules.h"
 
 #include <gtest/gtest.h>
 

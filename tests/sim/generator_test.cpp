@@ -2,10 +2,10 @@
 
 #include <set>
 
-#include "sim/generator/draw.h"
-#include "sim/generator/shrink.h"
-#include "sim/scenario.h"
-#include "sim/scenario_file.h"
+#include "sim/framework/scenario.h"
+#include "sim/framework/scenario_file.h"
+#include "sim/perdure/workloads/generator/draw.h"
+#include "sim/perdure/workloads/generator/shrink.h"
 
 namespace perdure::sim::generator {
 namespace {

@@ -1,16 +1,16 @@
 // Handlers against a server of a few lines, which keeps a journal as the real one does:
 // frames in the order in which they were stored, replayed whole to each attempt.
-#include "sim/handlers/deployment.h"
+#include "sim/perdure/fakes/handlers/deployment.h"
 
 #include <gtest/gtest.h>
 
 #include "engine/io/clock.h"
 #include "engine/io/fibers.h"
 #include "engine/wire/ids.h"
-#include "sim/check/observers.h"
-#include "sim/handlers/plain.h"
-#include "sim/world/guests.h"
-#include "sim/world/universe.h"
+#include "sim/framework/world/guests.h"
+#include "sim/framework/world/universe.h"
+#include "sim/perdure/check/observers.h"
+#include "sim/perdure/fakes/handlers/plain.h"
 
 namespace perdure::sim {
 namespace {

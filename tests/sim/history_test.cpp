@@ -1,8 +1,8 @@
-#include "sim/check/history.h"
+#include "sim/perdure/check/history.h"
 
 #include <gtest/gtest.h>
 
-#include "sim/check/observers.h"
+#include "sim/perdure/check/observers.h"
 
 namespace perdure::sim {
 namespace {

@@ -1,4 +1,4 @@
-#include "sim/check/linearizable.h"
+#include "sim/framework/check/linearizable.h"
 
 #include <gtest/gtest.h>
 

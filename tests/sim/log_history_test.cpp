@@ -1,5 +1,5 @@
 // The checks on a replicated log, each shown one history that it must refuse.
-#include "sim/check/log_history.h"
+#include "sim/perdure/check/log_history.h"
 
 #include <gtest/gtest.h>
 

@@ -1,10 +1,10 @@
-#include "sim/world/loop.h"
+#include "sim/framework/world/loop.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "sim/world/draw.h"
+#include "sim/framework/world/draw.h"
 
 namespace perdure::sim {
 namespace {

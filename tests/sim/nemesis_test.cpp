@@ -1,4 +1,4 @@
-#include "sim/nemesis.h"
+#include "sim/framework/nemesis.h"
 
 #include <gtest/gtest.h>
 
@@ -7,9 +7,9 @@
 
 #include "engine/base/bytes.h"
 #include "engine/io/disk.h"
-#include "sim/disk/disk_store.h"
-#include "sim/network/network.h"
-#include "sim/world/guests.h"
+#include "sim/framework/disk/disk_store.h"
+#include "sim/framework/network/network.h"
+#include "sim/framework/world/guests.h"
 
 namespace perdure::sim {
 namespace {

@@ -1,5 +1,5 @@
 // Former subcommands, flags, scenario fields and C++ names mean the same as the current ones.
-#include "sim/old_names.h"
+#include "sim/framework/old_names.h"
 
 #include <gtest/gtest.h>
 
@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "sim/cli/one_seed.h"
-#include "sim/cli/report.h"
-#include "sim/scenario_file.h"
+#include "sim/framework/cli/one_seed.h"
+#include "sim/framework/cli/report.h"
+#include "sim/framework/scenario_file.h"
 #include "sim/simulation_test.h"
 #include "tests/sim/command_line.h"
 

@@ -1,4 +1,4 @@
-#include "sim/check/payload_rules.h"
+#include "sim/perdure/check/payload_rules.h"
 
 #include <gtest/gtest.h>
 

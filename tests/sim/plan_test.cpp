@@ -1,13 +1,13 @@
-#include "sim/plan.h"
+#include "sim/framework/plan.h"
 
 #include <gtest/gtest.h>
 
-#include "sim/budget.h"
-#include "sim/fault_text.h"
-#include "sim/scenario.h"
-#include "sim/scenario.pb.h"
-#include "sim/scenario_file.h"
-#include "sim/world/random.h"
+#include "sim/framework/budget.h"
+#include "sim/framework/fault_text.h"
+#include "sim/framework/scenario.h"
+#include "sim/framework/scenario.pb.h"
+#include "sim/framework/scenario_file.h"
+#include "sim/framework/world/random.h"
 
 namespace perdure::sim {
 namespace {

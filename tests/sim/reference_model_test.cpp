@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "engine/tables/keys.h"
-#include "sim/model/reference/comparison.h"
+#include "sim/perdure/model/reference/comparison.h"
 #include "tests/engine/processor/partition_rows.h"
 
 namespace perdure::sim::reference {

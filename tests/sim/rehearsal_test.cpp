@@ -1,9 +1,9 @@
 // Rehearsals of handlers that keep their promise, and of two that do not.
-#include "sim/rehearsal/rehearsal.h"
+#include "sim/perdure/workloads/rehearsal/rehearsal.h"
 
 #include <gtest/gtest.h>
 
-#include "sim/rehearsal/features.h"
+#include "sim/perdure/workloads/rehearsal/features.h"
 
 namespace perdure::sim {
 namespace {

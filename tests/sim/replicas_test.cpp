@@ -1,15 +1,15 @@
-#include "sim/check/replicas.h"
+#include "sim/perdure/check/replicas.h"
 
 #include <gtest/gtest.h>
 
 #include "engine/base/bytes.h"
 #include "engine/tables/rows.h"
 #include "engine/wal/frame.h"
-#include "sim/check/durable_records.h"
-#include "sim/disk/disk_store.h"
-#include "sim/tables/tables.h"
-#include "sim/world/guests.h"
-#include "sim/world/universe.h"
+#include "sim/framework/disk/disk_store.h"
+#include "sim/framework/tables/tables.h"
+#include "sim/framework/world/guests.h"
+#include "sim/framework/world/universe.h"
+#include "sim/perdure/check/durable_records.h"
 
 namespace perdure::sim {
 namespace {

@@ -8,11 +8,11 @@
 
 #include "engine/base/bytes.h"
 #include "engine/io/tables.h"
-#include "sim/disk/disk_store.h"
-#include "sim/rocks/disk_env.h"
-#include "sim/rocks/machine.h"
-#include "sim/world/guests.h"
-#include "sim/world/universe.h"
+#include "sim/framework/disk/disk_store.h"
+#include "sim/framework/world/guests.h"
+#include "sim/framework/world/universe.h"
+#include "sim/perdure/rocks/disk_env.h"
+#include "sim/perdure/rocks/machine.h"
 
 namespace perdure::sim {
 namespace {

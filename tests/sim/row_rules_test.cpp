@@ -1,4 +1,4 @@
-#include "sim/check/row_rules.h"
+#include "sim/perdure/check/row_rules.h"
 
 #include <gtest/gtest.h>
 

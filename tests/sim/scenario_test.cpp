@@ -1,10 +1,10 @@
-#include "sim/scenario.h"
+#include "sim/framework/scenario.h"
 
 #include <gtest/gtest.h>
 
-#include "sim/cli/result.h"
-#include "sim/cli/token.h"
-#include "sim/scenario_file.h"
+#include "sim/framework/cli/result.h"
+#include "sim/framework/cli/token.h"
+#include "sim/framework/scenario_file.h"
 
 namespace perdure::sim {
 namespace {

@@ -1,13 +1,13 @@
-#include "sim/shrink/shrink.h"
+#include "sim/framework/shrink/shrink.h"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <numeric>
 
-#include "sim/cli/result.h"
-#include "sim/scenario.h"
-#include "sim/scenario_file.h"
+#include "sim/framework/cli/result.h"
+#include "sim/framework/scenario.h"
+#include "sim/framework/scenario_file.h"
 
 namespace perdure::sim {
 namespace {

@@ -1,9 +1,9 @@
-#include "sim/check/spec.h"
+#include "sim/perdure/check/spec.h"
 
 #include <gtest/gtest.h>
 
-#include "sim/check/history_export.h"
-#include "sim/check/spec_check.h"
+#include "sim/perdure/check/history_export.h"
+#include "sim/perdure/check/spec_check.h"
 
 namespace perdure::sim {
 namespace {

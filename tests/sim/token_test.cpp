@@ -1,11 +1,11 @@
-#include "sim/cli/token.h"
+#include "sim/framework/cli/token.h"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 
-#include "sim/cli/one_seed.h"
-#include "sim/scenario_file.h"
+#include "sim/framework/cli/one_seed.h"
+#include "sim/framework/scenario_file.h"
 #include "tests/sim/command_line.h"
 
 namespace perdure::sim::cli {

@@ -4,16 +4,16 @@
 #include <nlohmann/json.hpp>
 
 #include "engine/base/bytes.h"
-#include "sim/cli/divergence.h"
-#include "sim/cli/told.h"
-#include "sim/scenario_file.h"
-#include "sim/trace/page.h"
-#include "sim/trace/perfetto.h"
-#include "sim/trace/spans.h"
-#include "sim/trace/story.h"
-#include "sim/trace/story_file.h"
-#include "sim/trace/view.h"
-#include "sim/trace/why.h"
+#include "sim/framework/cli/divergence.h"
+#include "sim/framework/cli/told.h"
+#include "sim/framework/scenario_file.h"
+#include "sim/framework/trace/page.h"
+#include "sim/framework/trace/perfetto.h"
+#include "sim/framework/trace/spans.h"
+#include "sim/framework/trace/story.h"
+#include "sim/framework/trace/story_file.h"
+#include "sim/framework/trace/view.h"
+#include "sim/framework/trace/why.h"
 
 namespace perdure::sim::trace {
 namespace {

@@ -1,4 +1,4 @@
-#include "sim/scripts/traffic.h"
+#include "sim/perdure/workloads/scripts/traffic.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "sim/world/universe.h"
+#include "sim/framework/world/universe.h"
 
 #include <gtest/gtest.h>
 
@@ -12,10 +12,10 @@
 #include "engine/io/streams.h"
 #include "engine/io/tables.h"
 #include "engine/io/trace.h"
-#include "sim/disk/disk_store.h"
-#include "sim/network/network.h"
-#include "sim/tables/tables.h"
-#include "sim/world/guests.h"
+#include "sim/framework/disk/disk_store.h"
+#include "sim/framework/network/network.h"
+#include "sim/framework/tables/tables.h"
+#include "sim/framework/world/guests.h"
 
 namespace perdure::sim {
 namespace {

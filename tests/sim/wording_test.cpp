@@ -9,10 +9,10 @@
 #include <string>
 
 #include "faults/catalogue.h"
-#include "sim/cli/verb.h"
-#include "sim/scenario.h"
-#include "sim/scenario_file.h"
-#include "sim/scenario_texts.h"
+#include "sim/framework/cli/verb.h"
+#include "sim/framework/scenario.h"
+#include "sim/framework/scenario_file.h"
+#include "sim/framework/scenario_texts.h"
 #include "tests/sim/command_line.h"
 
 namespace perdure::sim {

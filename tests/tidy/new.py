@@ -41,7 +41,7 @@ COMMAND_TEST = """# State in one sentence what {name} guarantees, then list the 
 COMMAND_NEXT = """Next steps:
   engine/wire/command.h: add the struct.
   engine/wire/command_kinds.h: add it at the end of the list, with a new number and its feature level.
-  sim/model/reference: say what it does to the reference model.
+  sim/perdure/model/reference: say what it does to the reference model.
   {test}: write the fixture.
   docs/glossary.md: define the term if it is new."""
 ENDPOINT = """// {title}: describe what this endpoint reports or changes.
@@ -99,8 +99,8 @@ FAULT_NEXT = """Next steps:
   engine/io: check that the interface lists this failure under "Allowed", and add it if not.
   faults/kind.h: add {snake} at the end, because the order of the kinds must not change.
   faults/fault.h: include the header, and add {name} to Fault at the same position.
-  sim/nemesis.cpp: inject the fault. The compiler reports where.
-  sim/scenario.proto: add message {name} and a field in Op.
+  sim/framework/nemesis.cpp: inject the fault. The compiler reports where.
+  sim/framework/scenario.proto: add message {name} and a field in Op.
   docs/user/scenarios.md: add a row to the table of faults.
   scenarios/{folder}: add a scenario that triggers the fault, with ./dev new scenario {folder}/NAME"""
 TABLE = """// engine/tables/{snake}.h
@@ -161,7 +161,7 @@ TEST({name}, RowSurvivesEncodingAndDecoding) {{
 TABLE_NEXT = """Next steps:
   engine/tables/row_kinds.h: add {snake} as a CONSTANT, with a new number and its feature level.
   tests/engine/processor/show_rows.h: print the row.
-  sim/check/debt.cpp: decide whether a row that remains after a run is leaked state.
+  sim/perdure/check/debt.cpp: decide whether a row that remains after a run is leaked state.
   engine/processor: name the row in the `reads` of each command that reads it.
   docs/glossary.md: define the term if it is new."""
 SCENARIO = """# Describe the failure and why the server should survive it. Link a public report if there is one.
@@ -173,7 +173,7 @@ swarm {{ profile: "mild" only: ["slow_network"] }}
 nemesis {{ at_ms: 5000 op {{ power_loss {{ host: "n1" restart_after_ms: 100 }} }} }}
 """
 SCENARIO_NEXT = """Next steps:
-  {path}: edit the description, the marks to reach and the faults. sim/scenario.proto lists the fields.
+  {path}: edit the description, the marks to reach and the faults. sim/framework/scenario.proto lists the fields.
   Try it with ./dev sim --scenario {name} --seeds 100
   ./dev test now runs it with a few seeds."""
 MUTANT = """id: "{name}"  class: EASY  expect: "PP-3"  kind: EXPR

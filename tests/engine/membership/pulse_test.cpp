@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "engine/io/clock.h"
-#include "sim/world/host.h"
-#include "sim/world/universe.h"
+#include "sim/framework/world/host.h"
+#include "sim/framework/world/universe.h"
 
 namespace perdure::membership {
 namespace {

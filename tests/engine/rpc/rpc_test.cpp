@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "engine/io/clock.h"
-#include "sim/network/network.h"
-#include "sim/world/guests.h"
-#include "sim/world/universe.h"
+#include "sim/framework/network/network.h"
+#include "sim/framework/world/guests.h"
+#include "sim/framework/world/universe.h"
 
 namespace perdure::rpc {
 namespace {

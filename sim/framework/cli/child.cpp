@@ -1,0 +1,152 @@
+#include "sim/framework/cli/child.h"
+
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <iostream>
+#include <string>
+
+#include "engine/base/check.h"
+#include "sim/framework/cli/workers.h"
+#include "sim/framework/scenario_file.h"
+
+namespace perdure::sim::cli {
+
+namespace {
+
+constexpr std::string_view plan_piece = "plan", result_piece = "result";
+
+void put(int fd, std::string_view name, std::string_view text) {
+  std::string bytes = std::string(name) + " " + std::to_string(text.size()) + "\n";
+  bytes += text;
+  for (std::string_view rest = bytes; !rest.empty();) {
+    const ssize_t count = ::write(fd, rest.data(), rest.size());
+    if (count < 0 && errno == EINTR) continue;
+    if (count <= 0) return;
+    rest.remove_prefix(static_cast<std::size_t>(count));
+  }
+}
+
+std::string read_all(int fd) {
+  std::string bytes;
+  char some[65536];
+  while (true) {
+    const ssize_t count = ::read(fd, some, sizeof some);
+    if (count < 0 && errno == EINTR) continue;
+    if (count <= 0) return bytes;
+    bytes.append(some, static_cast<std::size_t>(count));
+  }
+}
+
+std::map<std::string, std::string, std::less<>> pieces_of(std::string_view rest) {
+  std::map<std::string, std::string, std::less<>> pieces;
+  while (!rest.empty()) {
+    const std::size_t space = rest.find(' '), line = rest.find('\n');
+    if (space == rest.npos || line == rest.npos || space > line) break;
+    const std::size_t size = std::stoul(std::string(rest.substr(space + 1, line - space - 1)));
+    const std::string_view text = rest.substr(line + 1, size);
+    if (text.size() < size) break;  // it died while speaking
+    pieces[std::string(rest.substr(0, space))] = text;
+    rest.remove_prefix(line + 1 + size);
+  }
+  return pieces;
+}
+
+std::function<void()>& last_act() {
+  static std::function<void()> act;
+  return act;
+}
+
+// The heap may be in disorder, so another process acts; this one ends as it was about to.
+void act_and_die(int signal) {
+  const pid_t other = ::_Fork();
+  if (other == 0) {
+    ::alarm(seconds_per_seed);
+    const rlimit all = {.rlim_cur = RLIM_INFINITY, .rlim_max = RLIM_INFINITY};
+    ::setrlimit(RLIMIT_AS, &all);
+    last_act()();
+    ::_exit(0);
+  }
+  ::waitpid(other, nullptr, 0);
+  ::raise(signal);
+}
+
+}  // namespace
+
+Heard in_child(std::uint32_t seconds, const std::function<void(const Say&)>& act) {
+  int ends[2];
+  CHECK(::pipe2(ends, O_CLOEXEC) == 0);
+  const int errors = ::memfd_create("stderr", MFD_CLOEXEC);
+  CHECK(errors >= 0);
+  std::cout.flush();
+  const pid_t child = ::fork();
+  CHECK(child >= 0);
+  if (child == 0) {
+    ::dup2(errors, STDERR_FILENO);
+    limit_this_process(seconds);
+    act([fd = ends[1]](std::string_view name, std::string_view text) { put(fd, name, text); });
+    ::_exit(0);
+  }
+  ::close(ends[1]);
+  Heard heard = {.pieces = pieces_of(read_all(ends[0]))};
+  ::close(ends[0]);
+  ::waitpid(child, &heard.status, 0);
+  ::lseek(errors, 0, SEEK_SET);
+  heard.errors = read_all(errors);
+  ::close(errors);
+  return heard;
+}
+
+SeedResult result_of_death(std::uint64_t seed, const Heard& heard) {
+  constexpr std::size_t last_words = 4096;
+  const std::size_t from = heard.errors.size() - std::min(heard.errors.size(), last_words);
+  return result_of_death(seed, heard.status, heard.errors.substr(from));
+}
+
+void before_death(std::function<void()> act) {
+  last_act() = std::move(act);
+  static std::array<std::byte, 1 << 20> stack;  // that of a fiber may be full
+  const stack_t ours = {.ss_sp = stack.data(), .ss_flags = 0, .ss_size = stack.size()};
+  CHECK(::sigaltstack(&ours, nullptr) == 0);
+  struct sigaction action = {};
+  action.sa_handler = act_and_die;
+  action.sa_flags = SA_ONSTACK | static_cast<int>(SA_RESETHAND);
+  for (const int signal : {SIGABRT, SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGXCPU}) {
+    struct sigaction before = {};
+    ::sigaction(signal, nullptr, &before);
+    // A sanitizer's own says more.
+    if (before.sa_handler == SIG_DFL) ::sigaction(signal, &action, nullptr);
+  }
+}
+
+ChildRun run_in_child(const Plan& plan, Config config) {
+  const std::uint64_t seed = plan.seed.value_or(config.seed);
+  const Heard heard = in_child(seconds_per_seed, [&](const Say& say) {
+    config.keep_plan = true;
+    config.planned = [&say](const Plan& resolved) { say(plan_piece, text_of_plan(resolved)); };
+    const Verdict verdict = run(plan, config);
+    if (verdict.plan) say(plan_piece, text_of_plan(*verdict.plan));
+    say(result_piece, to_json(result_of(seed, verdict)));
+  });
+  ChildRun run = {.result = result_of_death(seed, heard)};
+  if (const auto said = heard.pieces.find(result_piece); said != heard.pieces.end()) {
+    if (auto result = from_json(said->second)) run.result = std::move(*result);
+  }
+  if (const auto said = heard.pieces.find(plan_piece); said != heard.pieces.end()) {
+    if (auto resolved = plan_of_text(plan.name, said->second)) run.plan = std::move(*resolved);
+  }
+  if (run.plan) {
+    std::erase_if(run.plan->reaches,
+                  [&](const std::string& mark) { return !run.result.marks.contains(mark); });
+  }
+  return run;
+}
+
+}  // namespace perdure::sim::cli

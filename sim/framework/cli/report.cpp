@@ -1,0 +1,186 @@
+#include "sim/framework/cli/report.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iostream>
+
+namespace perdure::sim::cli {
+
+namespace {
+
+std::string escaped(std::string_view text) {
+  std::string xml;
+  for (const char c : text) {
+    switch (c) {
+      case '&': xml += "&amp;"; break;
+      case '<': xml += "&lt;"; break;
+      case '>': xml += "&gt;"; break;
+      case '"': xml += "&quot;"; break;
+      default: xml += static_cast<unsigned char>(c) < 0x20 && c != '\n' ? '?' : c;
+    }
+  }
+  return xml;
+}
+
+std::string first_line(const std::string& text) { return text.substr(0, text.find('\n')); }
+
+// Where twins part is told by all of it, and replaying one of them shows nothing.
+std::string worth_printing(const SeedResult& result) {
+  return result.outcome == Outcome::nondeterminism ? result.detail : first_line(result.detail);
+}
+
+void print_failure(const SeedResult& result) {
+  std::cout << fmt::format("{}: {} ({}): {}\n  perdure-sim replay {}\n", name_of(result.outcome),
+                           result.check, result.subject, worth_printing(result),
+                           token_of(result).text())
+            << std::flush;
+}
+
+}  // namespace
+
+std::string xml_escaped(std::string_view text) { return escaped(text); }
+
+Token token_of(const SeedResult& result) {
+  return Token::of_run(result.scenario, result.seed, result.digest);
+}
+
+ExitCode exit_code_of(const std::vector<SeedResult>& results) {
+  const auto any = [&results](Outcome outcome) {
+    return std::ranges::find(results, outcome, &SeedResult::outcome) != results.end();
+  };
+  if (any(Outcome::harness)) return harness_error;
+  if (any(Outcome::nondeterminism)) return nondeterminism;
+  if (any(Outcome::failed)) return check_failed;
+  return any(Outcome::unknown) ? inconclusive : all_passed;
+}
+
+std::map<std::string, std::uint64_t> required_marks(const Plan& plan) {
+  std::map<std::string, std::uint64_t> marks;
+  for (const std::string& mark : plan.reaches) marks[mark] = 1;
+  if (plan.seed) return marks;
+  for (const Plan::Expected& expected : plan.expects) marks[expected.mark] = expected.hits_min;
+  return marks;
+}
+
+Report::Report(Options options) : options_(std::move(options)) {
+  if (!options_.json.empty()) json_.open(options_.json);
+}
+
+bool Report::can_write() const { return options_.json.empty() || json_.good(); }
+
+void Report::add(const SeedResult& result) {
+  const bool passed = result.outcome == Outcome::passed;
+  for (Sums* sums : {&all_, &by_scenario_[result.scenario]}) {
+    ++(passed ? sums->passed : sums->failed);
+    sums->events += result.events;
+    sums->sim_ms += result.sim_ms;
+    sums->wall_us += result.wall_us;
+  }
+  for (const auto& [mark, hits] : result.marks) marks_[mark] += hits;
+  if (json_) json_ << to_json(result) << '\n';
+  if (!passed) {
+    failures_.push_back(result);
+    if (options_.recording_of) return;
+    if (options_.progress) std::cerr << "\r\033[K";
+    // The first of each kind in full, the others counted.
+    if (++by_identity_[identity_of(result) + " in " + result.scenario] <= 3) print_failure(result);
+  }
+  if (options_.progress) print_progress(result);
+}
+
+void Report::print_progress(const SeedResult& last) const {
+  const bool of_many = last.scenario != options_.scenario;
+  std::cerr << fmt::format("\r\033[K{} of {} seeds, {} failed, {:.0f} simulated seconds{}",
+                           all_.passed + all_.failed, options_.seeds, all_.failed,
+                           static_cast<double>(all_.sim_ms) / 1000,
+                           of_many ? "; last: " + last.scenario : "")
+            << std::flush;
+}
+
+void Report::print_sums(double wall_seconds) const {
+  if (by_scenario_.size() > 1) {
+    for (const auto& [scenario, sums] : by_scenario_) {
+      std::cout << fmt::format("{}: {} seeds, {} failed, {:.0f} simulated seconds in {:.1f} s\n",
+                               scenario, sums.passed + sums.failed, sums.failed,
+                               static_cast<double>(sums.sim_ms) / 1000,
+                               static_cast<double>(sums.wall_us) / 1e6);
+    }
+  }
+  std::cout << fmt::format("{}: {} events, {:.0f} simulated seconds in {:.1f} s, {:.0f} events/s\n",
+                           options_.scenario, all_.events, static_cast<double>(all_.sim_ms) / 1000,
+                           wall_seconds,
+                           static_cast<double>(all_.events) / std::max(wall_seconds, 1e-3));
+}
+
+ExitCode Report::finish(double wall_seconds) {
+  if (options_.progress) std::cerr << "\r\033[K";
+  for (const auto& [identity, count] : by_identity_) {
+    if (count > 3)
+      std::cout << fmt::format("{}: {} seeds failed; the first 3 are shown above\n", identity,
+                               count);
+  }
+  std::vector<std::string> missed;
+  for (const auto& [mark, hits_min] : options_.marks) {
+    const auto found = marks_.find(mark);
+    const std::uint64_t hits = found == marks_.end() ? 0 : found->second;
+    if (hits >= hits_min || all_.passed + all_.failed == 0) continue;
+    missed.push_back(mark);
+    std::cout << fmt::format(
+        "required mark {2} was reached {0} times, expected at least {1}; run more seeds or adjust "
+        "the scenario\n",
+        hits, hits_min, mark);
+  }
+  print_sums(wall_seconds);
+  std::cout << fmt::format("{} passed, {} failed\n", all_.passed, all_.failed) << std::flush;
+  json_.flush();
+  const bool junit = options_.junit.empty() || write_junit();
+  if (!can_write())
+    std::cerr << "cannot write " << options_.json
+              << "; check that its directory exists, is writable and has free space\n";
+  if (!junit)
+    std::cerr << "cannot write " << options_.junit
+              << "; check that its directory exists, is writable and has free space\n";
+  if (!can_write() || !junit) return harness_error;
+  if (!failures_.empty()) return exit_code_of(failures_);
+  return missed.empty() ? all_passed : mark_missed;
+}
+
+bool Report::write_junit() const {
+  std::ofstream out(options_.junit);
+  out << "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites>\n";
+  for (const auto& [scenario, sums] : by_scenario_) write_suite(out, scenario, sums);
+  out << "</testsuites>\n";
+  return static_cast<bool>(out.flush());
+}
+
+// A case for each failed seed, and one for each hundred that passed.
+void Report::write_suite(std::ostream& out, const std::string& scenario, const Sums& sums) const {
+  const std::uint64_t folded = (sums.passed + 99) / 100;
+  out << fmt::format(
+      "<testsuite name=\"{}\" tests=\"{}\" failures=\"{}\" errors=\"0\" time=\"{:.3f}\">\n"
+      "<properties><property name=\"build\" value=\"{}\"/>"
+      "<property name=\"commit\" value=\"{}\"/>"
+      "<property name=\"seeds\" value=\"{}\"/>"
+      "<property name=\"events\" value=\"{}\"/>"
+      "<property name=\"simulated_seconds\" value=\"{}\"/></properties>\n",
+      escaped(scenario), sums.failed + folded, sums.failed, static_cast<double>(sums.wall_us) / 1e6,
+      build_id(), source_id(), sums.passed + sums.failed, sums.events, sums.sim_ms / 1000);
+  for (const SeedResult& failure : failures_) {
+    if (failure.scenario != scenario) continue;
+    out << fmt::format(
+        "<testcase classname=\"{}\" name=\"seed {}\"><failure type=\"{}\" message=\"{}\">"
+        "perdure-sim replay {}\n{}\n{}\n</failure></testcase>\n",
+        escaped(scenario), failure.seed, escaped(failure.check),
+        escaped(failure.check + ": " + first_line(failure.detail)),
+        escaped(options_.recording_of ? options_.recording_of(failure) : token_of(failure).text()),
+        escaped(failure.drawn), escaped(failure.detail));
+  }
+  for (std::uint64_t i = 0; i < folded; ++i) {
+    out << fmt::format("<testcase classname=\"{}\" name=\"passed seeds {} to {}\"/>\n",
+                       escaped(scenario), i * 100 + 1, std::min(sums.passed, (i + 1) * 100));
+  }
+  out << "</testsuite>\n";
+}
+
+}  // namespace perdure::sim::cli

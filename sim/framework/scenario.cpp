@@ -1,0 +1,263 @@
+#include "sim/framework/scenario.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "engine/base/check.h"
+#include "sim/framework/old_names.h"
+#include "sim/framework/world/knobs.h"
+#include "sim/framework/world/random.h"
+
+namespace perdure::sim {
+
+namespace {
+
+constexpr std::uint64_t faults_entity = 0xFA17;
+constexpr std::size_t mishaps_kept = 100'000;
+
+faults::SwarmRules rules_of(const Config& config, const std::set<faults::Kind>& forbidden) {
+  faults::SwarmRules rules = config.plan.rules;
+  rules.forbid.insert(forbidden.begin(), forbidden.end());
+  rules.forbid.insert(config.forbidden.begin(), config.forbidden.end());
+  return rules;
+}
+
+// As "triggers.MARK": how often each was reached since `before`, so that a fault could strike
+// there.
+void count_triggers(Recorder& recorder, const Recorder::Marks& before) {
+  for (const Trigger& trigger : triggers()) {
+    const auto earlier = before.find(trigger.mark);
+    const std::uint64_t hits =
+        recorder.hits(trigger.mark) - (earlier == before.end() ? 0 : earlier->second);
+    if (hits > 0) recorder.count(fmt::format("triggers.{}", trigger.mark), hits);
+  }
+}
+
+bool is_built_in(const Plan& plan) {
+  return !plan.no_chance &&
+         (plan.name.empty() || plan.name == plan.kind || plan.name == every_server);
+}
+
+}  // namespace
+
+const Scenario* find_scenario(std::string_view name) {
+  for (const Scenario& scenario : scenarios()) {
+    if (scenario.name == name) return &scenario;
+  }
+  return nullptr;
+}
+
+Verdict run(const Plan& plan, Config config) {
+  if (plan.seed) config.seed = *plan.seed;
+  if (is_built_in(plan)) config.variant = Variant::of_seed(config.seed);
+  if (config.variant) config.seed = config.variant->base;
+  config.plan = settle(plan, config.seed);
+  config.plan.kind = scenario_of_seed(plan.kind, config.seed);
+  const Scenario* scenario = find_scenario(config.plan.kind);
+  CHECK(scenario != nullptr);
+  return scenario->run(config);
+}
+
+Experiment::Experiment(const Config& config, const std::set<faults::Kind>& forbidden)
+    : config_(config), forbidden_(rules_of(config, forbidden).forbid) {
+  AddressedRandom random(config.seed, faults_entity);
+  if (!config.plan.no_chance) {
+    swarm_ = faults::draw_swarm(random, rules_of(config, forbidden));
+    weather_ = faults::draw_weather(random, swarm_);
+  }
+  if (auto applied = apply(config.plan, weather_); !applied) mistake_ = applied.error();
+  // What the plan brings is in as well, for whoever asks what to expect.
+  for (const auto& each : config.plan.misfortunes) swarm_.kinds.insert(kind_of(each.fault));
+  if (weather_.wall_offset.count() > 0) swarm_.kinds.insert(faults::Kind::clock_offset);
+  universe_ = std::make_unique<Universe>(UniverseOptions{
+      .seed = config.seed,
+      .weather = weather_,
+      .limits = {},
+      .http_over_streams = config.plan.framed_http,
+      .pick = config.plan.pick,
+      .rocks = setting("limit.rocksdb", draw(config.seed, "tables", 0, 0) % 4 == 0) != 0});
+  if (config.plan.mishaps) universe_->mishaps.only(*config.plan.mishaps);
+  if (config.keep_plan) universe_->mishaps.keep(mishaps_kept);
+  universe_->loop.stop_after(config.folds_max);
+  if (config.story != nullptr) universe_->recorder.tell_into(config.story);
+  if (config.reseed_at) {
+    universe_->loop.at(*config.reseed_at, Life(), Kind::nemesis, 0,
+                       [this] { universe_->reseed(config_.reseed_salt); });
+  }
+  if (config.break_at_event > 0) {
+    const Loop& loop = universe_->loop;
+    universe_->loop.break_at(config.break_at_event,
+                             [&loop, told = config.break_reached] { told(loop); });
+  }
+}
+
+std::uint64_t Experiment::setting(std::string_view name, std::uint64_t drawn) {
+  const auto found = config_.plan.settings.find(name);
+  const std::uint64_t value = found == config_.plan.settings.end() ? drawn : found->second;
+  asked_.insert_or_assign(std::string(name), value);
+  return value;
+}
+
+std::chrono::milliseconds Experiment::setting_ms(std::string_view name, Duration drawn) {
+  const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(drawn).count();
+  return std::chrono::milliseconds(setting(name, static_cast<std::uint64_t>(ms)));
+}
+
+bool Experiment::skipped(std::string_view token) const {
+  return std::ranges::find(config_.plan.skipped, token) != config_.plan.skipped.end();
+}
+
+const std::string& Experiment::application(std::string drawn) {
+  return application_.emplace(config_.plan.application.value_or(std::move(drawn)));
+}
+
+bool Experiment::explores() const { return is_built_in(config_.plan); }
+
+void Experiment::explore_races(Trigger::Where servers) {
+  Dice drawn = dice("races");
+  universe_->narrow_connections = extra("limit.narrow_connections", drawn.below(3)) != 0;
+  draw_knobs(config_.seed, extra("limit.small_knobs_percent", 30 * dice("knobs").below(3)));
+  universe_->held_fibers_percent = extra("limit.held_fibers_percent", 25 * dice("fibers").below(2));
+  if (!explores()) return;
+  triggers_ = servers;
+  if (forbidden_.contains(faults::Kind::code_sites) || drawn.below(3) == 0) return;
+  weather_.held_calls = universe_->weather.held_calls = drawn.below(2) == 0 ? 0.1 : 0.3;
+}
+
+faults::Schedule Experiment::draw_triggered(const faults::Victims& victims) const {
+  faults::Schedule schedule;
+  if (!triggers_) return schedule;
+  const auto add = [&](Dice& from, const Trigger& trigger, std::uint64_t nth) {
+    std::ranges::move(draw_fault_at(from, trigger.mark, nth, victims.nodes, forbidden_),
+                      std::back_inserter(schedule));
+  };
+  // One run in four has none, because a failover also repairs what a bug has left undone.
+  Dice drawn = dice("triggers");
+  const double chance = 0.08 * static_cast<double>(drawn.below(4));
+  for (const Trigger& trigger : triggers()) {
+    // Each probe has its own draws, so that a new one leaves the faults at the others unchanged.
+    const bool is_probe = trigger.mark.starts_with("probe.");
+    Dice own = dice(trigger.mark);
+    Dice& from = is_probe ? own : drawn;
+    if (trigger.where > *triggers_ || !from.chance(is_probe ? chance / 2 : chance)) continue;
+    add(from, trigger, from.between(1, trigger.nth_max));
+  }
+  if (const std::optional<Variant>& variant = config_.variant) {
+    const Trigger& trigger = triggers()[variant->trigger];
+    Dice own = universe_->dice("triggers.variant", variant->seed());
+    add(own, trigger, 1);
+    add(own, trigger, own.between(2, trigger.nth_max + 1));
+  }
+  return schedule;
+}
+
+bool Experiment::chaos(const faults::Victims& victims, Duration lasts) {
+  CHECK(nemesis_ == nullptr);
+  if (universe_->loop.stopped()) return false;
+  lasts = setting_ms("time.chaos_ms", lasts);
+  for (const auto& [name, value] : config_.plan.settings) {
+    const bool asked = asked_.contains(name);
+    if (!asked)
+      mistake_ = Error{
+          Code::invalid,
+          fmt::format(
+              "scenario {0} has no setting '{1}'; `expand {0}` prints the settings that it has",
+              config_.plan.kind, current_setting_name(name))};
+  }
+  if (mistake_) {
+    report({.check = "harness.plan", .subject = "file", .detail = mistake_->detail});
+    return false;
+  }
+  AddressedRandom random(config_.seed, faults_entity + 1);
+  faults::Schedule schedule;
+  if (config_.schedule) {
+    schedule = *config_.schedule;
+  } else if (!config_.plan.no_chance) {
+    schedule = faults::draw_schedule(random, swarm_, victims, lasts);
+    std::ranges::move(draw_triggered(victims), std::back_inserter(schedule));
+  }
+  const faults::Schedule& own = config_.plan.misfortunes;
+  schedule.insert(schedule.end(), own.begin(), own.end());
+  nemesis_ = std::make_unique<Nemesis>(*universe_, budget_, std::move(schedule));
+  if (config_.planned) config_.planned(resolved(/*with_mishaps=*/false));
+  for (const faults::Misfortune& misfortune : nemesis_->schedule()) {
+    if (config_.story != nullptr) universe_->recorder.tell_schedule(show(misfortune));
+  }
+  nemesis_->begin();
+  const Recorder::Marks before = universe_->recorder.marks();
+  universe_->loop.run(universe_->loop.now() + nanos(lasts));
+  if (triggers_) count_triggers(universe_->recorder, before);
+  return !universe_->loop.stopped();
+}
+
+void Experiment::have_fair_weather(bool fair) {
+  if (fair) return universe_->calm();
+  universe_->weather = weather_;
+}
+
+bool Experiment::heal(Duration within, const std::function<bool()>& done) {
+  if (universe_->loop.stopped()) return false;
+  if (nemesis_) nemesis_->heal();
+  // A clock that was ahead has made timers that are due so much later.
+  Duration ahead = {};
+  for (const auto& host : universe_->hosts()) ahead = std::max(ahead, host->clocks().most_ahead());
+  within += ahead;
+  if (universe_->run_until(universe_->loop.now() + nanos(within), done)) return true;
+  // Before chaos(), background faults are still on.  Progress is owed only without them.
+  if (!nemesis_ && !universe_->loop.stopped() && !what_is_unfair(universe_->weather).empty()) {
+    const faults::Weather faulty = std::exchange(universe_->weather, {});
+    const bool finished = universe_->run_until(universe_->loop.now() + nanos(within), done);
+    universe_->weather = faulty;
+    if (finished) return true;
+  }
+  if (!universe_->loop.stopped()) {
+    report({.check = "liveness.stuck",
+            .subject = "heal",
+            .detail = fmt::format("the workload had not finished {} s after the faults stopped\n"
+                                  "{}{}",
+                                  std::chrono::duration_cast<std::chrono::seconds>(within).count(),
+                                  budget_.explain(), universe_->waiting())});
+  }
+  return false;
+}
+
+Plan Experiment::resolved(bool with_mishaps) const {
+  Plan plan = config_.plan;
+  plan.seed = config_.seed;
+  plan.settings = asked_;
+  plan.application = application_;
+  plan.pick = universe_->pick();
+  plan.framed_http = universe_->http_over_streams();
+  plan.no_chance = true;
+  plan.rules = {};
+  plan.weather = what_is_unfair(weather_);
+  if (nemesis_ != nullptr) plan.misfortunes = nemesis_->schedule();
+  if (with_mishaps && universe_->mishaps.happened().size() < mishaps_kept) {
+    plan.mishaps = universe_->mishaps.happened();
+  }
+  return plan;
+}
+
+Verdict Experiment::verdict() const {
+  const Loop& loop = universe_->loop;
+  Verdict verdict = {.finding = loop.finding(),
+                     .digest = loop.digest().hex(),
+                     .digest_blocks = loop.digest().blocks(),
+                     .events = loop.event(),
+                     .time = loop.now(),
+                     .drawn = fmt::format(
+                         "fault profile {}; fiber order: {}; {} scheduled faults{}{}", show(swarm_),
+                         name_of(universe_->pick()), nemesis_ ? nemesis_->inflicted() : 0,
+                         universe_->http_over_streams() ? "; HTTP over byte streams" : "",
+                         universe_->rocks() ? "; RocksDB" : ""),
+                     .marks = universe_->recorder.marks()};
+  // What was counted is a mark as well: "fault.pause", "client.add.answered", "wal.syncs".
+  for (const auto& [name, hits] : universe_->recorder.counters()) verdict.marks[name] += hits;
+  if (config_.keep_plan) verdict.plan = resolved(/*with_mishaps=*/true);
+  return verdict;
+}
+
+}  // namespace perdure::sim

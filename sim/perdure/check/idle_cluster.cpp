@@ -1,0 +1,100 @@
+#include "sim/perdure/check/idle_cluster.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <string>
+
+#include "engine/node/rooms.h"
+#include "sim/perdure/cluster/node_guest.h"
+
+namespace perdure::sim {
+namespace {
+
+constexpr int trim_rounds_max = 120;
+constexpr Nanos trim_round = 500 * millisecond;
+
+class IdleCluster {
+ public:
+  explicit IdleCluster(const std::vector<Host*>& nodes) : nodes_(nodes) {}
+
+  // Asks every replica for a checkpoint. Returns what is still wrong, if anything is.
+  std::optional<Finding> poll() {
+    shards_.clear();
+    for (Host* node : nodes_) std::ranges::copy(rooms_on(*node), std::back_inserter(shards_));
+    std::optional<Finding> wrong;
+    const auto note = [&wrong](const char* check, std::string detail) {
+      if (!detail.empty())
+        wrong = {.check = check, .subject = "cluster", .detail = std::move(detail)};
+    };
+    for (const node::Shard::Rooms* rooms : shards_) {
+      if (!rooms->replicas) continue;
+      note("idle-health", unseen_by(*rooms));
+      for (const auto& [id, replica] : rooms->replicas->all()) {
+        replica->checkpoint_soon();
+        if (replica->log()) note("log-freed", untrimmed(*replica->log()));
+      }
+    }
+    return wrong;
+  }
+
+ private:
+  std::string unseen_by(const node::Shard::Rooms& rooms) const {
+    for (const node::Shard::Rooms* other : shards_) {
+      if (rooms.state->is_usable(other->layout.node)) continue;
+      return fmt::format("{} does not see {} as alive", rooms.options.node_name,
+                         other->options.node_name);
+    }
+    return "";
+  }
+
+  std::string untrimmed(const log::Log& log) {
+    const Lsn goal = goals_.emplace(log.partition(), log.committed()).first->second;
+    const std::string record =
+        fmt::format("LSN {} of partition {}", goal.raw(), log.partition().raw());
+    if (log.trim_point() < goal) return record + " is not trimmed";
+    const std::optional<log::Spot> spot = log::spot_of(log.chain(), goal);
+    if (!spot) return "";
+    for (const node::Shard::Rooms* rooms : shards_) {
+      for (const auto& [stream, wal] : rooms->wals) {
+        if (!wal->holds(log.chain().loglets[spot->loglet].id, spot->offset)) continue;
+        return fmt::format("{} is trimmed, but {} keeps it", record, rooms->options.node_name);
+      }
+    }
+    return "";
+  }
+
+  const std::vector<Host*>& nodes_;
+  std::vector<const node::Shard::Rooms*> shards_;
+  std::map<PartitionId, Lsn> goals_;  // what was committed at the first poll
+};
+
+}  // namespace
+
+void check_idle_cluster(Experiment& experiment, const std::vector<Host*>& nodes,
+                        const Host* corrupted) {
+  Universe& universe = experiment.universe();
+  universe.recorder.observe([&universe, corrupted](const TraceEvent& event) {
+    Host& host = universe.host(event.host);
+    if (event.level < io::Level::warn || host.helper()) return;
+    // The scrubber may still find what a fault has damaged.
+    if (host.disk().damaged() || host.tables().rots > 0) return;
+    // A power loss can bring back a corrupt snapshot that a repair had just deleted.
+    if (&host == corrupted && event.name.starts_with("scrub.")) return;
+    universe.loop.report(
+        {.check = "idle-health",
+         .subject = std::string(event.name),
+         .detail = fmt::format("{} logged {} {}", event.host, event.name, show_fields(event))});
+  });
+  IdleCluster cluster(nodes);
+  for (int round = 0; !universe.loop.stopped(); ++round) {
+    std::optional<Finding> wrong = cluster.poll();
+    if (!wrong) return;
+    if (round == trim_rounds_max) return experiment.report(std::move(*wrong));
+    (void)universe.run_until(universe.loop.now() + trim_round, [] { return false; });
+  }
+}
+
+}  // namespace perdure::sim

@@ -1,0 +1,19 @@
+// What a healthy cluster must do once its work is done. Most of it is best effort under faults, so
+// no earlier check can require it.
+//
+//     log-freed     After two checkpoints, every copy of the log is trimmed.
+//     idle-health   Every node sees every node as alive, and none logs a warning meanwhile.
+#pragma once
+
+#include <vector>
+
+#include "sim/framework/scenario.h"
+
+namespace perdure::sim {
+
+// The cluster must be at rest. This trims its logs, so it comes after all other checks.
+// The run has flipped bits on the host `corrupted`, which may be null.
+void check_idle_cluster(Experiment& experiment, const std::vector<Host*>& nodes,
+                        const Host* corrupted);
+
+}  // namespace perdure::sim

@@ -1,0 +1,125 @@
+#include "sim/perdure/cluster/disk_accidents.h"
+
+#include <algorithm>
+
+#include "engine/node/rooms.h"
+#include "sim/perdure/cluster/node_guest.h"
+
+namespace perdure::sim {
+namespace {
+
+bool is_serving(Host& host) {
+  const std::vector<const node::Shard::Rooms*> shards = rooms_on(host);
+  return !shards.empty() &&
+         std::ranges::all_of(shards, [](const auto* shard) { return shard->ingress != nullptr; });
+}
+
+std::vector<wal::LogletState> loglets_on(Host& host) {
+  std::vector<wal::LogletState> all;
+  for (const node::Shard::Rooms* shard : rooms_on(host)) {
+    for (const auto& [stream, wal] : shard->wals)
+      std::ranges::copy(wal->loglets(), std::back_inserter(all));
+  }
+  std::erase_if(all, [](const wal::LogletState& one) {
+    return log::partition_of(one.loglet).raw() >= UINT32_MAX;
+  });
+  return all;
+}
+
+std::vector<std::string> all_files(const DiskStore& disk) {
+  std::vector<std::string> files, paths = {""};
+  while (!paths.empty()) {
+    const std::string path = std::move(paths.back());
+    paths.pop_back();
+    const auto names = disk.list(path);
+    if (!names) files.push_back(path);
+    const std::string prefix = path.empty() ? "" : path + "/";
+    for (const std::string& name : names.value_or(std::vector<std::string>()))
+      paths.push_back(prefix + name);
+  }
+  return files;
+}
+
+void overwrite(DiskStore& disk, const std::string& path, const std::string& bytes) {
+  const DiskStore::Inode file = disk.open(path, io::Open::existing).value();
+  CHECK(disk.truncate(file, 0) && disk.write(file, 0, bytes) &&
+        disk.sync(file, disk.write_number()));
+  disk.release(file);
+}
+
+}  // namespace
+
+void shrink_disk(Experiment& experiment, Host& host, std::uint64_t segment_bytes) {
+  const std::uint64_t reserve = (4 * host.shards() + 8) * segment_bytes;
+  Dice dice = experiment.dice("accidents.small_disk." + host.name());
+  host.disk().leave_free(reserve + dice.log_between(8 << 10, reserve));
+}
+
+void check_disk_reserve(Experiment& experiment, Host& host) {
+  if (host.disk().writes_beyond_capacity() == 0) return;
+  experiment.report({.check = "disk-reserve",
+                     .subject = "disk",
+                     .detail = host.name() + " has filled its disk, and a write has failed"});
+}
+
+void enlarge_disk(Experiment& experiment, Host& host) {
+  host.disk().leave_free(experiment.universe().weather.disk_bytes);
+}
+
+VolumeSnapshot::VolumeSnapshot(Host& host)
+    : disk_(host.disk()), tables_(host.tables()), wipes_(host.wipes()) {
+  disk_.power_loss();
+  disk_.heal();
+  if (is_serving(host)) loglets_ = loglets_on(host);
+}
+
+bool VolumeSnapshot::is_outdated_on(Host& host) const {
+  if (!loglets_ || host.wipes() != wipes_ || host.disk().damaged()) return false;
+  return std::ranges::any_of(loglets_on(host), [&then = *loglets_](const wal::LogletState& now) {
+    const auto before = std::ranges::find(then, now.loglet, &wal::LogletState::loglet);
+    return now.last > now.trim_point && (before == then.end() || before->last < now.last);
+  });
+}
+
+void VolumeSnapshot::put_back(Host& host) const {
+  if (host.up()) host.crash(Death::power_loss);
+  host.replace_storage(disk_, tables_);
+}
+
+void VolumeSnapshot::spoil_one_file(Host& host, Dice dice) const {
+  if (host.up()) host.crash(Death::power_loss);
+  DiskStore disk = host.disk();
+  std::vector<std::string> files = all_files(disk);
+  // The few files of the log matter most.
+  if (dice.below(2) == 0)
+    std::erase_if(files, [](const std::string& path) { return !path.ends_with(".segment"); });
+  const std::string path = files.at(dice.below(files.size()));
+  const std::string bytes = disk.bytes(path).value_or("");
+  const std::string old = disk_.bytes(path).value_or(bytes);
+  disk.damage(path, 0, {});
+  if (old != bytes && dice.below(2) == 0) {
+    overwrite(disk, path, old);
+  } else if (!bytes.empty() && dice.below(2) == 0) {
+    overwrite(disk, path, bytes.substr(0, dice.log_between(1, bytes.size()) - 1));
+  } else {
+    const std::size_t slash = path.rfind('/');
+    CHECK(disk.remove(path) &&
+          disk.sync_folder(slash == std::string::npos ? "" : path.substr(0, slash)));
+  }
+  host.replace_storage(disk, TableStore(host.tables()));
+}
+
+bool stays_refused(Experiment& experiment, Host& host) {
+  Universe& universe = experiment.universe();
+  universe.recorder.count("check.old_copies", 1);
+  host.restart_after(0);
+  (void)universe.run_until(universe.loop.now() + 5 * second, [&host] { return is_serving(host); });
+  if (is_serving(host)) {
+    experiment.report({.check = "old-copy",
+                       .subject = "node",
+                       .detail = host.name() + " serves from an old copy of its data directory"});
+  }
+  return !universe.loop.stopped();
+}
+
+}  // namespace perdure::sim

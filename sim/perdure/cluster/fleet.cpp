@@ -1,0 +1,313 @@
+#include "sim/perdure/cluster/fleet.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "engine/node/rooms.h"
+#include "sim/perdure/cluster/close_trace.h"
+#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/restart_settings.h"
+
+namespace perdure::sim {
+namespace {
+
+std::string port_of_nodes(const std::string& host) { return host + ":5122"; }
+
+std::uint32_t roles_of(const FleetShape& shape, std::uint32_t index) {
+  using enum membership::NodeRole;
+  if (!shape.splits_roles || index == 0) return membership::every_role;
+  const membership::NodeRole missing = index == 1 ? worker : index == 2 ? log : metadata;
+  return membership::every_role & ~static_cast<std::uint32_t>(missing);
+}
+
+// What an operator has pinned or frozen is his business.
+std::string unbalanced(const cluster::Plan& plan) {
+  std::map<NodeId, std::uint64_t> led;
+  for (const cluster::PlanLine& line : plan.lines) ++led[*line.leader];
+  for (const cluster::PlanLine& line : plan.lines) {
+    if (line.frozen || line.pinned) continue;
+    for (const NodeId replica : line.replicas) {
+      if (led[*line.leader] < led[replica] + 2) continue;
+      return fmt::format(
+          "leaders are unbalanced: n{} leads {} partitions, while n{}, also a replica of partition "
+          "{}, leads {}",
+          line.leader->raw(), led[*line.leader], replica.raw(), line.partition.raw(), led[replica]);
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+FleetShape draw_fleet(Experiment& experiment) {
+  Dice dice = experiment.dice("cluster.shape");
+  const auto setting = [&experiment](std::string_view name, std::uint64_t drawn) {
+    return static_cast<std::uint32_t>(experiment.setting(name, drawn));
+  };
+  FleetShape shape;
+  const bool splits =
+      experiment.extra("limit.split_roles", experiment.dice("cluster.roles").below(4) == 0) != 0;
+  const std::uint64_t nodes = dice.below(4) == 0 ? 5 : 3;
+  shape.nodes = std::clamp(setting("cluster.nodes", splits ? 4 : nodes), 2u, 9u);
+  shape.splits_roles = splits && shape.nodes >= 4;
+  shape.restarts_change_settings = draw_restarts_change_settings(experiment);
+  const std::uint64_t copies = dice.below(8) == 0 ? 1 : 2 + dice.below(2);
+  shape.copies = std::clamp(setting("cluster.replication", copies), 1u, shape.nodes);
+  const std::uint64_t zones = shape.copies > 1 && dice.below(4) == 0 ? 2 : 1;
+  shape.zones = std::clamp(setting("limit.zones", zones), 1u, shape.copies);
+  const std::uint32_t shards_most = std::max(setting("cluster.shards", 1 + dice.below(2)), 1u);
+  for (std::uint32_t i = 0; i < shape.nodes; ++i) {
+    shape.shards.push_back(static_cast<std::uint32_t>(1 + dice.below(shards_most)));
+  }
+  const bool upgrades = setting("limit.upgrades", dice.below(5) == 0 ? 1 : 0) != 0;
+  for (std::uint32_t i = 0; upgrades && i < shape.nodes; ++i) {
+    shape.upgraded_in.push_back(static_cast<std::uint32_t>(1 + dice.below(3)));
+  }
+  return shape;
+}
+
+// --- starting ----------------------------------------------------------------------------
+
+Fleet::Fleet(Experiment& experiment, const FleetShape& shape, const node::Options& options,
+             Replicas& replicas, RaftGroup& group, const Prepare& prepare)
+    : shape_(shape) {
+  Universe& universe = experiment.universe();
+  for (std::uint32_t i = 0; i < shape.nodes; ++i) {
+    names_.push_back(fmt::format("{}{}", shape.prefix, i + 1));
+    const std::uint32_t shards_max =
+        std::max(shape.shards[i], shape.restarts_change_settings ? restart_shards_max : 1);
+    hosts_.push_back(&universe.add_host({.name = names_.back(), .shards = shards_max}));
+    hosts_.back()->use_shards(shape.shards[i]);
+  }
+  // Half of the upgrades begin at the oldest supported release, and the others at level 6 or later.
+  Dice levels = experiment.dice("cluster.old_level");
+  const std::uint64_t recent =
+      wire::release_6 + levels.below(wire::features_known - wire::release_6);
+  const auto old_features =
+      static_cast<std::uint32_t>(levels.below(2) == 0 ? wire::births : recent);
+  for (std::uint32_t i = 0; i < shape.nodes; ++i) {
+    Host& host = *hosts_[i];
+    node::Options own = options;
+    own.node_name = host.name();
+    own.advertised_node = port_of_nodes(host.name());
+    own.advertised_ingress = "http://" + host.name() + ":8080/";
+    own.replication = {.copies = shape.copies, .zones = shape.zones};
+    own.zone = fmt::format("z{}", i % std::max(shape.zones, 2u));
+    own.roles = roles_of(shape, i);
+    own.witness = &replicas.witness(host);
+    for (const std::string& name : names_) {
+      if (name != host.name()) own.join.push_back(port_of_nodes(name));
+    }
+    const WrapTrace closer = [&universe, &host, &group](io::Trace& below) {
+      return std::make_unique<CloseTrace>(universe, host, group, below);
+    };
+    const std::uint32_t upgraded_in = shape.upgraded_in.empty() ? 0 : shape.upgraded_in[i];
+    host.start([&universe, &host, own, closer, first = i == 0, upgraded_in, old_features,
+                changes = shape.restarts_change_settings,
+                prepare](std::span<const io::World> worlds) -> std::unique_ptr<Guest> {
+      node::Options this_time = own;
+      if (first && host.wipes() == 0) this_time.join.clear();  // its first disk makes the cluster
+      if (host.incarnation() < upgraded_in) this_time.features = old_features;
+      if (changes) change_settings(universe, host, this_time);
+      if (prepare && !prepare(host, this_time)) return std::make_unique<Guest>();
+      return node_guest(host, this_time, closer)(worlds);
+    });
+  }
+}
+
+void Fleet::finish_upgrade() const {
+  for (std::size_t i = 0; i < shape_.upgraded_in.size(); ++i) {
+    Host& host = *hosts_[i];
+    while (host.incarnation() < shape_.upgraded_in[i]) {
+      if (host.up()) host.crash(Death::process_crash);
+      host.restart();
+    }
+  }
+}
+
+// --- looking -----------------------------------------------------------------------------
+
+struct Fleet::Seen {
+  Host* host;
+  std::vector<const node::Shard::Rooms*> shards;
+
+  const node::Shard::Rooms& first() const { return *shards.front(); }
+  NodeId node() const { return first().layout.node; }
+  const replica::Replica* replica(PartitionId partition) const {
+    for (const node::Shard::Rooms* const rooms : shards) {
+      if (!rooms->replicas) continue;
+      const auto found = rooms->replicas->all().find(partition);
+      if (found != rooms->replicas->all().end()) return found->second.get();
+    }
+    return nullptr;
+  }
+  // Whatever the plan says.
+  bool leads(PartitionId partition) const {
+    const replica::Replica* const here = replica(partition);
+    return here != nullptr && here->partition() != nullptr && here->partition()->leads();
+  }
+  static const cluster::Plan& latest_plan(const std::vector<Seen>& servers) {
+    const auto latest = std::ranges::max_element(
+        servers, {}, [](const Seen& server) { return server.first().state->plan_version(); });
+    return latest->first().state->plan();
+  }
+};
+
+std::vector<Fleet::Seen> Fleet::look() const {
+  std::vector<Seen> seen;
+  for (Host* const host : hosts_) {
+    Seen server{.host = host, .shards = rooms_on(*host)};
+    const bool stands = !server.shards.empty() &&
+                        std::ranges::all_of(server.shards, [](const node::Shard::Rooms* rooms) {
+                          return rooms->state && rooms->ingress;
+                        });
+    if (stands) seen.push_back(std::move(server));
+  }
+  return seen;
+}
+
+std::string Fleet::unformed() const {
+  const std::vector<Seen> servers = look();
+  if (servers.size() < hosts_.size()) {
+    return fmt::format("only {} of {} servers are running", servers.size(), hosts_.size());
+  }
+  std::map<NodeId, const Seen*> by_node;
+  for (const Seen& server : servers) {
+    by_node[server.node()] = &server;
+    if (!server.first().loss_reports.empty())
+      return "a loss is reported: " + server.first().loss_reports.front();
+    const metadata::RaftMetadata* const member = server.first().store_of_metadata.get();
+    const auto& nodes = server.first().state->nodes();
+    for (const Seen& other : servers) {
+      const membership::NodeEntry* const entry = nodes.find(other.node());
+      if (entry == nullptr || entry->state != membership::NodeState::active) {
+        return fmt::format("{} is not an active node in the view of {}", other.host->name(),
+                           server.host->name());
+      }
+      if (member == nullptr || !other.first().store_of_metadata) continue;
+      if (!member->raft().configuration().is_voter(other.node())) {
+        return fmt::format("{} is not a voter in the view of {}", other.host->name(),
+                           server.host->name());
+      }
+    }
+    if (member == nullptr) continue;
+    const auto& group = member->raft().configuration();
+    if (group.voters.size() != shape_.voters()) {
+      return fmt::format("the metadata group has {} voters in the view of {}", group.voters.size(),
+                         server.host->name());
+    }
+  }
+  const cluster::Plan& plan = Seen::latest_plan(servers);
+  if (plan.lines.size() < servers.front().first().layout.partitions)
+    return "the partitions have no placement";
+  for (const cluster::PlanLine& line : plan.lines) {
+    const std::string which = fmt::format("partition {}", line.partition.raw());
+    if (line.replicas.size() != shape_.copies) {
+      return fmt::format("{} has {} replicas", which, line.replicas.size());
+    }
+    if (!line.leader) return which + " has no leader";
+    std::set<std::string> zones;
+    for (const NodeId node : line.replicas) {
+      const auto server = by_node.find(node);
+      if (server == by_node.end())
+        return fmt::format("{} is placed on n{}, which is not running", which, node.raw());
+      const replica::Replica* const replica = server->second->replica(line.partition);
+      const std::string where = which + " on " + server->second->host->name();
+      if (replica == nullptr || replica->partition() == nullptr) return where + " is not open";
+      if (replica->partition()->broken()) return where + " has failed";
+      if (replica->partition()->leads() != (node == line.leader)) {
+        return where + (node == line.leader ? " is the placed leader but does not lead"
+                                            : " leads but is not the placed leader");
+      }
+      zones.insert(server->second->first().options.zone);
+    }
+    if (zones.size() < shape_.zones && !line.frozen) return which + " is in too few zones";
+  }
+  return {};
+}
+
+std::string Fleet::unrest() const {
+  if (std::string why = unformed(); !why.empty()) return why;
+  if (std::string why = unbalanced(Seen::latest_plan(look())); !why.empty()) return why;
+  for (const Seen& server : look()) {
+    const cluster::ClusterState& state = *server.first().state;
+    if (state.disk().is_full()) return server.host->name() + " counts its disk as full";
+  }
+  struct Applied {
+    Lsn lsn;
+    const Host* host;
+  };
+  std::map<PartitionId, Applied> applied;
+  for (const Seen& server : look()) {
+    for (const PartitionId id : replicated_on(*server.host)) {
+      const Lsn here = server.replica(id)->partition()->applied();
+      const auto [there, first] = applied.emplace(id, Applied{here, server.host});
+      if (there->second.lsn == here) continue;
+      return fmt::format(
+          "replicas of partition {} differ: {} has applied LSN {}, and {} has applied LSN {}",
+          id.raw(), there->second.host->name(), there->second.lsn.raw(), server.host->name(),
+          here.raw());
+    }
+  }
+  return {};
+}
+
+std::string Fleet::unled() const {
+  const std::vector<Seen> servers = look();
+  if (servers.empty()) return "no server is running";
+  for (const cluster::PlanLine& line : Seen::latest_plan(servers).lines) {
+    if (line.frozen) continue;  // an operator wants it so
+    const bool is_led = std::ranges::any_of(
+        servers, [&](const Seen& server) { return server.leads(line.partition); });
+    if (!is_led) return fmt::format("partition {} has no leader", line.partition.raw());
+  }
+  return {};
+}
+
+// --- who may be away ---------------------------------------------------------------------
+
+std::vector<Host*> Fleet::leaders_to_spare() const {
+  const std::vector<Seen> servers = look();
+  // Copies of what a lost disk had may still be on their way.
+  const bool disk_was_lost =
+      std::ranges::any_of(hosts_, [](const Host* host) { return host->lost_data(); });
+  std::vector<Host*> spare;
+  if (disk_was_lost || shape_.copies < 2 || servers.size() < hosts_.size()) return spare;
+  for (const Seen& server : servers) {
+    const bool leads = std::ranges::any_of(
+        Seen::latest_plan(servers).lines,
+        [&](const cluster::PlanLine& line) { return server.leads(line.partition); });
+    if (leads && can_do_without(server, servers)) spare.push_back(server.host);
+  }
+  return spare;
+}
+
+// Where others can hold two copies or more they are a majority of the metadata group, too.
+bool Fleet::can_do_without(const Seen& missing, const std::vector<Seen>& servers) const {
+  std::vector<log::Member> all;
+  log::Nodes others;
+  for (const Seen& server : servers) {
+    const membership::NodeEntry* const entry = missing.first().state->nodes().find(server.node());
+    if (entry == nullptr) return false;
+    if (!entry->has(membership::NodeRole::log)) continue;
+    all.push_back({.node = entry->id, .zone = entry->zone, .region = entry->region});
+    if (&server != &missing) others.push_back(entry->id);
+  }
+  const log::Replication wished = {.copies = shape_.copies, .zones = shape_.zones};
+  if (!log::is_write_quorum(all, wished, others)) return false;
+  for (const Seen& server : servers) {
+    for (const cluster::PlanLine& line : Seen::latest_plan(servers).lines) {
+      if (!server.leads(line.partition)) continue;
+      const std::shared_ptr<log::Log> log = server.replica(line.partition)->log();
+      if (!log) return false;
+      const log::Loglet& open = log->chain().loglets.back();
+      if (!log::is_write_quorum(open.nodeset, open.replication, others)) return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace perdure::sim

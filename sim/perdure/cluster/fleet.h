@@ -1,0 +1,77 @@
+// sim/perdure/cluster/fleet.h
+//
+// The servers of one simulated cluster, and what is seen of them from outside of all.
+//
+//     formed    every host's server is an active node, a voter of the metadata group, and
+//               every partition has its replicas and somebody who leads it
+//     at rest   formed, and what one replica of a partition has applied, all have; nobody leads
+//               two partitions more than another one that could lead one of them
+//
+// Between events only.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "engine/node/options.h"
+#include "sim/framework/scenario.h"
+#include "sim/framework/world/host.h"
+#include "sim/perdure/check/raft_history.h"
+#include "sim/perdure/check/replicas.h"
+
+namespace perdure::sim {
+
+struct FleetShape {
+  std::uint32_t nodes = 3;
+  std::uint32_t copies = 2;           // of the log, and of partitions
+  std::uint32_t zones = 1;            // that those span
+  std::vector<std::uint32_t> shards;  // of each node
+  // In which life each node starts with this release; until then it has an earlier feature
+  // level.  Empty: there is no upgrade.
+  std::vector<std::uint32_t> upgraded_in;
+  std::string prefix = "n";  // of the hosts' names
+  // With four nodes or more: the second is no worker, the third has no log, and only the first
+  // three are metadata members.
+  bool splits_roles = false;
+  bool restarts_change_settings = false;  // see restart_settings.h
+
+  std::uint32_t voters() const { return splits_roles ? 3 : nodes; }
+};
+FleetShape draw_fleet(Experiment& experiment);
+
+class Fleet {
+ public:
+  // Called at each start of a host.  It may change the options; false leaves the host idle.
+  using Prepare = std::function<bool(Host&, node::Options&)>;
+  // Starts them.  Outlived by the experiment; the checkers outlive it.
+  Fleet(Experiment& experiment, const FleetShape& shape, const node::Options& options,
+        Replicas& replicas, RaftGroup& group, const Prepare& prepare = {});
+
+  const std::vector<Host*>& hosts() const { return hosts_; }
+  const std::vector<std::string>& names() const { return names_; }
+
+  // Restarts each node until it runs this release.
+  void finish_upgrade() const;
+
+  // Empty: it is so.  Else the first thing that is not, in words.
+  std::string unformed() const;
+  std::string unrest() const;
+  std::string unled() const;  // whoever it is that leads, and whatever else is wrong
+
+  // Of a fleet at rest: who leads something, and is not missed.  The others are enough to choose
+  // new leaders, and to write to every log, today's loglet and the next.
+  std::vector<Host*> leaders_to_spare() const;
+
+ private:
+  struct Seen;  // one server that is up
+  std::vector<Seen> look() const;
+  bool can_do_without(const Seen& missing, const std::vector<Seen>& servers) const;
+
+  const FleetShape shape_;
+  std::vector<Host*> hosts_;
+  std::vector<std::string> names_;
+};
+
+}  // namespace perdure::sim

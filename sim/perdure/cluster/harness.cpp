@@ -1,0 +1,522 @@
+#include "sim/perdure/cluster/harness.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "faults/catalogue.h"
+#include "sim/framework/network/network.h"
+#include "sim/perdure/check/at_rest.h"
+#include "sim/perdure/check/failover_probe.h"
+#include "sim/perdure/check/idle_cluster.h"
+#include "sim/perdure/check/latent_corruption.h"
+#include "sim/perdure/check/replicas.h"
+#include "sim/perdure/check/trims.h"
+#include "sim/perdure/cluster/disk_accidents.h"
+#include "sim/perdure/cluster/fleet.h"
+#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/serving.h"
+#include "sim/perdure/workloads/backup/cluster_backup.h"
+#include "sim/perdure/workloads/backup/migration.h"
+#include "sim/perdure/workloads/operator.h"
+
+namespace perdure::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr Duration form_at_most = seconds(60);
+constexpr Duration rest_at_most = seconds(60);
+constexpr Duration connected_at_most = seconds(10);
+constexpr Duration unled_at_most = seconds(60);
+constexpr Duration failover_at_most = seconds(9);  // less than the timeout of one submission
+// One retry. Later, the leader has trimmed what the lost node had, which hides missing copies.
+constexpr Duration copied_at_most = seconds(12);
+constexpr Duration marked_at_most = seconds(5);  // until the cluster knows of a node's last writes
+constexpr Duration between_moves_at_most = milliseconds(2500);
+constexpr Duration look_again = milliseconds(100);
+
+// Where a crash is worth more than at any other moment.
+const std::vector<std::string> crash_marks = {"node.joined",
+                                              "node.shard.opened",
+                                              "raft.leads",
+                                              "raft.installed",
+                                              "node.plan.changed",
+                                              "processor.leader.announced",
+                                              "log.chains.extended",
+                                              "node.snapshot.fetched",
+                                              "tables.snapshot.taken",
+                                              "node.health",
+                                              "node.replica.leads_no_longer",
+                                              "node.checkpoint.done"};
+
+// What one look shows is true when nothing is left to say; asked now and then, as it is dear.
+bool comes_to_be(Experiment& experiment, Duration within, std::string_view check,
+                 const std::function<std::string()>& still_wrong) {
+  Universe& universe = experiment.universe();
+  const Nanos latest = universe.loop.now() + nanos(within);
+  std::string wrong = still_wrong();
+  while (!wrong.empty() && !universe.loop.stopped()) {
+    if (universe.loop.now() >= latest) {
+      experiment.report({.check = std::string(check), .subject = "cluster", .detail = wrong});
+      break;
+    }
+    (void)universe.run_until(universe.loop.now() + nanos(look_again), [] { return false; });
+    wrong = still_wrong();
+  }
+  return wrong.empty() && !universe.loop.stopped();
+}
+
+bool comes_to_rest(Experiment& experiment, const Fleet& fleet) {
+  return comes_to_be(experiment, rest_at_most, "liveness.at-rest",
+                     [&fleet] { return fleet.unrest(); });
+}
+
+// Replicas return to a disk that was full one by one, and the cluster is at rest between two moves.
+bool stops_moving_replicas(Experiment& experiment, const Fleet& fleet) {
+  const auto& loop = experiment.universe().loop;
+  Nanos rests_since = loop.now();
+  return comes_to_be(experiment, rest_at_most, "liveness.at-rest", [&]() -> std::string {
+    const std::string unformed = fleet.unformed();
+    if (!unformed.empty()) rests_since = loop.now();
+    return loop.now() - rests_since >= nanos(between_moves_at_most)
+               ? fleet.unrest()
+               : "replicas keep moving: " + unformed;
+  });
+}
+
+// What a cut has held back comes when the cut would have ended, and all later frames of that
+// connection behind it: so long two nodes that are well may not hear each other.
+void connect_anew(Universe& universe, const Fleet& fleet) {
+  universe.network().reset_connections_among(fleet.hosts());
+  (void)universe.run_until(universe.loop.now() + nanos(connected_at_most), [] { return false; });
+}
+
+// One that leads goes, and does not come back before others lead: the healing of the world would
+// hide that nobody took over.
+bool goes_on_without_one(Experiment& experiment, const Fleet& fleet, Duration probe_within) {
+  if (fleet.leaders_to_spare().empty()) return true;
+  connect_anew(experiment.universe(), fleet);
+  if (!comes_to_rest(experiment, fleet)) return false;
+  const std::vector<Host*> spare = fleet.leaders_to_spare();
+  if (spare.empty()) return true;
+  Dice dice = experiment.dice("cluster.failover");
+  Host& away = *spare[dice.below(spare.size())];
+  experiment.universe().recorder.count("check.failovers", 1);
+  const Death death = dice.below(2) == 0 ? Death::power_loss : Death::process_crash;
+  Universe& universe = experiment.universe();
+  std::shared_ptr<const std::uint32_t> waiting;
+  if (probe_within > Duration()) {
+    std::vector<std::string> others = fleet.names();
+    std::erase(others, away.name());
+    waiting = start_failover_probe(universe, std::move(others), probe_within);
+    (void)universe.run_until(universe.loop.now() + dice.below(5 * millisecond),
+                             [] { return false; });
+  }
+  away.crash(death);
+  const Nanos crashed_at = universe.loop.now();
+  const bool led = comes_to_be(experiment, unled_at_most, "liveness.failover", [&] {
+    return waiting && *waiting > 0 ? "requests are still waiting" : fleet.unled();
+  });
+  universe.recorder.count("check.failover_ms", (universe.loop.now() - crashed_at) / millisecond);
+  away.restart_after(0);
+  return led && comes_to_rest(experiment, fleet);
+}
+
+// In half of the seeds, and where a scenario asks for it.  The others have what would be one loss
+// too many beside a disk: tables that rot, chaos before the cluster has formed.
+bool may_lose_disks(Experiment& experiment, const Plan& plan) {
+  const auto loses_data = [](faults::Kind kind) { return faults::entry(kind).loses_data; };
+  const bool asked = std::ranges::any_of(plan.rules.always, loses_data) ||
+                     (plan.rules.only && std::ranges::any_of(*plan.rules.only, loses_data)) ||
+                     std::ranges::any_of(plan.misfortunes, [&](const faults::Misfortune& each) {
+                       return loses_data(kind_of(each.fault));
+                     });
+  const bool drawn = experiment.swarm().has(faults::Kind::wipe_disk);
+  return experiment.setting("limit.disks_go", asked || drawn) != 0;
+}
+
+// What the cluster survives, and no more: of each record all copies but one, and of the
+// metadata group a minority.
+void set_budget(Experiment& experiment, const Fleet& fleet, const FleetShape& shape) {
+  const std::uint32_t disks = std::min(shape.copies - 1, (shape.voters() - 1) / 2);
+  if (disks == 0) return;
+  experiment.budget().add_set("the cluster of " + fleet.names().front(),
+                              {fleet.names().begin(), fleet.names().end()}, disks);
+}
+
+Host& host_that_loses_data(Experiment& experiment, const Fleet& fleet) {
+  return *fleet.hosts()[experiment.dice("cluster.lost_disk").below(fleet.hosts().size())];
+}
+
+// Between events.  False if the run may not lose another disk.
+bool lose_a_disk(Experiment& experiment, const Fleet& fleet) {
+  Host& host = host_that_loses_data(experiment, fleet);
+  if (!experiment.budget().spend(faults::WipeDisk{.host = host.name()})) return false;
+  experiment.universe().recorder.count("check.disks_lost", 1);
+  if (host.up()) host.crash(Death::power_loss);
+  host.wipe();
+  host.restart_after(nanos(look_again));
+  return true;
+}
+
+// In an idle cluster, where no trim hides that the lost records are not copied again.
+bool has_all_copies(Experiment& experiment, const Fleet& fleet) {
+  return comes_to_rest(experiment, fleet) &&
+         comes_to_be(experiment, copied_at_most, "work-remains",
+                     [&fleet] { return missing_copies(fleet.hosts()); });
+}
+
+bool restores_copies(Experiment& experiment, const Fleet& fleet) {
+  return !lose_a_disk(experiment, fleet) || has_all_copies(experiment, fleet);
+}
+
+// Another program takes all the space of one node's disk, and gives it back only after the other
+// nodes have taken over.
+bool goes_on_beside_full_disk(Experiment& experiment, const Fleet& fleet) {
+  const std::vector<Host*> spare = fleet.leaders_to_spare();
+  if (spare.empty()) return true;
+  Host& full = *spare[experiment.dice("cluster.full_disk").below(spare.size())];
+  experiment.universe().recorder.count("check.full_disks", 1);
+  full.disk().leave_free(0);
+  if (!comes_to_be(experiment, rest_at_most, "liveness.full-disk", [&] {
+        return replicated_on(full).empty() ? fleet.unled() : full.name() + " keeps its partitions";
+      }))
+    return false;
+  std::vector<std::string> others = fleet.names();
+  std::erase(others, full.name());
+  const auto waiting = start_failover_probe(experiment.universe(), std::move(others),
+                                            failover_at_most, "full_disk_probe");
+  if (!comes_to_be(experiment, rest_at_most, "liveness.full-disk",
+                   [&] { return *waiting > 0 ? "requests are still waiting" : ""; }))
+    return false;
+  enlarge_disk(experiment, full);
+  return stops_moving_replicas(experiment, fleet);
+}
+
+// The node refuses the whole snapshot. It may refuse a single file, or do without it.
+bool survives_old_files(Experiment& experiment, const Fleet& fleet,
+                        const VolumeSnapshot& snapshot) {
+  Host& host = host_that_loses_data(experiment, fleet);
+  const bool is_outdated = snapshot.is_outdated_on(host) &&
+                           rooms_on(host).front()->state->nodes().features >= wire::release_7;
+  if (!experiment.budget().spend(faults::WipeDisk{.host = host.name()})) return true;
+  Universe& universe = experiment.universe();
+  (void)universe.run_until(universe.loop.now() + nanos(marked_at_most), [] { return false; });
+  Dice dice = experiment.dice("cluster.old_files");
+  if (is_outdated && dice.below(2) == 0) {
+    snapshot.put_back(host);
+    return stays_refused(experiment, host) && restores_copies(experiment, fleet);
+  }
+  universe.recorder.count("check.spoiled_files", 1);
+  snapshot.spoil_one_file(host, dice);
+  host.restart_after(0);
+  return has_all_copies(experiment, fleet);
+}
+
+// One cluster with its checks. `fleet` is absent until the nodes start.
+struct CheckedCluster {
+  CheckedCluster(Universe& universe, FleetShape of)
+      : shape(std::move(of)),
+        report([this, &universe](Finding finding) {
+          if (!is_lost) universe.loop.report(std::move(finding));
+        }),
+        epochs(report),
+        replicas(universe, report, shape.copies),
+        timeline(universe, replicas),
+        leaders(universe, timeline),
+        group(report) {
+    epochs.attach(universe.recorder);
+  }
+
+  void start(Experiment& experiment, const node::Options& options, const Fleet::Prepare& prepare) {
+    fleet.emplace(experiment, shape, options, replicas, group, prepare);
+    for (Host* host : fleet->hosts()) keep_looking_inside(experiment.universe(), *host, &leaders);
+  }
+
+  const FleetShape shape;
+  bool is_lost = false;  // for good; later events are those of the restored cluster
+  const History::Report report;
+  Epochs epochs;
+  Replicas replicas;
+  Timeline timeline;
+  LeaderRules leaders;
+  RaftGroup group;  // the metadata
+  std::optional<Fleet> fleet;
+};
+
+class ClusterRun {
+ public:
+  ClusterRun(const Config& config, ClusterWorkload& workload)
+      : plan_(config.plan),
+        workload_(workload),
+        experiment_(std::in_place, config),
+        universe_(experiment_->universe()),
+        corruption_(*experiment_),
+        original_(universe_, draw_fleet(*experiment_)),
+        trims_(
+            universe_, [this](Finding finding) { universe_.loop.report(std::move(finding)); },
+            original_.shape.copies) {}
+
+  Verdict run() {
+    start_nodes();
+    draw_events();
+    draw_accidents();
+    if (forms() && survives_faults()) {
+      const bool can_restore = restores_ && !backup_->latest_cut().empty();
+      if (can_restore ? restored_cluster_recovers() : original_recovers()) {
+        corruption_.stop_watching();
+        workload_.check_end();
+        const Fleet& last = restored_ ? *restored_->fleet : fleet();
+        if (comes_to_rest(*experiment_, last))
+          check_idle_cluster(*experiment_, last.hosts(), corrupted_);
+      }
+    }
+    Verdict verdict = experiment_->verdict();
+    experiment_.reset();  // before the checkers, which its fibers use
+    verdict.drawn +=
+        fmt::format("; {} nodes, replication {}, {} elections, {} leader changes{}",
+                    original_.shape.nodes, original_.shape.copies, original_.group.elections(),
+                    original_.epochs.moves(), restored_ ? "; restored" : "");
+    // A check that never looked proves nothing.
+    verdict.marks["check.replicas.compared"] = original_.replicas.compared();
+    verdict.marks["check.replicas.openings"] = original_.replicas.openings();
+    verdict.marks["check.trims.looked"] = trims_.looked();
+    verdict.marks["check.leaders.moved"] = original_.epochs.moves();
+    verdict.marks["check.raft.committed"] = original_.group.committed();
+    if (restored_) verdict.marks["check.restored.compared"] = restored_->replicas.compared();
+    return verdict;
+  }
+
+ private:
+  const Fleet& fleet() const { return *original_.fleet; }
+
+  SimulatedCluster view_of(CheckedCluster& cluster) {
+    return {*experiment_, cluster.shape, *cluster.fleet, cluster.replicas, cluster.timeline, heal_};
+  }
+
+  void start_nodes() {
+    Experiment& experiment = *experiment_;
+    experiment.explore_races(Trigger::Where::backup);
+    heal_ = experiment.setting_ms("time.heal_ms", workload_.heal_timeout());
+    options_ = draw_node_options(experiment);
+    options_.remove_stateless_after = seconds(1);  // All nodes have data, so none may be removed.
+    workload_.configure(experiment, original_.shape, options_);
+    Dice dice = experiment.dice("cluster.backups");
+    if (experiment.extra("limit.backups", dice.below(3) == 0) != 0) {
+      backup_.emplace(experiment);
+      migration_.emplace(experiment, backup_->bucket());
+      restores_ = workload_.can_move() && experiment.extra("limit.restore", dice.below(2)) != 0;
+      trims_.count_bucket([this](PartitionId id) { return backup_->bucket().newest_snapshot(id); });
+    }
+    original_.start(experiment, options_, [this](Host& host, node::Options& options) {
+      if (backup_) backup_->configure_original(host, options);
+      return !original_.is_lost;
+    });
+    disks_go_ = may_lose_disks(experiment, plan_);
+    if (disks_go_) set_budget(experiment, fleet(), original_.shape);
+    workload_.deploy(view_of(original_));
+  }
+
+  void draw_events() {
+    Experiment& experiment = *experiment_;
+    probe_within_ = milliseconds(
+        experiment.extra("limit.failover_within_ms", failover_at_most / milliseconds(1)));
+    // A disk that is lost before the others know what was on it is lost for good.
+    const bool forms_first = experiment.dice("cluster.forms_first").below(3) != 0 || disks_go_;
+    forms_first_ = experiment.setting("limit.forms_first", forms_first) != 0;
+
+    // The swarm alone seldom wipes a disk.  One may go during the faults, or else after them.
+    Dice loss = experiment.dice("cluster.loss");
+    loses_disk_at_ = milliseconds(experiment.extra(
+        "limit.lose_disk_at_ms", disks_go_ && loss.below(3) == 0 ? loss.between(1, 20'000) : 0));
+    loses_disk_at_rest_ = experiment.extra("limit.lose_disk_at_rest", disks_go_) != 0;
+
+    const bool operated =
+        experiment.dice("cluster.operated").below(experiment.explores() ? 2 : 3) == 0;
+    operated_ = experiment.setting("limit.operated", operated) != 0 && forms_first_;
+    operator_.emplace(experiment, OperatorOptions{.nodes = fleet().names(),
+                                                  .copies = original_.shape.copies,
+                                                  .zones = original_.shape.zones});
+  }
+
+  void draw_accidents() {
+    Experiment& experiment = *experiment_;
+    const FleetShape& shape = original_.shape;
+    Dice dice = experiment.dice("cluster.accidents");
+    small_disks_ = std::min<std::uint64_t>(
+        experiment.extra("limit.small_disks",
+                         dice.below(4) == 0 ? dice.between(1, shape.nodes) : 0),
+        shape.nodes);
+    // The others must be able to take all replicas, which an operator may have frozen.
+    const bool can_move = !operated_ && shape.nodes > shape.copies + (shape.splits_roles ? 1 : 0);
+    fills_disk_at_rest_ =
+        experiment.extra("limit.full_disk_at_rest", dice.below(3) == 0 && can_move) != 0;
+    snapshot_at_ = milliseconds(
+        experiment.extra("limit.volume_snapshot_at_ms",
+                         dice.below(3) != 0 && disks_go_ ? dice.between(1, 20'000) : 0));
+    damages_bucket_ = backup_ && experiment.extra("limit.damage_bucket", dice.below(4) != 0) != 0;
+  }
+
+  bool forms() {
+    if (forms_first_) experiment_->have_fair_weather(true);
+    return experiment_->heal(form_at_most, [this] { return workload_.is_deployed(); }) &&
+           (!forms_first_ || comes_to_be(*experiment_, form_at_most, "liveness.forming",
+                                         [this] { return fleet().unformed(); }));
+  }
+
+  bool survives_faults() {
+    Experiment& experiment = *experiment_;
+    experiment.have_fair_weather(false);
+    // Beside a disk that is lost this would be one loss too many.
+    const bool no_disk_goes = !operated_ && plan_.misfortunes.empty() && !disks_go_;
+    let_tables_rot(experiment, fleet().hosts(), no_disk_goes);
+    // Other damage to a disk may be beyond repair, and would then block that of the log.
+    const bool may_corrupt = options_.scrub_every > Duration::zero() &&
+                             original_.shape.copies > 1 && !operated_ && !disks_go_;
+    corrupts_ = experiment.setting("limit.latent_corruption", may_corrupt) != 0;
+    workload_.start();
+    if (operated_) operator_->start();
+    if (loses_disk_at_ > Duration()) {
+      universe_.loop.after(nanos(loses_disk_at_), Life(), Kind::nemesis, 0,
+                           [this] { lose_a_disk(*experiment_, fleet()); });
+    }
+    if (snapshot_at_ > Duration()) {
+      universe_.loop.after(nanos(snapshot_at_), Life(), Kind::nemesis, 0, [this] {
+        snapshot_.emplace(host_that_loses_data(*experiment_, fleet()));
+      });
+    }
+    const auto small = std::span(fleet().hosts()).first(small_disks_);
+    for (Host* host : small) shrink_disk(experiment, *host, options_.segment_bytes);
+    const faults::Victims victims = {
+        .nodes = fleet().names(), .helpers = workload_.helpers(), .marks = crash_marks};
+    const bool survived = experiment.chaos(victims, chaos_of_servers(experiment));
+    for (Host* host : small) {
+      check_disk_reserve(experiment, *host);
+      enlarge_disk(experiment, *host);
+    }
+    operator_->finish();
+    return survived;
+  }
+
+  bool original_recovers() {
+    Experiment& experiment = *experiment_;
+    workload_.stop();
+    if (backup_) fleet().finish_upgrade();  // Backups wait for it.
+    return experiment.heal(heal_,
+                           [this] { return operator_->finished() && workload_.is_finished(); }) &&
+           comes_to_rest(experiment, fleet()) &&
+           (!backup_ || comes_to_be(experiment, rest_at_most, "liveness.backup",
+                                    [this] { return backup_->unarchived(); })) &&
+           (!damages_bucket_ || repairs_bucket()) && survives_faults_at_rest(original_);
+  }
+
+  bool repairs_bucket() {
+    backup_->damage_bucket(experiment_->dice("cluster.bucket_damage"));
+    return comes_to_be(*experiment_, heal_, "backup-repaired",
+                       [this] { return backup_->bucket().unrepaired(); });
+  }
+
+  bool survives_faults_at_rest(CheckedCluster& cluster) {
+    Experiment& experiment = *experiment_;
+    const Fleet& nodes = *cluster.fleet;
+    const bool has_snapshot = snapshot_ && &cluster == &original_;
+    return goes_on_without_one(experiment, nodes, probe_within_) &&
+           (!fills_disk_at_rest_ || goes_on_beside_full_disk(experiment, nodes)) &&
+           (!has_snapshot || survives_old_files(experiment, nodes, *snapshot_)) &&
+           (!loses_disk_at_rest_ || restores_copies(experiment, nodes)) &&
+           (!corrupts_ || repairs_latent_corruption(nodes, cluster.replicas));
+  }
+
+  // Half of the time the node restarts first, so that it has no log records in memory.
+  bool repairs_latent_corruption(const Fleet& nodes, Replicas& replicas) {
+    Dice dice = experiment_->dice("cluster.latent_corruption");
+    corrupted_ = nodes.hosts()[dice.below(nodes.hosts().size())];
+    if (dice.below(2) == 0) {
+      corrupted_->crash(Death::process_crash);
+      corrupted_->restart_after(0);
+      if (!comes_to_rest(*experiment_, nodes)) return false;
+    }
+    // The scrubber leaves the files of a replica alone once that has moved.
+    if (!stops_moving_replicas(*experiment_, nodes)) return false;
+    replicas.set_corrupted(corrupted_);
+    const bool repaired =
+        corruption_.is_repaired(*corrupted_, nodes.hosts()) && comes_to_rest(*experiment_, nodes);
+    replicas.set_corrupted(nullptr);
+    return repaired;
+  }
+
+  void lose_original() {
+    original_.is_lost = true;
+    trims_.stop();
+    for (Host* host : fleet().hosts()) {
+      if (host->up()) host->crash(Death::power_loss);
+    }
+    // Its last writes may still reach the bucket.
+    (void)experiment_->heal(heal_, [] { return true; });
+    (void)universe_.run_until(universe_.loop.now() + nanos(rest_at_most), [] { return false; });
+  }
+
+  bool restored_cluster_recovers() {
+    lose_original();
+    backup_->start_verifying();
+    FleetShape shape = original_.shape;
+    shape.prefix = "r";
+    shape.upgraded_in.clear();
+    CheckedCluster& restored = restored_.emplace(universe_, std::move(shape));
+    trims_.follow_next_cluster();
+    trims_.count_bucket([this](PartitionId id) {
+      return migration_->is_enabled()
+                 ? std::max(migration_->first_lsn(), backup_->newest_of_restored(id))
+                 : backup_->kept_for_restored(id);
+    });
+    node::Options restoring;
+    backup_->configure_restored(restoring);
+    migration_->start(original_.replicas, restored.replicas, restoring.backup);
+    restored.start(*experiment_, options_, [this](Host& /*host*/, node::Options& options) {
+      backup_->configure_restored(options);
+      migration_->configure(options);
+      return true;
+    });
+    if (disks_go_) set_budget(*experiment_, *restored.fleet, restored.shape);
+    workload_.move_to(view_of(restored));
+    restored.replicas.inherit(original_.replicas, backup_->latest_cut());
+    if (!comes_to_be(*experiment_, form_at_most, "liveness.restore",
+                     [&] { return restored.fleet->unformed(); }))
+      return false;
+    workload_.stop();
+    return experiment_->heal(heal_, [this] { return workload_.is_finished(); }) &&
+           comes_to_rest(*experiment_, *restored.fleet) && survives_faults_at_rest(restored);
+  }
+
+  const Plan& plan_;
+  ClusterWorkload& workload_;
+  std::optional<Experiment> experiment_;
+  Universe& universe_;
+  LatentCorruption corruption_;
+  CheckedCluster original_;
+  Trims trims_;
+  node::Options options_;
+  std::optional<ClusterBackup> backup_;
+  std::optional<Migration> migration_;
+  std::optional<CheckedCluster> restored_;
+  std::optional<Operator> operator_;
+  Host* corrupted_ = nullptr;
+  Duration heal_ = {}, probe_within_ = {}, loses_disk_at_ = {};
+  bool restores_ = false, disks_go_ = false, forms_first_ = false, loses_disk_at_rest_ = false;
+  bool operated_ = false, corrupts_ = false;
+  std::size_t small_disks_ = 0;
+  bool fills_disk_at_rest_ = false, damages_bucket_ = false;
+  Duration snapshot_at_ = {};
+  std::optional<VolumeSnapshot> snapshot_;
+};
+
+}  // namespace
+
+Verdict run_on_cluster(const Config& config, ClusterWorkload& workload) {
+  return ClusterRun(config, workload).run();
+}
+
+}  // namespace perdure::sim

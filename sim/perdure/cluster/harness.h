@@ -1,0 +1,52 @@
+// Runs a workload on a cluster of any shape, under every kind of fault.
+//
+//     form ─► faults, lost disks, an operator ─► heal ─► one failover ─► repairs ─► final checks
+//                                            └─► all nodes are lost ─► restore ─► heal ─► ...
+//
+// The harness checks what holds for any workload: the log, the replicas, the model, the leaders.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "sim/framework/scenario.h"
+#include "sim/perdure/cluster/fleet.h"
+#include "sim/perdure/model/timeline.h"
+
+namespace perdure::sim {
+
+struct SimulatedCluster {
+  Experiment& experiment;
+  const FleetShape& shape;
+  const Fleet& fleet;
+  Replicas& replicas;
+  Timeline& timeline;
+  Duration heal;  // the time for all work to finish once the faults have stopped
+};
+
+// The harness calls these between events, in this order. It stops at the first finding.
+class ClusterWorkload {
+ public:
+  virtual ~ClusterWorkload() = default;
+
+  virtual Duration heal_timeout() const = 0;  // unless a scenario file sets it
+  virtual void configure(Experiment& experiment, const FleetShape& shape,
+                         node::Options& options) = 0;
+  // The nodes are starting. One of the workload's handlers must be Echo/echo.
+  virtual void deploy(const SimulatedCluster& cluster) = 0;
+  virtual bool is_deployed() const = 0;
+  virtual void start() = 0;
+  virtual std::vector<std::string> helpers() const = 0;  // its hosts that faults may hit
+  // If it can move, some seeds with backups replace the cluster by a restored one. The inherited
+  // records reach the observers of `restored` after this call.
+  virtual bool can_move() const { return false; }
+  virtual void move_to(const SimulatedCluster& /*restored*/) { UNREACHABLE(); }
+  virtual void stop() = 0;
+  virtual bool is_finished() const = 0;
+  virtual void check_end() = 0;  // see final_checks.h
+};
+
+// All fibers have ended when this returns.
+Verdict run_on_cluster(const Config& config, ClusterWorkload& workload);
+
+}  // namespace perdure::sim

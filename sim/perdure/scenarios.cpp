@@ -1,0 +1,193 @@
+// The scenarios there are.  A new one is a line here.
+#include <algorithm>
+#include <array>
+#include <string>
+#include <vector>
+
+#include "sim/framework/scenario.h"
+#include "sim/framework/selftest/journal.h"
+#include "sim/perdure/workloads/backup/backup.h"
+#include "sim/perdure/workloads/components/log_cluster.h"
+#include "sim/perdure/workloads/components/raft_cluster.h"
+#include "sim/perdure/workloads/components/table_store.h"
+#include "sim/perdure/workloads/flow/flow_control.h"
+#include "sim/perdure/workloads/generator/workload.h"
+#include "sim/perdure/workloads/rehearsal/features.h"
+#include "sim/perdure/workloads/scripts/bad_deployment.h"
+#include "sim/perdure/workloads/scripts/bulk_jobs.h"
+#include "sim/perdure/workloads/scripts/canary.h"
+#include "sim/perdure/workloads/scripts/cluster.h"
+#include "sim/perdure/workloads/scripts/expiring_promises.h"
+#include "sim/perdure/workloads/scripts/expiring_state.h"
+#include "sim/perdure/workloads/scripts/failover.h"
+#include "sim/perdure/workloads/scripts/follower_reads.h"
+#include "sim/perdure/workloads/scripts/s3_client.h"
+#include "sim/perdure/workloads/scripts/scheduled_calls.h"
+#include "sim/perdure/workloads/scripts/scoped_objects.h"
+#include "sim/perdure/workloads/scripts/serverless_calls.h"
+#include "sim/perdure/workloads/scripts/single_node.h"
+#include "sim/perdure/workloads/scripts/stateful_set.h"
+#include "sim/perdure/workloads/scripts/topic_workload.h"
+#include "sim/perdure/workloads/scripts/traced_calls.h"
+
+namespace perdure::sim {
+
+using selftest::Bug;
+using selftest::journal;
+
+namespace {
+
+struct Share {
+  std::string_view scenario;
+  std::int64_t seeds = 0;
+};
+
+// The generated workload combines the features on a cluster, so it gets the most.
+constexpr auto shares =
+    std::to_array<Share>({{"generated", 40},        {"cluster", 10},       {"single_node", 6},
+                          {"log_cluster", 8},       {"raft_cluster", 6},   {"backup", 6},
+                          {"follower_reads", 2},    {"flow_control", 3},   {"bad_deployment", 3},
+                          {"handler_features", 1},  {"s3_client", 1},      {"table_store", 3},
+                          {"expiring_promises", 1}, {"expiring_state", 1}, {"canary", 1},
+                          {"schedules", 1},         {"kafka", 2},          {"serverless", 1},
+                          {"bulk_jobs", 1},         {"traced_calls", 1},   {"failover", 1},
+                          {"stateful_set", 1}});
+constexpr std::size_t period = 100;
+
+// Smooth weighted round robin, so that every short range of seeds has about the same mix.
+constexpr std::array<std::string_view, period> server_of_seed = [] {
+  std::array<std::string_view, period> order;
+  std::array<std::int64_t, shares.size()> credit = {};
+  for (std::size_t seed = 1; seed <= period; ++seed) {
+    for (std::size_t i = 0; i < shares.size(); ++i) credit[i] += shares[i].seeds;
+    const auto next = static_cast<std::size_t>(std::ranges::max_element(credit) - credit.begin());
+    credit[next] -= std::int64_t{period};
+    order[seed % period] = shares[next].scenario;
+  }
+  return order;
+}();
+static_assert(std::ranges::all_of(shares, [](const Share& share) {
+  return std::ranges::count(server_of_seed, share.scenario) == share.seeds;
+}));
+
+std::vector<Scenario>& all_scenarios() {
+  static constexpr std::array built_in = {
+      Scenario{
+          "single_node",
+          "A single server keeps its guarantees under crashes and disk, network and clock faults.",
+          single_node},
+      Scenario{"raft_cluster",
+               "The metadata Raft group stays consistent through crashes, partitions and "
+               "membership changes.",
+               raft_cluster},
+      Scenario{"log_cluster",
+               "Writers compete for a replicated log; every reader sees every acknowledged record.",
+               log_cluster},
+      Scenario{"table_store",
+               "Reads and scans of a partition's rows are right through checkpoints.", table_store},
+      Scenario{"handler_features", "Every feature of the C++ SDK behaves correctly under faults.",
+               handler_features},
+      Scenario{"cluster",
+               "A cluster keeps its guarantees through crashes, partitions and lost disks.",
+               cluster},
+      Scenario{"generated",
+               "Random services, handlers and operations on a cluster behave as the model says.",
+               generator::run_generated},
+      Scenario{"backup",
+               "A cluster that loses every disk is restored from its bucket, with each call "
+               "exactly once.",
+               backup_and_restore},
+      Scenario{"bad_deployment",
+               "A deployment with a lasting defect affects no other, and its retries end.",
+               bad_deployment},
+      Scenario{"scoped_objects",
+               "Equal keys in different scopes share no state, promise, lock or result.",
+               scoped_objects},
+      Scenario{"flow_control",
+               "Limits, rates and pauses hold through failovers, and tenants take turns.",
+               flow_control},
+      Scenario{"bulk_jobs",
+               "A job acts exactly once on each invocation that matches, and on no other.",
+               bulk_jobs},
+      Scenario{"expiring_promises",
+               "The promises of a workflow expire only if it never runs and no handler waits.",
+               expiring_promises},
+      Scenario{"expiring_state",
+               "State expires whole, only when idle, and only under the current setting.",
+               expiring_state},
+      Scenario{"canary",
+               "A canary receives its share of new invocations, and none after a rollback.",
+               canary},
+      Scenario{"kafka",
+               "Each record of a topic starts one invocation, through rebalances and crashes.",
+               kafka_subscriptions},
+      Scenario{"schedules",
+               "Each tick of a schedule starts one invocation, through crashes and clock steps.",
+               scheduled_calls},
+      Scenario{"serverless",
+               "Calls to Lambda and Cloud Run carry the right credentials, and run exactly once.",
+               serverless_calls},
+      Scenario{"follower_reads",
+               "Shared handlers that run on followers are linearizable, or stale within the bound.",
+               follower_reads},
+      Scenario{"traced_calls",
+               "Spans link up across failovers, and a faulty collector costs only spans.",
+               traced_calls},
+      Scenario{"stateful_set",
+               "Nodes that an orchestrator scales and replaces stay one cluster and lose no call.",
+               stateful_set},
+      Scenario{"failover",
+               "When one node of a loaded cluster fails, no client of another waits over 1.2 s.",
+               failover},
+      Scenario{"s3_client", "The S3 client reports what a faulty service has really done.",
+               s3_client},
+      Scenario{"journal",
+               "Simulator self-test: a minimal journal server keeps every acknowledged value.",
+               journal<Bug::none>},
+      Scenario{"journal_answers_before_sync",
+               "Deliberate bug: the journal server acknowledges before it syncs.",
+               journal<Bug::answers_before_sync>, "acked-is-durable"},
+      Scenario{"journal_forgets_the_folder",
+               "Deliberate bug: the journal server never syncs its directory.",
+               journal<Bug::forgets_the_folder>, "acked-is-durable"},
+      Scenario{"journal_stops_at_torn_records",
+               "Deliberate bug: the journal server ignores the files after a torn record.",
+               journal<Bug::stops_at_torn_records>, "acked-is-durable"},
+      Scenario{"journal_goes_on_after_failed_sync",
+               "Deliberate bug: the journal server trusts a sync that follows a failed one.",
+               journal<Bug::goes_on_after_failed_sync>, "acked-is-durable"},
+      Scenario{"journal_assumes_whole_reads",
+               "Deliberate bug: the journal server treats a partial read as a whole request.",
+               journal<Bug::assumes_whole_reads>, "nothing-invented"},
+      Scenario{"journal_depends_on_addresses",
+               "Deliberate bug: a delay in the journal server depends on a memory address.",
+               journal<Bug::depends_on_addresses>, "harness.nondeterminism"},
+  };
+  static std::vector<Scenario> all(built_in.begin(), built_in.end());
+  return all;
+}
+
+}  // namespace
+
+std::span<const Scenario> scenarios() { return all_scenarios(); }
+
+void add_scenarios(std::vector<Scenario> own) {
+  std::vector<Scenario>& all = all_scenarios();
+  all.insert(all.begin(), own.begin(), own.end());
+}
+
+std::string scenario_of_seed(const std::string& name, std::uint64_t seed) {
+  if (const std::optional<Variant> variant = Variant::of_seed(seed)) seed = variant->base;
+  return name == every_server ? std::string(server_of_seed[seed % server_of_seed.size()]) : name;
+}
+
+std::uint64_t share_of_seeds(std::string_view scenario) {
+  return static_cast<std::uint64_t>(std::ranges::count(server_of_seed, scenario));
+}
+
+std::string_view default_scenario() {
+  const std::string_view first = scenarios().front().name;
+  return share_of_seeds(first) > 0 ? every_server : first;
+}
+
+}  // namespace perdure::sim

@@ -1,0 +1,463 @@
+#include "sim/perdure/workloads/backup/backup.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <memory>
+#include <optional>
+
+#include "engine/io/disk.h"
+#include "engine/node/rooms.h"
+#include "sim/framework/disk/disk_store.h"
+#include "sim/framework/tables/tables.h"
+#include "sim/framework/world/guests.h"
+#include "sim/perdure/check/trims.h"
+#include "sim/perdure/cluster/disk_accidents.h"
+#include "sim/perdure/cluster/fleet.h"
+#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/serving.h"
+#include "sim/perdure/workloads/backup/cluster_backup.h"
+#include "sim/perdure/workloads/backup/guarded_bucket.h"
+#include "sim/perdure/workloads/backup/migration.h"
+#include "sim/perdure/workloads/backup/transfers.h"
+#include "sim/perdure/workloads/flow/flow_workload.h"
+#include "sim/perdure/workloads/requests.h"
+#include "sim/perdure/workloads/schedule_client.h"
+#include "sim/perdure/workloads/scripts/topic_workload.h"
+
+namespace perdure::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr Duration backup_chaos = seconds(24);
+constexpr Duration backup_heal = seconds(240);
+
+// Where a crash is worth more than at any other moment.
+const std::vector<std::string> backup_marks = {
+    "backup.log.uploaded",      "backup.snapshot.uploaded",   "backup.point.created",
+    "backup.restore.started",   "backup.restore.done",        "backup.restore.applied",
+    "tables.snapshot.taken",    "processor.leader.announced", "node.snapshot.fetched",
+    "migration.import.started", "migration.import.read",      "migration.import.done"};
+
+FleetShape draw_shape(Experiment& experiment, const std::string& prefix, const char* nodes_setting,
+                      const char* copies_setting) {
+  Dice dice = experiment.dice("backup.shape." + prefix);
+  FleetShape shape{.prefix = prefix};
+  const std::uint64_t nodes = dice.below(2) == 0 ? 1 : dice.below(6) == 0 ? 5 : 3;
+  shape.nodes = static_cast<std::uint32_t>(
+      std::clamp<std::uint64_t>(experiment.setting(nodes_setting, nodes), 1, 9));
+  const std::uint64_t copies =
+      experiment.setting(copies_setting, dice.below(6) == 0 ? 1 : 2 + dice.below(2));
+  shape.copies = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(copies, 1, shape.nodes));
+  for (std::uint32_t i = 0; i < shape.nodes; ++i)
+    shape.shards.push_back(static_cast<std::uint32_t>(1 + dice.below(2)));
+  return shape;
+}
+
+// Either no local snapshot is left, or all of them are damaged.
+void lose_local_snapshots(DiskStore& disk, bool damage) {
+  if (!damage) {
+    (void)disk.remove_folder("snapshots");
+    return;
+  }
+  const auto list = [&disk](const std::string& folder) {
+    std::vector<std::string> paths = disk.list(folder).value_or(std::vector<std::string>());
+    for (std::string& path : paths) path.insert(0, folder + "/");
+    return paths;
+  };
+  for (const std::string& partition : list("snapshots")) {
+    for (const std::string& snapshot : list(partition)) {
+      for (const std::string& path : list(snapshot + "/rows")) {
+        const auto file = disk.open(path, io::Open::existing);
+        if (!file) continue;
+        (void)disk.write(*file, 0, "damaged");
+        (void)disk.sync(*file, disk.write_number());
+        disk.release(*file);
+      }
+    }
+  }
+}
+
+bool is_caused_by_time(const wire::Command& command) {
+  return std::holds_alternative<wire::Fire>(command.body) ||
+         std::holds_alternative<wire::Purge>(command.body) ||
+         std::holds_alternative<wire::ExpireState>(command.body) ||
+         std::holds_alternative<wire::Dispatch>(command.body);
+}
+
+// The nodes of the restored cluster choose the point. So the first tables that one of them opens
+// decide where the model of that partition continues.
+class RestoredWitness final : public processor::Witness {
+ public:
+  struct Shared {
+    const Replicas& original;
+    Replicas restored;
+    std::map<PartitionId, Lsn> cut = {};
+    std::function<void(const wire::Record&)> on_record = {};
+    bool is_migrated = false;  // Migration then prepares the model.
+  };
+  RestoredWitness(Shared& shared, Host& host) : shared_(shared), host_(host) {}
+
+  void opened(const processor::Owner& owner, Lsn applied) override {
+    if (!shared_.is_migrated && !host_.dying() && applied > Lsn(0) &&
+        shared_.cut.emplace(owner.partition, applied).second) {
+      shared_.restored.inherit(shared_.original, shared_.cut);
+    }
+    shared_.restored.witness(host_).opened(owner, applied);
+  }
+  void applied(const processor::Owner& owner, Lsn lsn, const wire::Record& record,
+               const processor::RowsWritten& written) override {
+    shared_.restored.witness(host_).applied(owner, lsn, record, written);
+    shared_.on_record(record);
+  }
+
+ private:
+  Shared& shared_;
+  Host& host_;
+};
+
+class BackupRun {
+ public:
+  explicit BackupRun(const Config& config)
+      : experiment_(std::in_place, config),
+        universe_(experiment_->universe()),
+        report_([this](Finding finding) { experiment_->report(std::move(finding)); }),
+        // A restore takes journals back in time, so most checks of them end there.
+        journals_([this](Finding finding) {
+          const bool still_holds =
+              finding.check == "journal-mismatch" || finding.check == "journal-twice";
+          if (!restoring_ || still_holds) report_(std::move(finding));
+        }),
+        shape_(draw_shape(*experiment_, "n", "cluster.nodes", "cluster.replication")),
+        restored_shape_(
+            draw_shape(*experiment_, "r", "limit.restored_nodes", "limit.restored_replication")),
+        options_(draw_node_options(*experiment_)),
+        replicas_(universe_, report_, shape_.copies),
+        trims_(universe_, report_, shape_.copies),
+        group_(report_),
+        restored_group_(report_),
+        bucket_(universe_, ledger_, report_),
+        transfers_(*experiment_, ledger_, bucket_),
+        schedules_(*experiment_) {
+    Dice dice = experiment_->dice("backup.plan");
+    const auto flag = [&](const char* name, std::uint64_t one_in) {
+      return experiment_->setting(name, dice.below(one_in) == 0 ? 1 : 0) != 0;
+    };
+    options_.backup = draw_backup_options(*experiment_);
+    restore_at_ = experiment_->setting_ms("limit.restore_at_ms", milliseconds(dice.below(16'000)));
+    original_survives_ = flag("limit.original_survives", 4);
+    restores_manual_point_ = flag("limit.restore_manual_point", 4);
+    damages_snapshots_ = flag("limit.damage_bucket_snapshots", 4);
+    starts_paused_ = flag("limit.start_paused", 4);
+    loses_local_copies_ = flag("limit.lose_local_snapshots", 4);
+    // Two clusters in one consumer group would each get only some of its partitions.
+    if (!original_survives_) topics_.enable_sometimes(*experiment_, options_);
+    journals_.set_clock([this] { return universe_.loop.now(); });
+  }
+
+  Verdict run() {
+    experiment_->explore_races(Trigger::Where::backup);
+    start_fleets();
+    watch_events();
+    experiment_->have_fair_weather(true);
+    if (experiment_->heal(seconds(60), [this] { return is_ready(); })) {
+      experiment_->have_fair_weather(false);
+      if (experiment_->extra("limit.old_copy", shape_.nodes == 1) != 0) {
+        old_copy_.emplace(*original_->hosts().front());
+        copied_at_ = bucket_.catalog(bucket_.original())->generation;
+      }
+      transfers_.start(original_->names());
+      schedules_.start(original_->names());
+      topics_.start(replicas_, original_->names());
+      flow_->start();
+      universe_.loop.after(nanos(restore_at_), Life(), Kind::nemesis, 0,
+                           [this] { begin_restore(); });
+      faults::Victims victims{
+          .nodes = original_->names(), .helpers = {"handlers"}, .marks = backup_marks};
+      victims.nodes.insert(victims.nodes.end(), restored_->names().begin(),
+                           restored_->names().end());
+      if (experiment_->chaos(victims, backup_chaos)) finish();
+    }
+    Verdict verdict = experiment_->verdict();
+    verdict.drawn +=
+        fmt::format("; {} nodes with replication {}, restored to {} with {}", shape_.nodes,
+                    shape_.copies, restored_shape_.nodes, restored_shape_.copies);
+    experiment_.reset();  // before the checkers and the workload, which its fibers use
+    return verdict;
+  }
+
+ private:
+  void start_fleets() {
+    original_.emplace(*experiment_, shape_, options_, replicas_, group_,
+                      [this](Host& host, node::Options& options) {
+                        options.witness = &ledger_.witness(host, *options.witness);
+                        options.backup.open = bucket_opener([](std::string_view) {});
+                        return !restoring_ || original_survives_;
+                      });
+    restored_.emplace(
+        *experiment_, restored_shape_, options_, restore_.restored, restored_group_,
+        [this](Host& host, node::Options& options) { return prepare_restored(host, options); });
+    flow_.emplace(*experiment_, replicas_, original_->hosts(), FlowWorkload::Use::sometimes);
+    for (Host* const host : original_->hosts()) keep_looking_inside(universe_, *host, &leaders_);
+    for (Host* const host : restored_->hosts()) keep_looking_inside(universe_, *host);
+    add_handlers(*experiment_, journals_, original_->names(), registered_);
+    trims_.count_bucket(
+        [this](PartitionId partition) { return bucket_.newest_snapshot(partition); });
+    if (loses_local_copies_ && !universe_.rocks()) {
+      for (Host* const host : original_->hosts())
+        host->on_death([this, host](Death) { lose_local_copies(*host); });
+    }
+  }
+
+  // Every node gets the same settings, as from one unit file.
+  bool prepare_restored(Host& host, node::Options& options) {
+    options.witness = &witnesses_.try_emplace(host.name(), restore_, host).first->second;
+    options.partitions += 1;  // the backup's number must win
+    options.start_paused = starts_paused_ && !resumed_;
+    options.backup = restore_options();
+    migration_.configure(options);
+    return restoring_;
+  }
+
+  backup::Options restore_options() {
+    backup::Options options = options_.backup;
+    options.restore_from = options.destination;
+    options.restore_to = restore_to_ ? std::to_string(*restore_to_) : "";
+    options.open = bucket_opener([this](std::string_view key) { bucket_.check_isolated(key); });
+    return options;
+  }
+
+  // Only the bucket then has what was trimmed, so this needs an archive without gaps.
+  void lose_local_copies(Host& host) {
+    Dice dice =
+        universe_.dice("backup.local_loss", std::uint64_t{host.number()} << 32 | host.crashes());
+    if (may_have_gaps() || restoring_ || dice.below(2) == 0) return;
+    host.tables().rot();
+    lose_local_snapshots(host.disk(), dice.below(2) == 0);
+  }
+
+  bool may_have_gaps() const {
+    return options_.backup.backlog_bytes_max < backup::Options().backlog_bytes_max ||
+           universe_.recorder.hits("wal.no_room") > 0 ||
+           universe_.recorder.hits("node.disk.critical") > 0;
+  }
+
+  void watch_events() {
+    restore_.on_record = [this](const wire::Record& record) {
+      if (!starts_paused_ || resumed_ || !std::ranges::any_of(record.commands, is_caused_by_time))
+        return;
+      fail("restore-paused", "the paused cluster has applied " + wire::show(record));
+    };
+    universe_.recorder.watch([this](std::string_view host, std::string_view mark) {
+      const bool is_restored = host.starts_with('r');
+      if (mark == "backup.log.skipped" && !is_restored && !may_have_gaps()) {
+        fail("backup-gap", fmt::format("{} found records trimmed that were not archived", host));
+      }
+      if (mark == "invoker.attempt.started" && is_restored && starts_paused_ && !resumed_) {
+        fail("restore-paused",
+             fmt::format("{} started a handler while the cluster was paused", host));
+      }
+    });
+  }
+
+  // The deployment is in a restore point, and no disk holds the only copy of the cluster's
+  // metadata.
+  bool is_ready() const {
+    const backup::Catalog* const catalog = bucket_.catalog(bucket_.original());
+    return registered_ && catalog != nullptr && catalog->latest &&
+           catalog->latest->schema_version > 0 && original_->unformed().empty();
+  }
+
+  void begin_restore() {
+    if (std::exchange(restoring_, true)) return;
+    trims_.stop();
+    topics_.forget_history();
+    flow_->forget_history();
+    const backup::Catalog& catalog = *bucket_.catalog(bucket_.original());
+    oldest_acceptable_ = catalog.latest->number;
+    if (!original_survives_) {
+      transfers_.stop();
+      // Writes in flight may still change the catalog, and must not take away what the restore
+      // needs.
+      if (damages_snapshots_ && options_.backup.retention.snapshots > 2)
+        bucket_.damage_newest_snapshots();
+      if (restores_manual_point_ && options_.backup.retention.points > 2)
+        choose_manual_point(catalog);
+    }
+    migration_.start(replicas_, restore_.restored, restore_options());
+    for (Host* const host : restored_->hosts()) restart(*host, /*wipe=*/false);
+    if (original_survives_) return;
+    for (Host* const host : original_->hosts()) restart(*host, /*wipe=*/true);
+  }
+
+  void choose_manual_point(const backup::Catalog& catalog) {
+    if (damages_snapshots_) return;
+    for (const backup::Point& point : catalog.points) {
+      if (point.kind == backup::PointKind::manual) restore_to_ = point.number;
+    }
+  }
+
+  static void restart(Host& host, bool wipe) {
+    if (host.up()) host.crash(Death::power_loss);
+    if (wipe) host.wipe();
+    host.restart_after(0);
+  }
+
+  void finish() {
+    begin_restore();
+    transfers_.stop();
+    if (!heals([this] { return restored_->unformed(); })) return;
+    const backup::Point* const point = restored_point();
+    if (point == nullptr) return;
+    if (starts_paused_) resume();
+    if (!migration_.keeps_backups()) transfers_.expect_no_backups();
+    transfers_.start_audit(restored_->names(), *point);
+    if (!experiment_->heal(backup_heal, [this] { return transfers_.audited(); })) return;
+    schedules_.finish(restored_->names(), /*is_restored=*/true);
+    if (!experiment_->heal(backup_heal, [this] { return schedules_.finished(); })) return;
+    topics_.finish(restored_->names());
+    if (!experiment_->heal(backup_heal, [this] { return topics_.finished(); })) return;
+    flow_->audit_restored(restored_->hosts());
+    if (!experiment_->heal(backup_heal, [this] { return flow_->finished(); })) return;
+    const std::uint64_t restored =
+        rooms_on(*restored_->hosts().front()).front()->layout.fingerprint;
+    if (migration_.keeps_backups()) check_garbage(restored);
+    // The point after the snapshot may have been under way.
+    if (old_copy_ && bucket_.catalog(bucket_.original())->generation > copied_at_ + 1)
+      start_old_copy();
+  }
+
+  // A snapshot of the running server knows the token in the catalog. It starts no handler here,
+  // because the other checks follow the restored cluster.
+  void start_old_copy() {
+    Host& host = universe_.add_host({.name = "copy"});
+    old_copy_->put_back(host);
+    node::Options options = options_;
+    options.start_paused = true;
+    options.backup.open = bucket_opener([this](std::string_view key) {
+      fail("old-copy", fmt::format("an old copy of the server has changed {}", key));
+    });
+    host.start(node_guest(host, options));
+    const std::string wrong = remains([&host] {
+      const auto shards = rooms_on(host);
+      return shards.empty() || shards.front()->loss_reports.empty()
+                 ? "an old copy of the server reports no loss"
+                 : "";
+    });
+    if (!wrong.empty()) fail("old-copy", wrong);
+  }
+
+  // A cluster that keeps writing makes new garbage between any two cleanups, so its bucket may
+  // never be clean. Each object must then go within a few cleanups.
+  void check_garbage(std::uint64_t restored) {
+    std::map<std::string, Nanos> garbage_since;
+    const auto oldest_garbage = [&] {
+      std::vector<std::string> keys = bucket_.garbage(restored);
+      if (original_survives_) {
+        std::ranges::move(bucket_.garbage(bucket_.original()), std::back_inserter(keys));
+      }
+      // A new object is not needed either, until the next catalog is written.
+      std::erase_if(garbage_since,
+                    [&](const auto& each) { return std::ranges::count(keys, each.first) == 0; });
+      for (const std::string& key : keys) garbage_since.try_emplace(key, universe_.loop.now());
+      const auto since = [&](const std::string& key) { return garbage_since.at(key); };
+      return keys.empty() ? std::string() : std::ranges::min(keys, {}, since);
+    };
+    const std::string key = remains(oldest_garbage);
+    if (key.empty()) return;
+    const Duration age_max =
+        std::min(3 * options_.backup.cleanup_every + seconds(5), backup_heal / 2);
+    if (universe_.loop.now() - garbage_since.at(key) > nanos(age_max)) {
+      fail("backup-garbage", key + " is still in the bucket, although no restore point needs it");
+    }
+  }
+
+  // Runs until `look` returns nothing, or for backup_heal. Returns its last answer.
+  std::string remains(const std::function<std::string()>& look) {
+    const Nanos latest = universe_.loop.now() + nanos(backup_heal);
+    std::string left = look();
+    while (!left.empty() && universe_.loop.now() < latest && !universe_.loop.stopped()) {
+      (void)universe_.run_until(universe_.loop.now() + nanos(milliseconds(250)),
+                                [] { return false; });
+      left = look();
+    }
+    return universe_.loop.stopped() ? "" : left;
+  }
+
+  bool heals(const std::function<std::string()>& still_wrong) {
+    if (!experiment_->heal(backup_heal, [] { return true; })) return false;
+    if (const std::string why = remains(still_wrong); !why.empty()) fail("liveness.restore", why);
+    return !universe_.loop.stopped();
+  }
+
+  const backup::Point* restored_point() {
+    backup::Cut cut;
+    for (const auto& [partition, lsn] : migration_.is_enabled() ? migration_.cut() : restore_.cut)
+      cut.push_back(lsn);
+    for (const auto& [number, point] : bucket_.published()) {
+      const bool is_acceptable =
+          restore_to_ ? number == *restore_to_ : number >= oldest_acceptable_;
+      if (is_acceptable && point.cut == cut) return &point;
+    }
+    fail("restore-equals-point", "the restored partitions are not at the point that was asked for");
+    return nullptr;
+  }
+
+  void resume() {
+    resumed_ = true;
+    universe_.add_host({.name = "unpauser", .helper = true}).start(on_shard_0([](io::World& world) {
+      const Asked asked{.authority = "r1:5122", .method = "POST", .target = "/cluster/resume"};
+      while (world.fibers.sleep_until(world.fibers.now() + milliseconds(200))) {
+        const Result<Answered> answer = ask(world, asked, world.fibers.now() + seconds(10));
+        if (answer && answer->status == 200) return;
+      }
+    }));
+  }
+
+  void fail(const char* check, std::string detail) const {
+    report_({.check = check, .subject = "backup", .detail = std::move(detail)});
+  }
+
+  std::optional<Experiment> experiment_;
+  Universe& universe_;
+  const History::Report report_;
+  Journals journals_;
+  const FleetShape shape_, restored_shape_;
+  node::Options options_;
+  Replicas replicas_;
+  Timeline timeline_{universe_, replicas_};
+  LeaderRules leaders_{universe_, timeline_};
+  Trims trims_;
+  RaftGroup group_, restored_group_;
+  Ledger ledger_;
+  BucketChecker bucket_;
+  Migration migration_{*experiment_, bucket_};
+  Transfers transfers_;
+  BackgroundSchedules schedules_;
+  TopicWorkload topics_;
+  RestoredWitness::Shared restore_{.original = replicas_,
+                                   .restored = {universe_, report_, restored_shape_.copies},
+                                   .is_migrated = migration_.is_enabled()};
+  std::map<std::string, RestoredWitness> witnesses_;  // by host
+  std::optional<Fleet> original_, restored_;
+  std::optional<FlowWorkload> flow_;
+
+  std::optional<VolumeSnapshot> old_copy_;
+  std::uint64_t copied_at_ = 0;  // the generation of the catalog
+  Duration restore_at_ = {};
+  bool original_survives_ = false, restores_manual_point_ = false, damages_snapshots_ = false;
+  bool starts_paused_ = false, loses_local_copies_ = false;
+  bool registered_ = false, restoring_ = false, resumed_ = false;
+  std::uint64_t oldest_acceptable_ = 0;
+  std::optional<std::uint64_t> restore_to_;
+};
+
+}  // namespace
+
+Verdict backup_and_restore(const Config& config) { return BackupRun(config).run(); }
+
+}  // namespace perdure::sim

@@ -1,0 +1,192 @@
+#include "sim/perdure/workloads/scripts/loaded_cluster.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "engine/io/random.h"
+#include "engine/node/rooms.h"
+#include "faults/catalogue.h"
+#include "sim/framework/world/guests.h"
+#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/fakes/handlers/deployment.h"
+#include "sim/perdure/workloads/requests.h"
+
+namespace perdure::sim {
+namespace {
+
+constexpr Duration condition_timeout = std::chrono::minutes(2);
+constexpr Duration condition_poll = std::chrono::milliseconds(50);
+constexpr Duration add_timeout = std::chrono::seconds(30);
+
+std::set<faults::Kind> every_fault_kind() {
+  std::set<faults::Kind> kinds;
+  for (const faults::Entry& entry : faults::catalogue()) kinds.insert(entry.kind);
+  return kinds;
+}
+
+node::Options server_defaults(const LoadedCluster::Shape& shape) {
+  node::Options options;
+  options.partitions = shape.partitions;
+  options.ingress_address = "0.0.0.0:8080";
+  options.admin_address = "0.0.0.0:9070";
+  options.node_address = "0.0.0.0:5122";
+  options.segment_bytes = 1 << 20;  // simulated disks are in memory
+  options.checkpoint_log_bytes = shape.checkpoint_log_bytes;
+  return options;
+}
+
+bool leads_metadata(Host* host) {
+  const auto shards = rooms_on(*host);
+  return !shards.empty() && shards[0]->store_of_metadata && shards[0]->store_of_metadata->leads();
+}
+
+}  // namespace
+
+LoadedCluster::LoadedCluster(const Config& config)
+    : experiment_(std::in_place, config, every_fault_kind()),
+      journals_([this](Finding finding) { experiment_->report(std::move(finding)); }),
+      group_([this](Finding finding) { experiment_->report(std::move(finding)); }) {}
+
+// The experiment's fibers use the other members.
+LoadedCluster::~LoadedCluster() { experiment_.reset(); }
+
+bool LoadedCluster::form(const Shape& shape) {
+  replicas_.emplace(
+      universe(), [this](Finding finding) { experiment_->report(std::move(finding)); },
+      shape.copies);
+  // A fleet with split roles expects three voters. The roles themselves are assigned below.
+  const FleetShape fleet_shape{.nodes = shape.nodes,
+                               .copies = shape.copies,
+                               .shards = std::vector(shape.nodes, shape.shards),
+                               .splits_roles = !shape.all_vote && shape.nodes > 3};
+  const auto assign_roles = [voters = fleet_shape.voters()](Host& host, node::Options& options) {
+    options.zone.clear();
+    options.roles = membership::every_role;
+    if (host.number() > voters) {
+      options.roles &= ~static_cast<std::uint32_t>(membership::NodeRole::metadata);
+    }
+    return true;
+  };
+  fleet_.emplace(experiment(), fleet_shape, server_defaults(shape), *replicas_, group_,
+                 assign_roles);
+  universe().add_host({.name = "handlers", .helper = true}).start(deployment({}, journals_));
+  if (!wait_until("liveness.forming", [this] { return is_healthy(); })) return false;
+  universe()
+      .add_host({.name = "operator", .helper = true})
+      .start(on_shard_0([this](io::World& world) { register_handlers(world); }));
+  return wait_until("liveness.forming", [this] { return registered_ && is_healthy(); });
+}
+
+void LoadedCluster::register_handlers(io::World& world) {
+  while (world.fibers.sleep_until(world.fibers.now() + condition_poll) && !registered_) {
+    const auto response = ask(world,
+                              {.authority = fleet_->names().front() + ":9070",
+                               .method = "POST",
+                               .target = "/deployments",
+                               .headers = {{"content-type", "application/json"}},
+                               .body = R"({"uri":"http://handlers:9080"})"},
+                              world.fibers.now() + add_timeout);
+    registered_ = response && response->status / 100 == 2;
+  }
+}
+
+bool LoadedCluster::run_for(Duration span) {
+  universe().loop.run(universe().loop.now() + nanos(span));
+  return !universe().loop.stopped();
+}
+
+bool LoadedCluster::wait_until(const std::string& check, const std::function<bool()>& is_true) {
+  const Nanos deadline = universe().loop.now() + nanos(condition_timeout);
+  while (!universe().loop.stopped() && !is_true()) {
+    if (universe().loop.now() >= deadline) {
+      experiment_->report(
+          {.check = check,
+           .subject = "cluster",
+           .detail = fmt::format("still waiting after {}: {}", faults::show(condition_timeout),
+                                 fleet_->unformed())});
+    }
+    run_for(condition_poll);
+  }
+  return !universe().loop.stopped();
+}
+
+bool LoadedCluster::is_healthy() const {
+  if (!fleet_->unformed().empty()) return false;
+  for (Host* const host : fleet_->hosts()) {
+    const membership::Opinion opinion = rooms_on(*host).front()->pulse->opinion();
+    if (opinion.alive.size() < fleet_->hosts().size()) return false;
+  }
+  return std::ranges::count_if(fleet_->hosts(), leads_metadata) == 1;
+}
+
+Host& LoadedCluster::metadata_leader() const {
+  const auto leader = std::ranges::find_if(fleet_->hosts(), leads_metadata);
+  CHECK(leader != fleet_->hosts().end());
+  return **leader;
+}
+
+void LoadedCluster::start_clients(std::uint32_t clients, const Host* avoided) {
+  CHECK(running_ == 0);
+  std::vector<std::string> nodes = fleet_->names();
+  if (avoided != nullptr) std::erase(nodes, avoided->name());
+  counts_.resize(std::max<std::size_t>(counts_.size(), clients));
+  running_ = clients;
+  stopping_ = false;
+  think_time_ = longest_wait_ = Duration(0);
+  const auto run_all = [this, clients, nodes](io::World& world) {
+    io::Group group(world.fibers);
+    for (std::uint32_t client = 0; client < clients; ++client) {
+      const auto run_one = [&, client] {
+        run_client(world, client, nodes);
+        --running_;
+      };
+      group.start("load.client", run_one, io::Stack::large);
+    }
+    group.join();
+  };
+  universe()
+      .add_host({.name = fmt::format("clients{}", ++client_hosts_), .helper = true})
+      .start(on_shard_0(run_all));
+}
+
+bool LoadedCluster::stop_clients() {
+  stopping_ = true;
+  return wait_until("liveness.stuck", [this] { return running_ == 0; });
+}
+
+void LoadedCluster::run_client(io::World& world, std::uint32_t client,
+                               const std::vector<std::string>& nodes) {
+  while (!stopping_) {
+    const std::string& node = nodes[world.random.below("client.ingress", nodes.size())];
+    const std::string count = std::to_string(++counts_[client]);
+    const std::string token = fmt::format("c{}-{}", client, count);
+    const Instant began = world.fibers.now();
+    const auto response =
+        ask(world,
+            {.authority = node + ":8080",
+             .method = "POST",
+             .target = fmt::format("/Counter/c{}/add", client),
+             .headers = {{"content-type", "text/plain"}, {"idempotency-key", token}},
+             .body = token},
+            began + add_timeout);
+    if (!response && response.error().code == Code::cancelled) return;
+    const bool succeeded = response && response->status == 200;
+    if (!succeeded || response->body != count) {
+      return experiment_->report(
+          {.check = succeeded ? "exactly-once" : "liveness.failover",
+           .subject = "add",
+           .detail = fmt::format("{} responded to {} with '{}' instead of {}", node, token,
+                                 response ? response->body : response.error().detail, count)});
+    }
+    ++responses_;
+    longest_wait_ = std::max(longest_wait_, world.fibers.now() - began);
+    if (think_time_ == Duration(0)) continue;
+    const Duration pause(
+        world.random.below("client.gap", static_cast<std::uint64_t>(think_time_.count())));
+    if (!world.fibers.sleep_until(world.fibers.now() + pause)) return;
+  }
+}
+
+}  // namespace perdure::sim

@@ -1,0 +1,77 @@
+// sim/tools/service_test/endpoint.h
+//
+// The real endpoint under test: finds it or starts it, and reads its manifest.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/base/result.h"
+#include "engine/io/http.h"
+#include "sim/tools/service_test/process.h"
+#include "sim/tools/service_test/services.h"
+
+namespace perdure::sim::service_test {
+
+class ServiceClock;
+
+struct EndpointAddress {
+  io::HttpTarget target;
+  std::string path, query;  // "" or "/a/b"; "" or "?a=b"
+  std::string sdk;          // its x-restate-server header, after discovery
+  std::string url() const { return target.scheme + "://" + target.authority + path + query; }
+
+  // Also reads "localhost:9080" and "9080". Error: invalid.
+  static Result<EndpointAddress> from_text(std::string_view text);
+};
+
+struct EndpointOptions {
+  // One version of the services. With a command and no URL, it gets a free port.
+  struct Version {
+    std::string url, command;
+    bool given() const { return !url.empty() || !command.empty(); }
+  };
+  Version first, upgrade;
+  std::chrono::milliseconds timeout = std::chrono::seconds(30);  // of a start, and of a response
+  bool show_output = false;                                      // of the commands
+  bool moves_clock = true;       // of the commands, where that is possible
+  Process::Variables variables;  // for the commands
+};
+
+class Endpoint {
+ public:
+  // Errors: invalid for a wrong option; failed, with a message for the user, for all else.
+  static Result<Endpoint> open(const EndpointOptions& options);
+
+  // The first version, then the upgrade if there is one.
+  const std::vector<EndpointAddress>& addresses() const { return addresses_; }
+  const Services& services() const { return services_; }  // of both versions
+  std::chrono::milliseconds timeout() const { return options_.timeout; }
+
+  // Null unless the processes of all versions follow it.
+  ServiceClock* clock() const { return follows_clock_ ? clock_.get() : nullptr; }
+
+  bool can_restart() const { return !options_.first.command.empty(); }
+  // Replaces the processes with new ones, which have no state in memory. Errors: as of open().
+  Result<void> restart();
+  // The same, as LiveHooks::restart needs it.
+  Result<std::vector<std::string>> restart_in_run();
+  // How the processes ended and what they last printed, to be appended to an error message.
+  std::string process_report();
+
+ private:
+  explicit Endpoint(EndpointOptions options) : options_(std::move(options)) {}
+  Result<Services> open_version(const EndpointOptions::Version& version);
+
+  EndpointOptions options_;
+  std::shared_ptr<ServiceClock> clock_;
+  bool follows_clock_ = false;
+  std::vector<EndpointAddress> addresses_;
+  std::vector<std::unique_ptr<Process>> processes_;
+  Services services_;
+};
+
+}  // namespace perdure::sim::service_test

@@ -1,0 +1,30 @@
+// The command-line options that say where the endpoint is.
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <string_view>
+
+#include "sim/framework/cli/verb.h"
+#include "sim/tools/service_test/endpoint.h"
+
+namespace perdure::sim::service_test {
+
+// "90s", "10m", or a number of seconds. Error: invalid, naming `option`.
+Result<std::chrono::milliseconds> positive_time(std::string_view option, const std::string& text);
+
+class EndpointFlags {
+ public:
+  EndpointFlags(CLI::App& command, std::string default_timeout);
+  void add_clock_flag(CLI::App& command);  // Without it, the service's clock is not moved.
+  void add_upgrade_options(CLI::App& command);
+
+  bool given() const { return options_.first.given() || options_.upgrade.given(); }
+  Result<EndpointOptions> options() const;  // Error: invalid.
+
+ private:
+  EndpointOptions options_{.moves_clock = false};
+  std::string timeout_;
+};
+
+}  // namespace perdure::sim::service_test

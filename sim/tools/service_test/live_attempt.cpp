@@ -1,0 +1,244 @@
+#include "sim/tools/service_test/live_attempt.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "engine/wire/time_text.h"
+#include "sim/tools/service_test/journal.h"
+#include "sim/tools/service_test/text.h"
+
+namespace perdure::sim::service_test {
+namespace {
+
+std::unexpected<Error> broken_connection(const AttemptRequest& request, const Error& error) {
+  return fail(Code::retry_later, fmt::format("failed during an attempt of {}: {}", request.handler,
+                                             printable(error.detail, 200)));
+}
+
+std::unexpected<Error> protocol_error(const AttemptRequest& request, const std::string& cause) {
+  return fail(Code::failed,
+              fmt::format("sent a response for {} that is not of the service protocol: {}",
+                          request.handler, cause));
+}
+
+bool has_awaiting_on(const io::Headers& headers) {
+  const std::string* const type = io::find_header(headers, "content-type");
+  return type != nullptr && !type->ends_with(".v5") && !type->ends_with(".v6");
+}
+
+}  // namespace
+
+Result<Turn> LiveAttempt::take_turn(const AttemptRequest& request) {
+  if (!busy_) {
+    if (call_) keep_pace(request.paced);
+    began_at_ = heard_at_ = now();
+    began_ = service_now(request);
+    bytes_received_ = 0;
+    if (!call_ || activity_.activity() == Activity::waiting) closures_began_ = began_;
+    if (activity_.activity() != Activity::in_closure) outside_requests_before_ = outside_requests();
+  }
+  TRY_VOID(send(request));
+  TRY(end, await_end_of_turn(request));
+  busy_ = end == TurnEnd::busy;
+  const std::size_t through_closure = request.overlaps ? messages_through_first_closure() : 0;
+  const std::size_t count = busy_ && through_closure > 0 ? through_closure : messages_.size();
+  return Turn{.frames = hand_over(count, request.time), .end = end};
+}
+
+void LiveAttempt::keep_pace(Duration simulated) {
+  const Duration pause = std::min(heard_at_ + simulated - now(), run_.pacing_left);
+  if (pause <= Duration(0)) return;
+  run_.pacing_left -= pause;
+  (void)run_.network->fibers().sleep_until(now() + pause);
+}
+
+Result<void> LiveAttempt::send(const AttemptRequest& request) {
+  const Instant deadline = now() + run_.timeout;
+  const bool opens = !call_;
+  if (opens) {
+    io::Request head{
+        .method = "POST",
+        .target = fmt::format("{}/invoke/{}{}", address_.path, request.handler, address_.query),
+        .authority = address_.target.authority,
+        .headers = request.headers};
+    if (request.ends_request) head.body_size = request.body.size();
+    auto call = run_.network->http().call(address_.target, std::move(head), deadline);
+    if (!call) return broken_connection(request, call.error());
+    call_ = std::move(*call);
+    streams_ = !request.ends_request;
+  }
+  if (request_ended_) return {};
+  if (request.replays || !opens) {
+    for (const wire::FrameView& frame : frames_in(request.body)) activity_.sent(frame);
+  }
+  // An endpoint may respond with an error before it has read the body. That response counts.
+  if (!request.body.empty()) (void)call_->write(request.body, deadline);
+  if (request.ends_request) end_request();
+  return {};
+}
+
+void LiveAttempt::end_request() {
+  if (!std::exchange(request_ended_, true)) call_->finish();
+}
+
+Result<TurnEnd> LiveAttempt::await_end_of_turn(const AttemptRequest& request) {
+  const Instant entered_at = now();
+  while (true) {
+    if (status_ == 404 && request.upgraded) return TurnEnd::no_handler;
+    if (request.overlaps && messages_through_first_closure() > 0) return TurnEnd::busy;
+    if (response_ended_) return TurnEnd::ended;
+    const Instant limit = began_at_ + run_.timeout;
+    const Instant waits_from = std::min(limit, heard_at_ + silence_allowed(request));
+    const Instant next_poll = run_.outside_requests ? now() + busy_poll : io::never;
+    TRY(heard, receive(request, std::min(waits_from, next_poll)));
+    if (heard) continue;
+    if (now() >= limit && (request_ended_ || activity_.activity() == Activity::in_closure)) {
+      return fail(
+          Code::failed,
+          fmt::format("did not finish an attempt of {} within {} (--timeout). Simulated time "
+                      "stands still while a handler works, so it must not wait for other "
+                      "invocations or for time, except through its context",
+                      request.handler, wire::duration_text(run_.timeout)));
+    }
+    if (now() >= waits_from) {
+      if (request_ended_) return TurnEnd::broken;
+      if (request.replays && activity_.activity() == Activity::has_open_steps) {
+        run_.announces_waits = false;
+      }
+      return TurnEnd::waits;
+    }
+    if (now() - entered_at >= busy_poll && may_wait_for_cluster()) return TurnEnd::busy;
+  }
+}
+
+// The handler may be the one that has called the cluster, or it may wait for the test to do so.
+bool LiveAttempt::may_wait_for_cluster() const {
+  return outside_requests() != outside_requests_before_ ||
+         (run_.outside_requests && now() - heard_at_ >= blocked_after);
+}
+
+Duration LiveAttempt::silence_allowed(const AttemptRequest& request) const {
+  constexpr Duration brief = std::chrono::milliseconds(3), some = std::chrono::milliseconds(100),
+                     ample = std::chrono::seconds(1);
+  if (request_ended_) {
+    // Like a server, the proxy aborts a streaming attempt that does not suspend when asked to.
+    const bool may_abort =
+        streams_ && request.replays && activity_.activity() != Activity::in_closure;
+    return may_abort ? ample : run_.timeout;
+  }
+  const bool announces = request.replays && run_.announces_waits &&
+                         has_awaiting_on(request.headers) && !activity_.has_several_tasks();
+  switch (activity_.activity()) {
+    case Activity::waiting: return Duration(0);
+    case Activity::probably_waiting: return brief;
+    case Activity::has_open_steps: return announces ? ample : brief;
+    case Activity::in_closure: return request.replays ? ample : run_.timeout;
+    case Activity::working: return !request.replays ? run_.timeout : announces ? ample : some;
+  }
+  std::unreachable();
+}
+
+// False: nothing arrived before the deadline.
+Result<bool> LiveAttempt::receive(const AttemptRequest& request, Instant deadline) {
+  const auto silent_or_broken = [&](const Error& error) -> Result<bool> {
+    if (error.code == Code::timed_out && now() >= deadline) return false;
+    return broken_connection(request, error);
+  };
+  if (status_ == 0) {
+    const Result<io::Response> head = call_->response(deadline);
+    if (!head) return silent_or_broken(head.error());
+    status_ = head->status;
+    return true;
+  }
+  if (status_ != 200) {
+    const std::string body = call_->read(now() + std::chrono::seconds(1)).value_or("");
+    return fail(Code::failed, fmt::format("responded to an attempt of {} with status {} '{}'",
+                                          request.handler, status_, printable(body, 200)));
+  }
+  const Result<std::string> piece = call_->read(deadline);
+  if (!piece) return silent_or_broken(piece.error());
+  if (piece->empty()) {
+    return protocol_error(request,
+                          unread_.empty()
+                              ? "it ends without an End, Suspension or Error message"
+                              : fmt::format("'{}' is not a whole message", printable(unread_, 60)));
+  }
+  bytes_received_ += piece->size();
+  if (bytes_received_ > HttpClient::response_bytes_max) {
+    return fail(Code::failed, "sent more than 128 MiB in one step of " + request.handler);
+  }
+  heard_at_ = now();
+  unread_ += *piece;
+  TRY_VOID(parse_unread(request));
+  return true;
+}
+
+Result<void> LiveAttempt::parse_unread(const AttemptRequest& request) {
+  std::string_view rest = unread_;
+  while (const auto frame = response_ended_ ? std::nullopt : wire::next_frame(rest)) {
+    const wire::MessageType type = frame->header.type;
+    if (wire::name_of(type) == "unknown" || wire::is_notification(type) ||
+        type == wire::MessageType::start) {
+      return protocol_error(request, fmt::format("it has a message of type {:#06x}",
+                                                 static_cast<std::uint16_t>(type)));
+    }
+    activity_.received(*frame);
+    response_ended_ = ends_attempt(type);
+    if (type == wire::MessageType::awaiting_on) {
+      run_.announces_waits = true;
+      continue;
+    }
+    const bool is_result = type == wire::MessageType::propose_run_completion;
+    messages_.push_back(
+        {.header = frame->header,
+         .payload = std::string(frame->payload),
+         .span = {.from = is_result ? closures_began_ : began_, .to = service_now(request)}});
+    // A live handler would go on with its own copy of the result. A replay gets the shifted one.
+    if (!run_.moves_clock && request.replays &&
+        is_shifted_reading({*frame, messages_.back().span}, request.time)) {
+      end_request();
+    }
+  }
+  unread_.erase(0, unread_.size() - rest.size());
+  return {};
+}
+
+// 0: none of them starts a closure.
+std::size_t LiveAttempt::messages_through_first_closure() const {
+  const auto run = std::ranges::find(messages_, wire::MessageType::run_command,
+                                     [](const Message& each) { return each.header.type; });
+  return run == messages_.end() ? 0 : static_cast<std::size_t>(run - messages_.begin()) + 1;
+}
+
+std::string LiveAttempt::hand_over(std::size_t count, SimulatedTime time) {
+  std::vector<ReceivedFrame> received;
+  for (std::size_t i = 0; i < count; ++i) {
+    const Message& message = messages_[i];
+    received.push_back({.frame = {message.header, message.payload}, .span = message.span});
+  }
+  if (run_.moves_clock) time.clock_shift = {};  // its readings include the shift
+  std::string frames = translate_times(received, time);
+  messages_.erase(messages_.begin(), messages_.begin() + static_cast<std::ptrdiff_t>(count));
+  return frames;
+}
+
+// Servers count reset streams against a connection, so the response is read to its end.
+void LiveAttempt::abandon(Instant deadline) {
+  if (!call_) return;
+  end_request();
+  if (status_ == 0 && !call_->response(deadline)) return;
+  while (now() < deadline && !call_->read(deadline).value_or("").empty()) continue;
+}
+
+WallTime LiveAttempt::service_now(const AttemptRequest& request) const {
+  return run_.moves_clock ? real_now() + request.time.clock_shift : real_now();
+}
+
+std::uint64_t LiveAttempt::outside_requests() const {
+  return run_.outside_requests ? run_.outside_requests() : 0;
+}
+
+}  // namespace perdure::sim::service_test

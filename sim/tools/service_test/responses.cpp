@@ -1,0 +1,138 @@
+#include "sim/tools/service_test/responses.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <thread>
+#include <utility>
+
+#include "engine/base/bytes.h"
+#include "sim/tools/service_test/journal.h"
+#include "sim/tools/service_test/live_attempt.h"
+#include "sim/tools/service_test/service_clock.h"
+
+namespace perdure::sim::service_test {
+namespace {
+
+Result<std::string> whole_response(Result<Turn> result) {
+  TRY(turn, std::move(result));
+  if (turn.end == TurnEnd::busy) return fail(Code::failed, "the handler waits for the cluster");
+  return std::move(turn.frames);
+}
+
+}  // namespace
+
+bool is_whole_response(std::string_view frames) {
+  while (const auto frame = wire::next_frame(frames)) {
+    if (frames.empty()) return ends_attempt(frame->header.type);
+  }
+  return false;
+}
+
+Result<Turn> Responses::take_turn(const AttemptRequest& request) {
+  TRY(frames, respond(request));
+  const TurnEnd end = frames.empty() ? TurnEnd::no_handler : TurnEnd::ended;
+  return Turn{.frames = std::move(frames), .end = end};
+}
+
+struct LiveResponses::Attempts {
+  LiveRun run;
+  std::map<std::uint64_t, LiveAttempt> open;
+
+  Instant soon() { return run.network->fibers().now() + std::chrono::seconds(1); }
+  // A closure that went on could change outside state during the next run.
+  void close_connections() {
+    run.network->run([this] {
+      const Instant deadline = soon();
+      for (auto& [number, attempt] : open) attempt.abandon(deadline);
+      open.clear();
+    });
+    run.network.reset();
+  }
+};
+
+LiveResponses::LiveResponses(const Endpoint& endpoint, LiveHooks hooks)
+    : hooks_(std::move(hooks)),
+      addresses_(endpoint.addresses()),
+      clock_(endpoint.clock()),
+      attempts_(std::make_unique<Attempts>()) {
+  attempts_->run.timeout = endpoint.timeout();
+  attempts_->run.announces_waits = !addresses_.front().sdk.starts_with("perdure");
+  attempts_->run.moves_clock = clock_ != nullptr;
+  attempts_->run.outside_requests = hooks_.outside_requests;
+}
+
+LiveResponses::~LiveResponses() {
+  attempts_->close_connections();
+  if (clock_ != nullptr) clock_->set_shift({});
+}
+
+// An endpoint may close a kept connection just as it is used. Sending again is safe, because a
+// handler must tolerate a repeated attempt.
+Result<Turn> LiveResponses::turn_on_network(const EndpointAddress& address,
+                                            const AttemptRequest& request) {
+  constexpr int tries = 3;
+  io::Fibers& fibers = attempts_->run.network->fibers();
+  for (int tried = 1;; ++tried) {
+    const auto [entry, opens] =
+        attempts_->open.try_emplace(request.attempt, attempts_->run, address);
+    Result<Turn> turn = entry->second.take_turn(request);
+    if (turn && (turn->end == TurnEnd::waits || turn->end == TurnEnd::busy)) return turn;
+    if (turn && turn->end != TurnEnd::broken) entry->second.abandon(attempts_->soon());
+    attempts_->open.erase(entry);
+    if (turn || turn.error().code != Code::retry_later || tried == tries) return turn;
+    if (!opens) return Turn{.end = TurnEnd::broken};
+    TRY_VOID(fibers.sleep_until(fibers.now() + std::chrono::milliseconds(20 * tried)));
+  }
+}
+
+Result<Turn> LiveResponses::take_turn(const AttemptRequest& request) {
+  const EndpointAddress& address = addresses_.at(request.upgraded ? 1 : 0);
+  const std::chrono::milliseconds pause = std::min(request.real_pause, pause_left_);
+  pause_left_ -= pause;
+  std::this_thread::sleep_for(pause);
+  if (clock_ != nullptr) clock_->set_shift(request.time.clock_shift);
+  Result<Turn> turn;
+  attempts_->run.network->run([&] { turn = turn_on_network(address, request); });
+  if (!turn) {
+    return fail(Code::failed,
+                fmt::format("the endpoint {} {}", address.url(), turn.error().detail));
+  }
+  recorded_.push_back(
+      {.request_hash = hash64(request.body), .frames = turn->frames, .end = turn->end});
+  return turn;
+}
+
+Result<std::string> LiveResponses::respond(const AttemptRequest& request) {
+  return whole_response(take_turn(request));
+}
+
+Result<void> LiveResponses::restart_service() {
+  if (!hooks_.restart)
+    return fail(Code::failed, "this schedule restarts the service, so it needs --run");
+  attempts_->close_connections();
+  const auto authorities = hooks_.restart();
+  attempts_->run.network.emplace();
+  if (!authorities) {
+    return fail(Code::failed,
+                "cannot restart the service (see --restarts): " + authorities.error().detail);
+  }
+  for (std::size_t i = 0; i < addresses_.size(); ++i)
+    addresses_[i].target.authority = authorities->at(i);
+  return {};
+}
+
+Result<Turn> ReplayedResponses::take_turn(const AttemptRequest& request) {
+  if (next_ == recorded_.size() || recorded_[next_].request_hash != hash64(request.body)) {
+    return fail(Code::failed, fmt::format("request {} is not the recorded one", next_ + 1));
+  }
+  const RecordedResponse& response = recorded_[next_++];
+  return Turn{.frames = response.frames, .end = response.end};
+}
+
+Result<std::string> ReplayedResponses::respond(const AttemptRequest& request) {
+  return whole_response(take_turn(request));
+}
+
+}  // namespace perdure::sim::service_test

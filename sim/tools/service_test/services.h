@@ -1,0 +1,40 @@
+// sim/tools/service_test/services.h
+//
+// The services under test, as the endpoint's manifest declares them.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/base/result.h"
+#include "engine/wire/schema.h"
+
+namespace perdure::sim::service_test {
+
+struct Services {
+  std::string manifest;  // as declared
+  // What the cluster is given: bidirectional mode, and neither retry policies nor timeouts. The
+  // proxy applies the policies, so that injected faults use up none of a handler's attempts.
+  std::string cluster_manifest;
+  std::vector<wire::Service> declared;
+  bool streams = false;  // The endpoint takes bidirectional attempts.
+  std::uint32_t protocol_min = 0, protocol_max = 0;
+
+  // Error: invalid, if the server would refuse the manifest.
+  static Result<Services> from_manifest(std::string manifest);
+
+  const wire::Service* find(std::string_view name) const;
+  // Its handlers do not replay a journal, and work only while their request is open.
+  bool is_session_object(std::string_view name) const;
+  wire::EffectiveOptions options_of(const wire::Target& target) const;
+};
+
+// A manifest with the services and handlers of both versions, which must be valid. The newer
+// version's settings win.
+std::string merge_manifests(const std::string& older, const std::string& newer);
+
+// The same manifest, which must be valid, in request-response mode.
+std::string without_streaming(const std::string& manifest);
+
+}  // namespace perdure::sim::service_test
