@@ -12,8 +12,7 @@ include(cmake/librdkafka.cmake)
 # libraries of others that its .cpp files may.  Down only, never sideways.
 
 # Where files of one folder use the same names for what differs (cmake/compile_time.cmake).
-set(COMPILED_ALONE engine/admin/views.cpp net/verbs/talk.cpp sim/program.cpp
-                   sim/perdure/workloads/scripts/single_node.cpp
+set(COMPILED_ALONE engine/admin/views.cpp net/verbs/talk.cpp sim/perdure/workloads/scripts/single_node.cpp
                    tests/engine/http/h2_server_test.cpp tests/sim/disk_memory_test.cpp)
 
 # Folders in which neither an invocation nor a simulated step spends its time. They are optimised less.
@@ -102,20 +101,28 @@ room(sdk/serve         ON sdk net host engine/http engine/io engine/base)
 if(PERDURE_SIMULATOR)
 proto(sim_text sim/framework/scenario.proto)
 proto(sim_mutant_text sim/tools/mutation/mutant.proto)
-room(sim               ON build_info host engine/node engine/backup engine/processor engine/tables engine/metadata engine/http engine/rocks engine/log
-                          engine/s3 engine/serverless engine/wal engine/raft engine/rpc engine/wire engine/io engine/base faults sdk
-                          engine/migration
-                       USES fmt cli11 json rocksdb sim_text sim_mutant_text)  # rooms below node: each without the rest of a node
+# The simulator's layers. The framework knows nothing of the server.
+proto(sim_trace_file sim/framework/trace/trace_file.proto)
+room(sim/framework     ON engine/base engine/io host faults USES fmt cli11 json sim_text sim_trace_file)
+room(sim/perdure       ON sim/framework build_info host faults sdk engine/node engine/backup engine/migration engine/processor
+                          engine/tables engine/metadata engine/http engine/rocks engine/log engine/s3 engine/serverless
+                          engine/wal engine/raft engine/rpc engine/wire engine/io engine/base
+                       USES fmt cli11 json rocksdb)  # modules below node: each without the rest of a node
 texts(${CMAKE_BINARY_DIR}/scenario_texts.cpp scenarios)
-target_sources(sim PRIVATE ${CMAKE_BINARY_DIR}/scenario_texts.cpp)
+target_sources(sim_perdure PRIVATE ${CMAKE_BINARY_DIR}/scenario_texts.cpp)
+target_link_libraries(sim_perdure INTERFACE -Wl,--undefined=perdure_describe_system)  # see sim/framework/system.h
+room(sim/tools/mutation ON sim/framework engine/base USES fmt cli11 json sim_mutant_text)
 # `perdure-sim test` needs both hosts: it calls a real endpoint from a simulated cluster.
-room(sim/tools/service_test  ON sim net host faults engine/node engine/wal engine/registry engine/invoker engine/processor engine/tables
-                          engine/schedule engine/http engine/wire engine/io engine/base USES fmt cli11 json)
+room(sim/tools/service_test ON sim/perdure sim/framework net host faults engine/node engine/wal engine/registry engine/invoker
+                          engine/processor engine/tables engine/schedule engine/http engine/wire engine/io engine/base
+                       USES fmt cli11 json)
 include(cmake/clock_library.cmake)
-room(sim/tools/upgrade_check ON sim/tools/service_test sim net/migration engine/query engine/invoker engine/wire engine/io engine/base
-                          USES fmt cli11 json)
+room(sim/tools/upgrade_check ON sim/tools/service_test sim/perdure sim/framework net/migration engine/query engine/invoker
+                          engine/wire engine/io engine/base USES fmt cli11 json)
 add_library(sim_service_test ALIAS sim_tools_service_test)  # their names in release 0.2.0
 add_library(sim_upgrade_check ALIAS sim_tools_upgrade_check)
+# Perdure::simulator: the two supported headers, and the program that they offer.
+room(sim               ON sim/tools/mutation sim/perdure sim/framework build_info)
 
 # The page's parts go into the program as they are (sim/framework/trace/page.h).
 set_source_files_properties(sim/framework/trace/page.cpp PROPERTIES COMPILE_DEFINITIONS PERDURE_PAGE_FOLDER="${CMAKE_SOURCE_DIR}/sim/framework/trace"
@@ -130,7 +137,7 @@ include(cmake/console.cmake)
 target_link_libraries(perdure PRIVATE console_assets)
 if(PERDURE_SIMULATOR)
   program(perdure-sim sim/main.cpp ON sim sim/tools/service_test sim/tools/upgrade_check)
-  link_first(perdure-sim ${HOTTEST_MODULES} sim)
+  link_first(perdure-sim ${HOTTEST_MODULES} sim/framework sim/perdure)
 endif()
 program(example_counter  examples/counter.cpp  ON sdk/serve)
 program(example_checkout examples/checkout.cpp ON sdk/serve)

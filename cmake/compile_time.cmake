@@ -13,11 +13,12 @@ set(OPTIONS_test "$<$<NOT:$<CONFIG:Debug>>:-Og;-Wno-maybe-uninitialized>")
 set(BATCH_FILES_MAX 20)
 
 # Most files include these. A change to a precompiled header recompiles all that use it.
-set(PRECOMPILED_common
+set(PRECOMPILED_io
   <algorithm> <array> <charconv> <chrono> <deque> <expected> <functional> <list> <map> <memory> <optional> <ranges>
   <set> <span> <string> <variant> <vector>
   engine/io/clock.h engine/io/disk.h engine/io/fibers.h engine/io/http.h engine/io/peers.h engine/io/random.h
-  engine/io/trace.h engine/io/world.h engine/wire/command.h engine/wire/schema.h engine/tables/rows.h engine/tables/store.h)
+  engine/io/trace.h engine/io/world.h)
+set(PRECOMPILED_common ${PRECOMPILED_io} engine/wire/command.h engine/wire/schema.h engine/tables/rows.h engine/tables/store.h)
 set(PRECOMPILED_json ${PRECOMPILED_common} <nlohmann/json.hpp>)
 set(PRECOMPILED_gtest ${PRECOMPILED_common} <gtest/gtest.h> <rapidcheck.h>)
 set(PRECOMPILED_sim ${PRECOMPILED_json} <fmt/format.h> engine/node/rooms.h engine/node/shard.h sdk/sdk.h
@@ -48,6 +49,7 @@ function(add_precompiled_headers set)
   target_precompile_headers(${set}_headers PRIVATE ${PRECOMPILED_${set}})
 endfunction()
 
+add_precompiled_headers(io)
 add_precompiled_headers(common)
 add_precompiled_headers(json)
 if(PERDURE_SIMULATOR)
@@ -58,11 +60,15 @@ endif()
 # they use, so a target gets the smallest set that fits it, unless the caller names one.
 function(compile_as class target)
   target_compile_options(${target} PRIVATE ${OPTIONS_${class}})
+  if(target MATCHES "^sim")
+    target_compile_options(${target} PRIVATE ${OPTIONS_${class}_simulator})
+  endif()
   if(ARGN)
     set(headers ${ARGN})
+  elseif(target MATCHES "^(engine_base|engine_io|faults|host|sim_framework|sim_tools_mutation)")  # They need no server.
+    set(headers io)
   elseif(target MATCHES "^sim")
     set(headers sim)
-    target_compile_options(${target} PRIVATE ${OPTIONS_${class}_simulator})
   elseif(class STREQUAL cold OR target STREQUAL sdk)
     set(headers json)
   else()

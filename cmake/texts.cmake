@@ -1,8 +1,8 @@
 # Writes OUT, a C++ file with the text of every FOLDER/**/*.txtpb by its name in there.
 file(GLOB_RECURSE files RELATIVE ${FOLDER} ${FOLDER}/*.txtpb)
 list(SORT files)
-set(code "#include \"sim/framework/scenario_texts.h\"\n\nnamespace perdure::sim {\n\n")
-string(APPEND code "std::span<const ScenarioText> scenario_texts() {\n  static constexpr ScenarioText all[] = {\n")
+set(code "#include \"sim/perdure/scenarios.h\"\n\nnamespace perdure::sim {\n\n")
+string(APPEND code "std::span<const ScenarioText> embedded_scenario_files() {\n  static constexpr ScenarioText all[] = {\n")
 foreach(file ${files})
   file(READ ${FOLDER}/${file} text)
   string(REGEX REPLACE "\\.txtpb$" "" name ${file})

@@ -1,111 +1,26 @@
 #include "sim/program.h"
 
-#include <CLI/CLI.hpp>
 #include <algorithm>
-#include <iostream>
-#include <memory>
 #include <utility>
 
 #include "build_info/build_info.h"
-#include "sim/framework/cli/extension.h"
-#include "sim/framework/cli/report.h"
-#include "sim/framework/cli/verb.h"
-#include "sim/framework/old_names.h"
+#include "sim/framework/cli/command_line.h"
+#include "sim/perdure/traffic.h"
+#include "sim/tools/mutation/exam.h"
 
 namespace perdure::sim {
 
-using namespace cli;
-
-namespace {
-
-constexpr std::string_view overview =
-    R"(Run `perdure-sim SUBCOMMAND --help` for the options of a subcommand.
-
-Examples:
-  perdure-sim run --seeds 100 --jobs 2   search for a failure
-  perdure-sim replay TOKEN               repeat one, by the token that `run` printed
-  perdure-sim shrink TOKEN               reduce it to a few faults
-  perdure-sim test --help                test your own services, in any language
-
-Exit codes:
-  0   success
-  1   a check failed
-  2   a check was inconclusive within its budget
-  3   two runs of one seed differed
-  4   the simulator failed, or a seed crashed or ran out of time or memory
-  5   no seed reached a required mark
-  64  invalid command line or scenario file)";
-
-// Lists each option as "--name VALUE   description (default: x)".
-class PlainHelp final : public CLI::Formatter {
- public:
-  std::string make_option_name(const CLI::Option* option, bool is_positional) const override {
-    const std::string name = Formatter::make_option_name(option, is_positional);
-    return name.substr(0, name.find('{'));  // CLI11 appends "{false}" to a negating flag
-  }
-  std::string make_option_opts(const CLI::Option* option) const override {
-    if (option->get_positional() || option->get_items_expected_max() == 0) return "";
-    const std::string type = option->get_type_name();  // "N:validator"
-    return " " + type.substr(0, type.find(':'));
-  }
-  std::string make_option_desc(const CLI::Option* option) const override {
-    const std::string value = option->get_default_str();
-    if (value.empty() || option->get_items_expected_max() == 0) return option->get_description();
-    return option->get_description() + " (default: " + value + ")";
-  }
-};
-
-}  // namespace
-
 int program(int argc, char** argv, std::vector<Scenario> own) {
   add_scenarios(std::move(own));
-  auto arguments = current_arguments({argv + std::min(argc, 1), argv + argc});
-  if (!arguments) {
-    std::cerr << arguments.error().detail << "\n";
-    return bad_usage;
-  }
-  CLI::App app(
-      "Test Perdure by deterministic simulation: servers, clients and handlers run in one\n"
-      "process, with simulated disk, network, clock and crash faults.",
-      "perdure-sim");
-  app.formatter(std::make_shared<PlainHelp>());
-  app.get_formatter()->column_width(26);
-  app.set_help_flag("-h,--help", "Print this help");
-  app.set_version_flag("--version", "perdure-sim " + std::string(build_info().text),
-                       "Print the version and the commit");
-  app.footer(std::string(overview));
-  app.require_subcommand(1);
-  struct Parsed {
-    CLI::App* command;
-    std::unique_ptr<cli::Verb> verb;
-  };
-  std::vector<Parsed> parsed;
-  std::vector<VerbEntry> entries = extension().verbs;
-  entries.insert(entries.end(), verbs().begin(), verbs().end());
-  for (const VerbEntry& entry : entries) {
-    CLI::App* command = app.add_subcommand(std::string(entry.name), std::string(entry.story));
-    if (entry.story.empty()) command->group("");
-    command->footer(entry.examples.empty() ? ""
-                                           : std::string(entry.details) + "\n\nExamples:\n" +
-                                                 std::string(entry.examples));
-    parsed.push_back({.command = command, .verb = entry.make(*command)});
-    if (extension().wrap) extension().wrap(*command, parsed.back().verb);
-  }
-  try {
-    std::ranges::reverse(*arguments);  // CLI11 takes arguments from the back
-    app.parse(*arguments);
-  } catch (const CLI::ParseError& error) {
-    if (app.get_subcommands().empty() && error.get_exit_code() != 0 && argc > 1) {
-      std::cerr << "unknown subcommand '" << argv[1]
-                << "'; `perdure-sim --help` lists the subcommands\n";
-      return bad_usage;
-    }
-    return app.exit(error) == 0 ? all_passed : bad_usage;
-  }
-  for (const Parsed& each : parsed) {
-    if (each.command->parsed()) return each.verb->run();
-  }
-  return bad_usage;
+  const cli::Program simulator = {
+      .description =
+          "Test Perdure by deterministic simulation: servers, clients and handlers run in one\n"
+          "process, with simulated disk, network, clock and crash faults.",
+      .version = "perdure-sim " + std::string(build_info().text),
+      .subcommands = {cli::mutate_subcommand(), cli::traffic_subcommand()},
+      .examples =
+          "  perdure-sim test --help                test your own services, in any language\n"};
+  return cli::run_command_line(simulator, {argv + std::min(argc, 1), argv + argc});
 }
 
 }  // namespace perdure::sim

@@ -6,7 +6,7 @@
 #include <system_error>
 #include <utility>
 
-#include "engine/wire/text_file.h"
+#include "engine/base/text_file.h"
 #include "net/loop/fd.h"
 
 namespace perdure::net {
@@ -26,7 +26,7 @@ Result<std::string> read_text_file(const std::string& path) {
     bytes.append(piece, 0, static_cast<std::size_t>(count));
     if (bytes.size() > text_file_bytes_max) return fail(Code::failed, "it is larger than 1 MiB");
   }
-  return wire::text_of_file(std::move(bytes));
+  return text_of_file(std::move(bytes));
 }
 
 }  // namespace perdure::net

@@ -8,7 +8,7 @@
 #include <ranges>
 #include <system_error>
 
-#include "engine/wire/text_file.h"
+#include "engine/base/text_file.h"
 #include "engine/wire/values.h"
 #include "net/loop/fd.h"
 #include "net/objects/url.h"
@@ -302,7 +302,7 @@ Result<std::string> read_credentials_file(const std::string& path) {
     const ::ssize_t count = ::read(file.get(), text.data() + size, text.size() - size);
     if (count < 0) return unreadable();
     if (count == 0) {
-      Result<std::string> decoded = wire::text_of_file(text.substr(0, size));
+      Result<std::string> decoded = text_of_file(text.substr(0, size));
       if (decoded) return decoded;
       return fail(Code::invalid, "cannot read '" + path + "': " + decoded.error().detail);
     }

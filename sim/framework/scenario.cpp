@@ -8,6 +8,7 @@
 
 #include "engine/base/check.h"
 #include "sim/framework/old_names.h"
+#include "sim/framework/system.h"
 #include "sim/framework/world/knobs.h"
 #include "sim/framework/world/random.h"
 
@@ -72,13 +73,15 @@ Experiment::Experiment(const Config& config, const std::set<faults::Kind>& forbi
   // What the plan brings is in as well, for whoever asks what to expect.
   for (const auto& each : config.plan.misfortunes) swarm_.kinds.insert(kind_of(each.fault));
   if (weather_.wall_offset.count() > 0) swarm_.kinds.insert(faults::Kind::clock_offset);
+  const SystemUnderTest& system = system_under_test();
   universe_ = std::make_unique<Universe>(UniverseOptions{
       .seed = config.seed,
       .weather = weather_,
       .limits = {},
-      .http_over_streams = config.plan.framed_http,
+      .http_over_streams = system.http != nullptr ? config.plan.framed_http : false,
       .pick = config.plan.pick,
-      .rocks = setting("limit.rocksdb", draw(config.seed, "tables", 0, 0) % 4 == 0) != 0});
+      .rocks = system.table_engine != nullptr &&
+               setting("limit.rocksdb", draw(config.seed, "tables", 0, 0) % 4 == 0) != 0});
   if (config.plan.mishaps) universe_->mishaps.only(*config.plan.mishaps);
   if (config.keep_plan) universe_->mishaps.keep(mishaps_kept);
   universe_->loop.stop_after(config.folds_max);
@@ -118,7 +121,9 @@ bool Experiment::explores() const { return is_built_in(config_.plan); }
 
 void Experiment::explore_races(Trigger::Where servers) {
   Dice drawn = dice("races");
-  universe_->narrow_connections = extra("limit.narrow_connections", drawn.below(3)) != 0;
+  if (system_under_test().http != nullptr) {
+    universe_->narrow_connections = extra("limit.narrow_connections", drawn.below(3)) != 0;
+  }
   draw_knobs(config_.seed, extra("limit.small_knobs_percent", 30 * dice("knobs").below(3)));
   universe_->held_fibers_percent = extra("limit.held_fibers_percent", 25 * dice("fibers").below(2));
   if (!explores()) return;
@@ -230,7 +235,7 @@ Plan Experiment::resolved(bool with_mishaps) const {
   plan.settings = asked_;
   plan.application = application_;
   plan.pick = universe_->pick();
-  plan.framed_http = universe_->http_over_streams();
+  if (system_under_test().http != nullptr) plan.framed_http = universe_->http_over_streams();
   plan.no_chance = true;
   plan.rules = {};
   plan.weather = what_is_unfair(weather_);

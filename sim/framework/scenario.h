@@ -68,7 +68,7 @@ struct Scenario {
   std::string_view must_find = {};
 };
 
-std::span<const Scenario> scenarios();  // scenarios.cpp
+std::span<const Scenario> scenarios();  // system.h
 // Puts a program's own in front of them; before anything else is asked.
 void add_scenarios(std::vector<Scenario> own);
 const Scenario* find_scenario(std::string_view name);

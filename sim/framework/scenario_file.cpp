@@ -10,7 +10,7 @@
 #include <iterator>
 
 #include "engine/base/check.h"
-#include "engine/wire/text_file.h"
+#include "engine/base/text_file.h"
 #include "faults/catalogue.h"
 #include "sim/framework/fault_text.h"
 #include "sim/framework/old_fields.h"
@@ -18,8 +18,7 @@
 #include "sim/framework/scenario.h"
 #include "sim/framework/scenario.pb.h"
 #include "sim/framework/scenario_texts.h"
-#include "sim/perdure/workloads/clients.h"
-#include "sim/perdure/workloads/generator/application.h"
+#include "sim/framework/system.h"
 
 namespace perdure::sim {
 
@@ -123,8 +122,8 @@ Result<faults::Misfortune> misfortune_of(const text::Nemesis& nemesis) {
 void take_mix(const text::Workload& workload, Settings& settings) {
   constexpr std::string_view prefix = "workload.mix.";
   if (workload.only_mix()) {
-    for (std::size_t verb = 0; verb < verbs_of_workload; ++verb) {
-      settings[std::string(prefix) + std::string(name_of(static_cast<Verb>(verb)))] = 0;
+    for (const std::string_view operation : system_under_test().operations) {
+      settings[std::string(prefix).append(operation)] = 0;
     }
   }
   for (const text::Mix& mix : workload.mix()) {
@@ -135,18 +134,24 @@ void take_mix(const text::Workload& workload, Settings& settings) {
 Result<Plan> plan_of(const text::Scenario& scenario) {
   Plan plan;
   plan.story = scenario.description();
-  plan.kind = scenario.cluster().kind().empty() ? "single_node" : scenario.cluster().kind();
+  const SystemUnderTest& system = system_under_test();
+  plan.kind = scenario.cluster().kind();
+  if (plan.kind.empty()) plan.kind = system.scenario_of_files;
+  if (plan.kind.empty()) plan.kind = default_scenario();
   if (find_scenario(plan.kind) == nullptr) {
     return fail(Code::invalid,
-                fmt::format("unknown cluster kind '{}'; use a built-in scenario such as "
-                            "single_node, cluster, log_cluster or raft_cluster",
+                fmt::format("unknown cluster kind '{}'; use a built-in scenario, which `run "
+                            "--scenario list` prints",
                             plan.kind));
   }
+  if (system.http == nullptr && scenario.world().framed_http()) {
+    return fail(Code::invalid, "this program simulates no HTTP; remove 'framed_http'");
+  }
   if (scenario.has_application()) {
-    if (plan.kind != "generated") {
-      return fail(Code::invalid, "'application' needs cluster { kind: \"generated\" }");
+    if (system.validate_application == nullptr) {
+      return fail(Code::invalid, "this program has no generated workload; remove 'application'");
     }
-    TRY_VOID(generator::validate(scenario.application()));
+    TRY_VOID(system.validate_application(plan.kind, scenario.application()));
     plan.application = scenario.application().SerializeAsString();
   }
   plan.reaches.assign(scenario.reaches().begin(), scenario.reaches().end());
@@ -343,7 +348,7 @@ Result<Plan> open_plan(const std::string& name) {
     plan.kind = name;
     return plan;
   }
-  if (name == every_server) {
+  if (name == every_server && !system_under_test().mix.empty()) {
     return Plan{
         .name = name,
         .story = "The default mix: the seed number selects one of the built-in server scenarios.",
@@ -360,7 +365,7 @@ Result<Plan> open_plan(const std::string& name) {
                                              "--scenario list` prints the scenarios",
                                              name));
   }
-  const auto text = wire::text_of_file({std::istreambuf_iterator<char>(file), {}});
+  const auto text = text_of_file({std::istreambuf_iterator<char>(file), {}});
   if (!text) return fail(Code::invalid, name + ": " + text.error().detail);
   auto plan = plan_of_text(name, *text);
   // Workers run elsewhere.

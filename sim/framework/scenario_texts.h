@@ -13,6 +13,6 @@ struct ScenarioText {
   std::string_view name;  // "invocation/crash_while_running"
   std::string_view text;
 };
-std::span<const ScenarioText> scenario_texts();  // generated; see cmake/texts.cmake
+std::span<const ScenarioText> scenario_texts();
 
 }  // namespace perdure::sim

@@ -1,60 +1,14 @@
 #include "sim/framework/triggers.h"
 
 #include <algorithm>
-#include <array>
 #include <vector>
 
 #include "engine/base/check.h"
+#include "sim/framework/system.h"
 #include "sim/framework/world/probes.h"
 
 namespace perdure::sim {
 namespace {
-
-using enum Trigger::Where;
-
-// Variants name a trigger by its position, so new ones go last.
-constexpr auto all_triggers = std::to_array<Trigger>({
-    {"log.appended", 1000},
-    {"log.committed", 1000},
-    {"processor.applied", 1000},
-    {"invoker.attempt.started", 200},
-    {"invoker.attempt.failed", 20},
-    {"processor.leader.announced", 8},
-    {"processor.leader.ended", 4},
-    {"processor.outbox.delayed", 3},
-    {"log.chains.extended", 8},
-    {"node.checkpoint.started", 30},
-    {"node.checkpoint.done", 30},
-    {"tables.snapshot.taken", 30},
-    {"node.tables.dropped", 2},
-    {"wal.segment.begun", 10},
-    {"wal.segment.retired", 8},
-    {"wal.opened", 4},
-    {"wal.no_room", 2},
-    {"log.seal.started", 6, cluster},
-    {"log.copy.sealed", 12, cluster},
-    {"log.ended", 4, cluster},
-    {"log.hedged", 3, cluster},
-    {"log.repair.started", 2, cluster},
-    {"log.records.copied", 2, cluster},
-    {"log.reader.met_a_gap", 2, cluster},
-    {"log.reader.sealed", 2, cluster},
-    {"raft.leads", 3, cluster},
-    {"raft.installed", 2, cluster},
-    {"node.joined", 1, cluster},
-    {"node.plan.changed", 6, cluster},
-    {"node.plan.reconfigured", 3, cluster},
-    {"node.state.changed", 3, cluster},
-    {"node.replica.leads_no_longer", 6, cluster},
-    {"node.snapshot.fetched", 2, cluster},
-    {"backup.log.uploaded", 40, backup},
-    {"backup.snapshot.uploaded", 8, backup},
-    {"backup.point.created", 15, backup},
-    {"backup.cleanup.done", 6, backup},
-    {"backup.restore.started", 1, backup},
-    {"backup.restore.done", 1, backup},
-    {"backup.restore.applied", 1, backup},
-});
 
 constexpr unsigned trigger_shift = 56, number_shift = 48;
 
@@ -62,7 +16,8 @@ constexpr unsigned trigger_shift = 56, number_shift = 48;
 
 std::span<const Trigger> triggers() {
   static const std::vector<Trigger> with_probes = [] {
-    std::vector<Trigger> all(all_triggers.begin(), all_triggers.end());
+    const std::span<const Trigger> chosen = system_under_test().triggers;
+    std::vector<Trigger> all(chosen.begin(), chosen.end());
     for (const std::string_view mark : probe_marks()) all.push_back({.mark = mark, .nth_max = 2});
     CHECK(all.size() <= UINT64_MAX >> trigger_shift);  // A variant's seed has the position.
     return all;

@@ -1,8 +1,8 @@
 // The scenarios there are.  A new one is a line here.
+#include "sim/perdure/scenarios.h"
+
 #include <algorithm>
 #include <array>
-#include <string>
-#include <vector>
 
 #include "sim/framework/scenario.h"
 #include "sim/framework/selftest/journal.h"
@@ -70,7 +70,11 @@ static_assert(std::ranges::all_of(shares, [](const Share& share) {
   return std::ranges::count(server_of_seed, share.scenario) == share.seeds;
 }));
 
-std::vector<Scenario>& all_scenarios() {
+}  // namespace
+
+std::span<const std::string_view> default_mix() { return server_of_seed; }
+
+std::span<const Scenario> built_in_scenarios() {
   static constexpr std::array built_in = {
       Scenario{
           "single_node",
@@ -163,31 +167,7 @@ std::vector<Scenario>& all_scenarios() {
                "Deliberate bug: a delay in the journal server depends on a memory address.",
                journal<Bug::depends_on_addresses>, "harness.nondeterminism"},
   };
-  static std::vector<Scenario> all(built_in.begin(), built_in.end());
-  return all;
-}
-
-}  // namespace
-
-std::span<const Scenario> scenarios() { return all_scenarios(); }
-
-void add_scenarios(std::vector<Scenario> own) {
-  std::vector<Scenario>& all = all_scenarios();
-  all.insert(all.begin(), own.begin(), own.end());
-}
-
-std::string scenario_of_seed(const std::string& name, std::uint64_t seed) {
-  if (const std::optional<Variant> variant = Variant::of_seed(seed)) seed = variant->base;
-  return name == every_server ? std::string(server_of_seed[seed % server_of_seed.size()]) : name;
-}
-
-std::uint64_t share_of_seeds(std::string_view scenario) {
-  return static_cast<std::uint64_t>(std::ranges::count(server_of_seed, scenario));
-}
-
-std::string_view default_scenario() {
-  const std::string_view first = scenarios().front().name;
-  return share_of_seeds(first) > 0 ? every_server : first;
+  return built_in;
 }
 
 }  // namespace perdure::sim

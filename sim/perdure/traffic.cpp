@@ -10,7 +10,7 @@
 #include <fmt/format.h>
 
 #include "sim/framework/cli/report.h"
-#include "sim/framework/cli/verbs.h"
+#include "sim/perdure/traffic.h"
 
 namespace perdure::sim::cli {
 namespace {
@@ -85,6 +85,16 @@ class MeasureTraffic final : public Verb {
 
 std::unique_ptr<Verb> make_traffic(CLI::App& command) {
   return std::make_unique<MeasureTraffic>(command);
+}
+
+VerbEntry traffic_subcommand() {
+  return {"traffic", "Count the messages and bytes between the nodes of simulated clusters.",
+          make_traffic,
+          "Each cluster has replication 2, and one shard and two partitions per node. First 64\n"
+          "clients each add to an object of their own. Then the cluster is idle for a minute,\n"
+          "and then its metadata leader freezes. The figures are sums over all nodes.",
+          "  perdure-sim traffic\n"
+          "  perdure-sim traffic --nodes 5,15 --all-vote"};
 }
 
 }  // namespace perdure::sim::cli

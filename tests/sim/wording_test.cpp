@@ -13,6 +13,8 @@
 #include "sim/framework/scenario.h"
 #include "sim/framework/scenario_file.h"
 #include "sim/framework/scenario_texts.h"
+#include "sim/perdure/traffic.h"
+#include "sim/tools/mutation/exam.h"
 #include "tests/sim/command_line.h"
 
 namespace perdure::sim {
@@ -53,7 +55,9 @@ TEST(Wording, EveryHelpTextIsStandardAndHasAnExample) {
   const CommandResult overview = run_command_line({"--help"});
   EXPECT_EQ(overview.exit_code, 0);
   EXPECT_EQ(dialect_in(overview.out), "");
-  for (const cli::VerbEntry& entry : cli::verbs()) {
+  std::vector entries = {cli::mutate_subcommand(), cli::traffic_subcommand()};
+  entries.insert(entries.end(), cli::verbs().begin(), cli::verbs().end());
+  for (const cli::VerbEntry& entry : entries) {
     if (entry.story.empty()) continue;  // internal
     const std::string name(entry.name);
     const CommandResult help = run_command_line({name, "--help"});

@@ -6,9 +6,9 @@
 #include <fstream>
 #include <iterator>
 
-#include "build_info/build_info.h"
 #include "engine/base/bytes.h"
 #include "engine/base/number.h"
+#include "sim/framework/system.h"
 
 namespace perdure::sim::cli {
 namespace {
@@ -88,10 +88,10 @@ const std::string& build_id() {
 }
 
 std::string source_id() {
-  const BuildInfo& info = build_info();
+  const SystemUnderTest& info = system_under_test();
   if (info.commit.empty()) return std::string(unknown_source);
   return std::string(info.commit.substr(0, commit_digits))
-      .append(info.modified ? modified_suffix : "");
+      .append(info.is_modified ? modified_suffix : "");
 }
 
 bool is_exact(std::string_view source) { return is_hex(source, commit_digits); }

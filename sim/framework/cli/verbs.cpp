@@ -55,31 +55,6 @@ std::span<const VerbEntry> verbs() {
           "Runs each seed of every built-in scenario twice, in different process environments,\n"
           "and compares the runs. Scenarios with a deliberate bug must fail the expected check.",
           "  perdure-sim doctor --seeds 5"},
-      VerbEntry{
-          "mutate", "Mutation testing: build with known bugs and see if the checks find them.",
-          make_exam,
-          "A mutant is a small edit of the source, defined in a .txtpb file. The source tree is\n"
-          "not modified. A built-in mutant, `canary`, verifies the procedure itself.\n"
-          "\n"
-          "Columns of the result table:\n"
-          "  class        seeds allowed: EASY 50, MEDIUM 500, HARD 5000; CONTROL is harmless\n"
-          "  seed         the first seed that detected the mutant\n"
-          "  median       the median number of seeds needed to detect it\n"
-          "  detected by  the check that failed, or the likely reason why none did\n"
-          "  executed     how often the mutated code ran\n"
-          "  differed     how often its value differed, or runs that differed/runs compared\n"
-          "  seeds run    how many seeds each scenario ran, and which one found the mutant",
-          "  perdure-sim mutate --check\n"
-          "  perdure-sim mutate --only P05,S01 --seeds 40 --jobs 2\n"
-          "  perdure-sim mutate --mutants DIR --scenario servers --seeds 60"},
-      VerbEntry{
-          "traffic", "Count the messages and bytes between the nodes of simulated clusters.",
-          make_traffic,
-          "Each cluster has replication 2, and one shard and two partitions per node. First 64\n"
-          "clients each add to an object of their own. Then the cluster is idle for a minute,\n"
-          "and then its metadata leader freezes. The figures are sums over all nodes.",
-          "  perdure-sim traffic\n"
-          "  perdure-sim traffic --nodes 5,15 --all-vote"},
       VerbEntry{"worker", "", make_worker},
       VerbEntry{"tell", "", make_tell},
   };

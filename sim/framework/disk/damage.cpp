@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/perdure/check/segment_frames.h"
+#include "sim/framework/system.h"
 
 namespace perdure::sim {
 namespace {
@@ -18,24 +18,14 @@ struct Exposed {
   std::uint64_t bytes = 0;  // from its beginning
 };
 
-std::uint64_t before_last_batch(const std::string& segment) {
-  SegmentFrames frames;
-  (void)frames.goes_on(segment);
-  std::uint64_t batch = 0;
-  frames.read_on(segment, [&batch](const wal::Header& header, std::uint32_t at, std::string_view) {
-    batch = at - header.since_durable;
-  });
-  return batch;
-}
-
 // `path` itself, or a file below it.
 std::optional<Exposed> draw_file(const DiskStore& disk, const std::string& path, Dice& dice) {
   const auto names = disk.list(path);
   if (!names) {
     const std::string* const file = disk.durable(path);
     if (file == nullptr) return std::nullopt;
-    const std::uint64_t bytes =
-        path.ends_with(".segment") ? before_last_batch(*file) : file->size();
+    const auto corruptible = system_under_test().corruptible_bytes;
+    const std::uint64_t bytes = corruptible != nullptr ? corruptible(path, *file) : file->size();
     return bytes > 0 ? std::optional(Exposed{.path = path, .bytes = bytes}) : std::nullopt;
   }
   std::vector<std::string> lots;

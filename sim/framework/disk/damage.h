@@ -5,8 +5,7 @@
 // A place is found by walking down the folders, and drawing a name in each: by bytes, nearly
 // all damage would fall into the zeros of segments that were never used.
 //
-// The last batch of a segment of the log is spared.  No later frame may vouch for it, and then
-// nobody can tell its damage from a write that the power cut short (engine/wal/recovery.h).
+// The system under test may spare the end of a file (SystemUnderTest::corruptible_bytes).
 #pragma once
 
 #include <cstdint>

@@ -8,7 +8,8 @@
 #include "faults/catalogue.h"
 
 #include "sim/framework/old_names.h"
-#include "sim/perdure/workloads/generator/shrink.h"
+#include "sim/framework/scenario.pb.h"
+#include "sim/framework/system.h"
 
 namespace perdure::sim {
 
@@ -84,7 +85,7 @@ void Shrinker::simplify_world() {
     candidate.pick = Pick::first;
     accept("fibers in FIFO order", std::move(candidate));
   }
-  if (plan_.framed_http != false) {
+  if (system_under_test().http != nullptr && plan_.framed_http != false) {
     Plan candidate = plan_;
     candidate.framed_http = false;
     accept("HTTP as whole messages", std::move(candidate));
@@ -146,8 +147,8 @@ void Shrinker::smaller_application() {
   };
   text::Application application;
   CHECK(application.ParseFromString(*plan_.application));
-  application =
-      generator::shrink(application, [&](const auto& some) { return fails_(with(some)); });
+  application = system_under_test().shrink_application(
+      application, [&](const auto& some) { return fails_(with(some)); });
   if (with(application).application == plan_.application) return;
   plan_ = with(application);  // It has failed already, and the time may be up for another run.
   tell_("smaller application", plan_);
@@ -192,14 +193,13 @@ void Shrinker::smaller_numbers() {
       if (!accept("lower " + current_setting_name(name), std::move(candidate))) return;
     }
   };
-  lower("cluster.nodes", 1);
-  lower("cluster.partitions", 1);
-  lower("cluster.shards", 1);
-  lower("cluster.replication", 1);
-  lower("workload.keys", 1);
+  const auto chosen = system_under_test().shrinkable;
+  for (const auto& [name, least] : chosen) lower(std::string(name), least);
+  if (!chosen.empty()) return;
   lower("workload.operations", 1);
-  lower("tour.tourists", 0);
-  lower("tour.sights", 1);
+  for (const auto& [name, value] : Settings(plan_.settings)) {
+    if (name.starts_with("limit.")) lower(name, 0);
+  }
 }
 
 // What lasts lasts half as long, and the chaos ends after the last misfortune.

@@ -8,9 +8,9 @@
 #include "engine/base/check.h"
 #include "sim/framework/disk/disk_store.h"
 #include "sim/framework/network/network.h"
+#include "sim/framework/system.h"
 #include "sim/framework/tables/tables.h"
 #include "sim/framework/world/universe.h"
-#include "sim/perdure/rocks/machine.h"
 
 namespace perdure::sim {
 
@@ -44,7 +44,7 @@ HostClocks::Shape draw_clocks(Universe& universe, std::uint32_t number, bool hel
 }  // namespace
 
 struct Host::Process {
-  std::unique_ptr<RocksMachine> rocks;
+  std::unique_ptr<TableEngine> engine;
   std::vector<std::unique_ptr<Shard>> shards;
   std::unique_ptr<Guest> guest;
   std::uint32_t stopping = 0;  // shards that were told to stop and still do
@@ -71,10 +71,10 @@ Shard& Host::shard(std::uint32_t index) {
   return *process_->shards.at(index);
 }
 
-RocksMachine* Host::rocks() { return process_ ? process_->rocks.get() : nullptr; }
+TableEngine* Host::table_engine() { return process_ ? process_->engine.get() : nullptr; }
 
 bool Host::visit_rows(std::string_view family, const SeeRow& see) {
-  if (RocksMachine* machine = rocks()) return machine->visit_rows(family, see);
+  if (TableEngine* engine = table_engine()) return engine->visit_rows(family, see);
   const auto found = tables_->families.find(family);
   if (found == tables_->families.end()) return true;
   for (const auto& [key, value] : *found->second) see(key, value);
@@ -102,7 +102,8 @@ void Host::restart() {
   universe_.recorder.tell({.what = trace::What::up, .life = life_, .name = name()});
   process_ = std::make_unique<Process>();
   if (universe_.rocks() && !helper()) {
-    process_->rocks = std::make_unique<RocksMachine>(universe_, *this, life_);
+    CHECK(system_under_test().table_engine != nullptr);
+    process_->engine = system_under_test().table_engine(universe_, *this, life_);
   }
   std::vector<io::World> worlds;
   for (std::uint32_t i = 0; i < shards_; ++i) {
@@ -128,7 +129,7 @@ void Host::shut_down() {
     (*shard)->kill_fibers();
   }
   in_flight_.clear();
-  if (process_->rocks) process_->rocks->die();
+  if (process_->engine) process_->engine->die();
   process_->guest.reset();
   process_.reset();
 }
@@ -147,9 +148,9 @@ void Host::crash(Death death) {
   universe_.loop.note(life_, Kind::nemesis, death == Death::power_loss ? 2 : 1);
   doom_.reset();
   traps_.clear();
-  if (process_->rocks) process_->rocks->die_within_a_job();
+  if (process_->engine) process_->engine->die_within_a_job();
   settle_in_flight();
-  if (process_->rocks) process_->rocks->die();
+  if (process_->engine) process_->engine->die();
   universe_.loop.end_life(number_);
   if (death == Death::power_loss) {
     powered_ = false;

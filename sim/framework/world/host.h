@@ -34,6 +34,7 @@ namespace perdure::sim {
 
 class DiskStore;
 class RocksMachine;
+class TableEngine;
 class TableStore;
 
 enum class Death { process_crash, power_loss };
@@ -109,7 +110,8 @@ class Host {
   HostClocks& clocks() { return clocks_; }
   DiskStore& disk() { return *disk_; }
   TableStore& tables() { return *tables_; }
-  RocksMachine* rocks();  // of the process, when its tables are RocksDB
+  TableEngine* table_engine();  // null if the host is down, or has its tables in memory
+  RocksMachine* rocks();        // The same, as its class. Only Perdure's simulation defines this.
   // For checkers: the rows of a family as the machine holds them now; none when absent.
   using SeeRow = std::function<void(const std::string& key, const std::string& value)>;
   bool visit_rows(std::string_view family, const SeeRow& see);  // false: not all could be read

@@ -4,20 +4,19 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/check.h"
-#include "engine/http/http_over_streams.h"
 #include "engine/io/delay_point.h"
+#include "engine/io/http.h"
 #include "sim/framework/bucket/bucket.h"
 #include "sim/framework/disk/disk.h"
 #include "sim/framework/network/peers.h"
 #include "sim/framework/network/streams.h"
+#include "sim/framework/system.h"
 #include "sim/framework/tables/tables.h"
 #include "sim/framework/world/held_fibers.h"
 #include "sim/framework/world/host.h"
 #include "sim/framework/world/probes.h"
 #include "sim/framework/world/random.h"
 #include "sim/framework/world/universe.h"
-#include "sim/perdure/http/http.h"
-#include "sim/perdure/rocks/machine.h"
 
 namespace perdure::sim {
 
@@ -99,54 +98,19 @@ Nanos held_for(Shard& shard, std::string_view fiber, Kind kind) {
   return dice->log_between(millisecond, 400 * millisecond);
 }
 
-// Half of the hosts have small windows, few streams for a connection and few connections, so
-// that bodies fill them and calls wait for each other; a server's are narrowed whatever it asked
-// for.  Their connections also run out of stream ids early.
-class FramedHttp final : public io::Http {
+class NoHttp final : public io::Http {
  public:
-  FramedHttp(Shard& shard, io::Streams& streams, io::Fibers& fibers, io::Clock& clock,
-             io::Trace& trace)
-      : dice_(shard.universe().dice("http.limits", shard.host().number())),
-        narrow_(dice_.below(2) == 0),
-        window_(std::size_t{512} << dice_.below(9)),
-        streams_(1u << dice_.below(5)),
-        connections_(2u << dice_.below(4)),
-        stream_id_max_((8u << dice_.below(8)) - 1),
-        connection_window_(shard.universe().narrow_connections
-                               ? std::max<std::size_t>(4 * window_, 16 << 10)
-                               : http::ClientLimits().connection_window_bytes),
-        http_(streams, fibers, clock, trace, limits_of_client()) {}
-
-  Result<std::unique_ptr<io::HttpServer>> serve(std::string_view address, io::HttpLimits limits,
-                                                Serve serve) override {
-    if (narrow_) {
-      limits.body_buffer_bytes = std::min(limits.body_buffer_bytes, window_);
-      limits.streams_per_connection = std::min(limits.streams_per_connection, streams_);
-    }
-    return http_.serve(address, limits, std::move(serve));
+  Result<std::unique_ptr<io::HttpServer>> serve(std::string_view, io::HttpLimits, Serve) override {
+    return unavailable();
   }
-  Result<std::unique_ptr<io::HttpCall>> call(const io::HttpTarget& target, io::Request request,
-                                             Instant deadline) override {
-    return http_.call(target, std::move(request), deadline);
+  Result<std::unique_ptr<io::HttpCall>> call(const io::HttpTarget&, io::Request, Instant) override {
+    return unavailable();
   }
 
  private:
-  http::ClientLimits limits_of_client() const {
-    if (!narrow_) return {};
-    return {.body_buffer_bytes = window_,
-            .stream_window_bytes = window_,
-            .connection_window_bytes = connection_window_,
-            .streams_per_connection = streams_,
-            .connections_per_target = connections_,
-            .stream_id_max = stream_id_max_};
+  static std::unexpected<Error> unavailable() {
+    return fail(Code::invalid, "simulated HTTP needs Perdure::simulator; use io::Streams");
   }
-
-  Dice dice_;
-  const bool narrow_;
-  const std::size_t window_;
-  const std::uint32_t streams_, connections_, stream_id_max_;
-  const std::size_t connection_window_;
-  http::HttpOverStreams http_;
 };
 
 std::uint64_t entity_of(const Host& host, Life life, std::uint32_t shard) {
@@ -158,7 +122,6 @@ std::uint64_t entity_of(const Host& host, Life life, std::uint32_t shard) {
 struct Shard::Twins {
   explicit Twins(Shard& shard)
       : disk(shard),
-        http(shard),
         names(shard),
         objects(shard),
         peers(shard),
@@ -167,17 +130,12 @@ struct Shard::Twins {
         streams(shard),
         tables(shard, disk),
         trace(shard) {
-    if (RocksMachine* machine = shard.host().rocks()) rocks = machine->front(shard);
-    if (shard.universe().http_over_streams()) {
-      framed_http =
-          std::make_unique<FramedHttp>(shard, streams, *shard.scheduler_, *shard.clock_, trace);
-    }
-  }
-  io::Http& either_http() {
-    return framed_http != nullptr ? static_cast<io::Http&>(*framed_http) : http;
+    if (TableEngine* engine = shard.host().table_engine()) rocks = engine->front(shard);
+    const auto make_http = system_under_test().http;
+    http = make_http != nullptr ? make_http(shard, streams, *shard.clock_, trace)
+                                : std::make_unique<NoHttp>();
   }
   SimDisk disk;
-  SimHttp http;
   SimNames names;
   SimObjects objects;
   SimPeers peers;
@@ -186,7 +144,7 @@ struct Shard::Twins {
   MemTables tables;
   std::unique_ptr<io::Tables> rocks;  // instead, when the universe says so
   SimTrace trace;
-  std::unique_ptr<FramedHttp> framed_http;  // in a fifth of the seeds
+  std::unique_ptr<io::Http> http;
 };
 
 Shard::Shard(Universe& universe, Host& host, Life life, std::uint32_t index)
@@ -209,7 +167,7 @@ io::World Shard::world() {
   return {.clock = *clock_,
           .disk = twins.disk,
           .fibers = *scheduler_,
-          .http = twins.either_http(),
+          .http = *twins.http,
           .names = twins.names,
           .objects = twins.objects,
           .peers = twins.peers,

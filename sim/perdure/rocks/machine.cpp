@@ -227,4 +227,6 @@ bool RocksMachine::visit_rows(std::string_view family, const SeeRow& see) {
   }
 }
 
+RocksMachine* Host::rocks() { return dynamic_cast<RocksMachine*>(table_engine()); }
+
 }  // namespace perdure::sim

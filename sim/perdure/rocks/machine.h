@@ -22,6 +22,7 @@
 #include "engine/io/tables.h"
 #include "sim/framework/world/draw.h"
 #include "sim/framework/world/loop.h"
+#include "sim/framework/world/table_engine.h"
 
 namespace perdure::rocks {
 class Database;
@@ -34,21 +35,21 @@ class Host;
 class Shard;
 class Universe;
 
-class RocksMachine {
+class RocksMachine final : public TableEngine {
  public:
   RocksMachine(Universe& universe, Host& host, Life life);
-  ~RocksMachine();
+  ~RocksMachine() override;
   RocksMachine(const RocksMachine&) = delete;
   RocksMachine& operator=(const RocksMachine&) = delete;
 
-  std::unique_ptr<io::Tables> front(Shard& shard);
+  std::unique_ptr<io::Tables> front(Shard& shard) override;
   // From now on only so many changes reach the disk, drawn anew for each crash.
-  void die_within_a_job();
-  void die();  // nothing does
+  void die_within_a_job() override;
+  void die() override;  // nothing does
 
   // For checkers: all rows of a family, at once, if it is open.
-  using SeeRow = std::function<void(const std::string& key, const std::string& value)>;
-  bool visit_rows(std::string_view family, const SeeRow& see);  // false: not all could be read
+  bool visit_rows(std::string_view family,
+                  const SeeRow& see) override;  // false: not all could be read
 
  private:
   class Offload;

@@ -11,10 +11,10 @@
 
 #include "sim/framework/cli/report.h"
 #include "sim/framework/cli/token.h"
-#include "sim/framework/cli/verbs.h"
 #include "sim/framework/cli/workers.h"
 #include "sim/framework/scenario.h"
 #include "sim/framework/scenario_file.h"
+#include "sim/tools/mutation/exam.h"
 #include "sim/tools/mutation/examiner.h"
 #include "sim/tools/mutation/survey.h"
 #include "sim/tools/mutation/workshop.h"
@@ -358,5 +358,24 @@ class ExamVerb final : public Verb {
 }  // namespace
 
 std::unique_ptr<Verb> make_exam(CLI::App& command) { return std::make_unique<ExamVerb>(command); }
+
+VerbEntry mutate_subcommand() {
+  return {"mutate", "Mutation testing: build with known bugs and see if the checks find them.",
+          make_exam,
+          "A mutant is a small edit of the source, defined in a .txtpb file. The source tree is\n"
+          "not modified. A built-in mutant, `canary`, verifies the procedure itself.\n"
+          "\n"
+          "Columns of the result table:\n"
+          "  class        seeds allowed: EASY 50, MEDIUM 500, HARD 5000; CONTROL is harmless\n"
+          "  seed         the first seed that detected the mutant\n"
+          "  median       the median number of seeds needed to detect it\n"
+          "  detected by  the check that failed, or the likely reason why none did\n"
+          "  executed     how often the mutated code ran\n"
+          "  differed     how often its value differed, or runs that differed/runs compared\n"
+          "  seeds run    how many seeds each scenario ran, and which one found the mutant",
+          "  perdure-sim mutate --check\n"
+          "  perdure-sim mutate --only P05,S01 --seeds 40 --jobs 2\n"
+          "  perdure-sim mutate --mutants DIR --scenario servers --seeds 60"};
+}
 
 }  // namespace perdure::sim::cli

@@ -8,8 +8,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "engine/base/text_file.h"
 #include "engine/wire/json.h"
-#include "engine/wire/text_file.h"
 #include "engine/wire/values.h"
 #include "sim/tools/service_test/text.h"
 
@@ -204,7 +204,7 @@ Result<AdminRequest> AdminRequest::from_text(std::string_view text) {
 }
 
 Result<std::vector<Call>> parse_calls(std::string_view name, std::string_view text) {
-  const Result<std::string> decoded = wire::text_of_file(std::string(text));
+  const Result<std::string> decoded = text_of_file(std::string(text));
   if (!decoded) return fail(Code::invalid, std::string(name) + ": " + decoded.error().detail);
   text = *decoded;
   std::vector<Call> calls;

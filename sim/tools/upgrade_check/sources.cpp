@@ -11,8 +11,8 @@
 #include <thread>
 #include <utility>
 
+#include "engine/base/text_file.h"
 #include "engine/wire/json.h"
-#include "engine/wire/text_file.h"
 #include "sim/framework/trace/story_file.h"
 #include "sim/tools/service_test/http_client.h"
 #include "sim/tools/service_test/text.h"
@@ -164,7 +164,7 @@ Result<json> read_document(const std::string& path) {
     return fail(Code::invalid, error ? error.message() : "it is larger than 256 MiB");
   }
   TRY(bytes, trace::read_file(path));
-  TRY(text, wire::text_of_file(std::move(bytes)));
+  TRY(text, text_of_file(std::move(bytes)));
   return wire::json_from_text<json>(text);
 }
 

@@ -1,9 +1,9 @@
-#include "engine/wire/text_file.h"
+#include "engine/base/text_file.h"
 
 #include <cstdint>
 #include <locale>
 
-namespace perdure::wire {
+namespace perdure {
 namespace {
 
 // `bytes` starts with a byte order mark. iconv is of no use here: it loads its converters from
@@ -36,4 +36,4 @@ Result<std::string> text_of_file(std::string bytes) {
   return bytes;
 }
 
-}  // namespace perdure::wire
+}  // namespace perdure

@@ -5,10 +5,10 @@
 
 #include "engine/base/result.h"
 
-namespace perdure::wire {
+namespace perdure {
 
 // Returns UTF-8 without a byte order mark. UTF-16, as Windows PowerShell writes it, is converted.
 // Error: failed, if that is not valid.
 Result<std::string> text_of_file(std::string bytes);
 
-}  // namespace perdure::wire
+}  // namespace perdure
