@@ -2,10 +2,6 @@ cmake_minimum_required(VERSION 3.25)
 project(perdure VERSION 0.2.0 LANGUAGES C CXX)
 include(cmake/options.cmake)
 include(cmake/build.cmake)  # flags, sanitizers, libraries, room(), tests()
-include(cmake/beast.cmake)
-include(cmake/zones.cmake)
-include(cmake/build_info.cmake)
-include(cmake/librdkafka.cmake)
 
 # The house.  A room is a folder, a library and a namespace of the same name; ON is
 # all that its files may include of ours (tests/layers.py holds us to it), USES the
@@ -20,18 +16,53 @@ set(COLD_CODE
   compat/query engine/admin engine/backup engine/console engine/jobs engine/metadata engine/ops engine/query/sql
   engine/migration engine/registry engine/s3 engine/schedule engine/scrub engine/serverless faults
   net net/config net/migration net/orchestration net/serverless net/tools net/verbs
-  sim sim/framework sim/framework/bucket sim/framework/cli sim/framework/selftest sim/framework/shrink sim/framework/trace
+  net/runner sim sim/framework sim/framework/api sim/framework/bucket sim/framework/cli sim/framework/selftest
+  sim/framework/shrink sim/framework/trace
   sim/perdure sim/perdure/cluster sim/perdure/fakes/kafka sim/perdure/fakes/s3 sim/perdure/fakes/serverless
   sim/perdure/workloads sim/perdure/workloads/backup sim/perdure/workloads/components sim/perdure/workloads/flow
   sim/perdure/workloads/generator sim/perdure/workloads/races sim/perdure/workloads/rehearsal sim/perdure/workloads/scripts
   sim/tools/mutation sim/tools/service_test sim/tools/upgrade_check tests/support)
 
-# floor 0
+# What the server and the simulation framework share. It needs nothing of either.
 room(engine/base       USES xxhash)
-# floor 1: vocabulary
 room(engine/io         ON engine/base)
-room(engine/wire       ON engine/base USES crypto json lz4)
 room(faults            ON engine/base engine/io)
+room(host              ON engine/base engine/io USES context)
+room(net/loop          ON engine/base engine/io host)
+room(net/disk          ON engine/base engine/io net/loop)
+room(net/sockets       ON engine/base engine/io net/loop)
+room(net/random        ON engine/base engine/io)
+room(net/runner        ON engine/base engine/io net/loop net/disk net/sockets net/random USES fmt)
+
+# The first layer of the simulator: the framework, and its supported headers.
+if(PERDURE_SIMULATOR)
+proto(sim_text sim/framework/scenario.proto)
+proto(sim_trace_file sim/framework/trace/trace_file.proto)
+room(sim/framework     ON engine/base engine/io host faults USES fmt cli11 json sim_text sim_trace_file)
+room(sim/framework/api ON sim/framework engine/base engine/io faults USES fmt dl)
+# The page's parts go into the program as they are (sim/framework/trace/page.h).
+set(page ${CMAKE_SOURCE_DIR}/sim/framework/trace)
+set_source_files_properties(${page}/page.cpp PROPERTIES COMPILE_DEFINITIONS PERDURE_PAGE_FOLDER="${page}"
+  OBJECT_DEPENDS "${page}/page.html;${page}/page.css;${page}/page_draw.js;${page}/page_act.js")
+endif()
+
+if(NOT PERDURE_SERVER)
+  if(PROJECT_IS_TOP_LEVEL)
+    include(cmake/install.cmake)
+    package(ROOMS sim/framework/api net/runner)
+  else()
+    include(cmake/subproject.cmake)
+  endif()
+  return()
+endif()
+
+include(cmake/beast.cmake)
+include(cmake/zones.cmake)
+include(cmake/build_info.cmake)
+include(cmake/librdkafka.cmake)
+
+# floor 1: vocabulary
+room(engine/wire       ON engine/base USES crypto json lz4)
 # floor 2: mechanisms, each ignorant of the others
 room(engine/raft       ON engine/base engine/wire)
 room(engine/http       ON engine/base engine/io USES nghttp2 beast)
@@ -85,7 +116,6 @@ room(engine/node       ON engine/base engine/io engine/wire engine/rpc engine/wa
 # the service protocol, not the engine; sdk/serve makes a program of them
 generate_build_info(build_info_source)
 room(build_info        USES build_info_source)
-room(host              ON engine/base engine/io USES context)
 room(sdk               ON build_info engine/base engine/io engine/wire USES json)
 room(net/tools         ON engine/base engine/io engine/wire engine/rpc engine/wal engine/log engine/tables engine/metadata
                           engine/membership engine/registry engine/cluster engine/replica engine/backup engine/ops
@@ -94,16 +124,13 @@ room(net/migration     ON engine/base engine/io engine/wire engine/tables engine
                           engine/registry engine/migration USES crypto json)
 room(net               ON build_info host net/tools engine/node engine/backup engine/console engine/query engine/http engine/rocks engine/s3 engine/wire engine/io engine/base
                           engine/serverless engine/telemetry engine/schedule engine/migration net/migration
+                          net/loop net/disk net/sockets net/random
                        USES fmt spdlog cli11 tomlplusplus json ssl)
 room(net/allocator     ON net)
-room(net/kafka         ON net engine/io engine/base USES rdkafka)
-room(sdk/serve         ON sdk net host engine/http engine/io engine/base)
+room(net/kafka         ON net net/loop engine/io engine/base USES rdkafka)
+room(sdk/serve         ON sdk net net/loop net/sockets host engine/http engine/io engine/base)
 if(PERDURE_SIMULATOR)
-proto(sim_text sim/framework/scenario.proto)
-proto(sim_mutant_text sim/tools/mutation/mutant.proto)
-# The simulator's layers. The framework knows nothing of the server.
-proto(sim_trace_file sim/framework/trace/trace_file.proto)
-room(sim/framework     ON engine/base engine/io host faults USES fmt cli11 json sim_text sim_trace_file)
+# The second layer of the simulator: Perdure's simulation.
 room(sim/perdure       ON sim/framework build_info host faults sdk engine/node engine/backup engine/migration engine/processor
                           engine/tables engine/metadata engine/http engine/rocks engine/log engine/s3 engine/serverless
                           engine/wal engine/raft engine/rpc engine/wire engine/io engine/base
@@ -111,11 +138,13 @@ room(sim/perdure       ON sim/framework build_info host faults sdk engine/node e
 texts(${CMAKE_BINARY_DIR}/scenario_texts.cpp scenarios)
 target_sources(sim_perdure PRIVATE ${CMAKE_BINARY_DIR}/scenario_texts.cpp)
 target_link_libraries(sim_perdure INTERFACE -Wl,--undefined=perdure_describe_system)  # see sim/framework/system.h
+# The third layer: tools.
+proto(sim_mutant_text sim/tools/mutation/mutant.proto)
 room(sim/tools/mutation ON sim/framework engine/base USES fmt cli11 json sim_mutant_text)
 # `perdure-sim test` needs both hosts: it calls a real endpoint from a simulated cluster.
-room(sim/tools/service_test ON sim/perdure sim/framework net host faults engine/node engine/wal engine/registry engine/invoker
-                          engine/processor engine/tables engine/schedule engine/http engine/wire engine/io engine/base
-                       USES fmt cli11 json)
+room(sim/tools/service_test ON sim/perdure sim/framework net net/loop net/sockets host faults engine/node engine/wal
+                          engine/registry engine/invoker engine/processor engine/tables engine/schedule engine/http engine/wire
+                          engine/io engine/base USES fmt cli11 json)
 include(cmake/clock_library.cmake)
 room(sim/tools/upgrade_check ON sim/tools/service_test sim/perdure sim/framework net/migration engine/query engine/invoker
                           engine/wire engine/io engine/base USES fmt cli11 json)
@@ -123,13 +152,9 @@ add_library(sim_service_test ALIAS sim_tools_service_test)  # their names in rel
 add_library(sim_upgrade_check ALIAS sim_tools_upgrade_check)
 # Perdure::simulator: the two supported headers, and the program that they offer.
 room(sim               ON sim/tools/mutation sim/perdure sim/framework build_info)
-
-# The page's parts go into the program as they are (sim/framework/trace/page.h).
-set_source_files_properties(sim/framework/trace/page.cpp PROPERTIES COMPILE_DEFINITIONS PERDURE_PAGE_FOLDER="${CMAKE_SOURCE_DIR}/sim/framework/trace"
-  OBJECT_DEPENDS "${CMAKE_SOURCE_DIR}/sim/framework/trace/page.html;${CMAKE_SOURCE_DIR}/sim/framework/trace/page.css;${CMAKE_SOURCE_DIR}/sim/framework/trace/page_draw.js;${CMAKE_SOURCE_DIR}/sim/framework/trace/page_act.js")
 endif()
 
-program(perdure     net/main.cpp ON net net/kafka)
+program(perdure     net/main.cpp ON net net/disk net/kafka)
 allocator(perdure)
 set(HOTTEST_MODULES engine/processor engine/tables engine/wire engine/invoker engine/ingress engine/http engine/log)
 link_first(perdure ${HOTTEST_MODULES})
@@ -155,7 +180,7 @@ endif()
 include(cmake/install.cmake)
 install(TARGETS perdure RUNTIME DESTINATION bin COMPONENT server)
 if(PERDURE_SIMULATOR)
-  package(ROOMS sdk/serve sim compat/query)
+  package(ROOMS sdk/serve sim compat/query sim/framework/api net/runner)
   include(cmake/coverage.cmake)
   include(cmake/package.cmake)
   debian_package()

@@ -6,8 +6,8 @@
 # is not compiled below -O1. Below -O2, g++ 12 reports uninitialised values and overruns in the standard
 # library's std::optional, std::string and <regex> that are not there.
 set(OPTIONS_hot "")
-set(OPTIONS_cold "$<$<CONFIG:Release>:-O1;-Wno-maybe-uninitialized;-Wno-array-bounds>")
-set(OPTIONS_cold_simulator "$<$<CONFIG:Release>:-Og>")
+set(OPTIONS_cold "$<$<CONFIG:Release,RelWithDebInfo>:-O1;-Wno-maybe-uninitialized;-Wno-array-bounds>")
+set(OPTIONS_cold_simulator "$<$<CONFIG:Release,RelWithDebInfo>:-Og>")
 set(OPTIONS_test "$<$<NOT:$<CONFIG:Debug>>:-Og;-Wno-maybe-uninitialized>")
 
 set(BATCH_FILES_MAX 20)
@@ -50,9 +50,11 @@ function(add_precompiled_headers set)
 endfunction()
 
 add_precompiled_headers(io)
-add_precompiled_headers(common)
-add_precompiled_headers(json)
-if(PERDURE_SIMULATOR)
+if(PERDURE_SERVER)
+  add_precompiled_headers(common)
+  add_precompiled_headers(json)
+endif()
+if(PERDURE_SERVER AND PERDURE_SIMULATOR)
   add_precompiled_headers(sim fmt::fmt)
 endif()
 
@@ -65,8 +67,8 @@ function(compile_as class target)
   endif()
   if(ARGN)
     set(headers ${ARGN})
-  elseif(target MATCHES "^(engine_base|engine_io|faults|host|sim_framework|sim_tools_mutation)")  # They need no server.
-    set(headers io)
+  elseif(target MATCHES "^(engine_(base|io)|faults|host|net_(loop|disk|sockets|random|runner)|sim_framework|sim_tools_mutation)")
+    set(headers io)  # These include nothing of the server.
   elseif(target MATCHES "^sim")
     set(headers sim)
   elseif(class STREQUAL cold OR target STREQUAL sdk)

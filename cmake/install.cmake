@@ -5,11 +5,13 @@
 #     include/perdure/sdk/sdk.h …                  their headers, from the root of the tree,
 #     lib/cmake/Perdure/PerdureConfig.cmake        and the package
 #
-# A room is a target of the package, Perdure::sdk, Perdure::sim, with what it links; two
+# A room is a target of the package, Perdure::sdk, Perdure::sim, with what it links; four
 # have a name more, for those who do not know the house:
 #
 #     Perdure::handlers     handlers, and serving them         sdk/serve
 #     Perdure::simulator    scenarios, and perdure-sim         sim
+#     Perdure::framework    simulating a system of your own    sim/framework/api
+#     Perdure::runner       running its nodes                  net/runner
 #
 # The package file is written from the targets themselves, as they are: a library that a
 # room gains is there without a line here.
@@ -88,5 +90,7 @@ function(package)
     install(DIRECTORY ${CMAKE_BINARY_DIR}/proto/ DESTINATION include/perdure
             COMPONENT development FILES_MATCHING PATTERN "*.h")
   endif()
-  install(TARGETS perdure-sim RUNTIME DESTINATION bin COMPONENT simulator)
+  if(TARGET perdure-sim)
+    install(TARGETS perdure-sim RUNTIME DESTINATION bin COMPONENT simulator)
+  endif()
 endfunction()

@@ -5,12 +5,14 @@
 
 #include "build_info/build_info.h"
 #include "sim/framework/cli/command_line.h"
+#include "sim/framework/cli/self.h"
 #include "sim/perdure/traffic.h"
 #include "sim/tools/mutation/exam.h"
 
 namespace perdure::sim {
 
 int program(int argc, char** argv, std::vector<Scenario> own) {
+  if (!own.empty() && argc > 0) cli::self().name = argv[0];
   add_scenarios(std::move(own));
   const cli::Program simulator = {
       .description =

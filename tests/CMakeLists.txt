@@ -43,6 +43,9 @@ tests(tests/sdk              ON sdk host)
 tests(tests/compat/query     ON compat/query)
 tests(tests/faults           ON faults)
 tests(tests/sim              ON sim host)
+tests(tests/framework        ON sim/framework/api net/runner)
+set_source_files_properties(framework/real_world_test.cpp PROPERTIES COMPILE_OPTIONS -g1  # The reports name its lines.
+                            SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
 if(NOT PERDURE_SANITIZE)  # A sanitizer has its own allocator.
   tests(tests/net/allocator ON net/allocator mimalloc)
 endif()

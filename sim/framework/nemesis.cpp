@@ -65,6 +65,7 @@ void Nemesis::begin() {
 }
 
 void Nemesis::marked(std::string_view host, std::string_view mark) {
+  if (!universe_.helpers_trigger_faults && universe_.host(host).helper()) return;
   for (Waiting& waiting : on_marks_) {
     if (waiting.misfortune->on_mark != mark || waiting.hits_left == 0) continue;
     if (--waiting.hits_left > 0) continue;

@@ -67,6 +67,7 @@ class Search {
     const std::optional<std::string> next = model_(path_.back().state, call);
     if (!next) return false;
     if (!calls_[call].end && *next == path_.back().state) return false;  // as if it never was
+    if (hides_call_in_doubt(call, *next)) return false;
     done_[call] = true;
     const std::size_t first_before = first_;
     std::string key = *next;
@@ -82,6 +83,13 @@ class Search {
     path_.push_back({.state = *next, .candidates = candidates(), .call = call});
     firsts_.push_back(first_before);
     return true;
+  }
+
+  // Whether `call` leads to `next` also without the call before it, which is in doubt. That shorter
+  // order is tried too and keeps more choices, so unobserved writes do not multiply the search.
+  bool hides_call_in_doubt(std::size_t call, const std::string& next) const {
+    if (order_.empty() || calls_[order_.back()].end) return false;
+    return model_(path_[path_.size() - 2].state, call) == next;
   }
 
   void leave() {

@@ -8,8 +8,10 @@
 
 #include "sim/framework/cli/extension.h"
 #include "sim/framework/cli/report.h"
+#include "sim/framework/cli/self.h"
 #include "sim/framework/cli/verb.h"
 #include "sim/framework/old_names.h"
+#include "sim/framework/scenario_texts.h"
 
 namespace perdure::sim::cli {
 
@@ -33,6 +35,22 @@ Exit codes:
   4   the simulator failed, or a seed crashed or ran out of time or memory
   5   no seed reached a required mark
   64  invalid command line or scenario file)";
+
+// The help texts are written for perdure-sim and its scenarios.
+std::string for_this_program(std::string text) {
+  const auto replace = [&text](std::string_view from, std::string_view to) {
+    for (std::size_t at = text.find(from); at != std::string::npos;
+         at = text.find(from, at + to.size())) {
+      text.replace(at, from.size(), to);
+    }
+  };
+  if (scenario_texts().empty()) {
+    replace("log/torn_tail", default_scenario());
+    replace("single_node", default_scenario());
+  }
+  replace("perdure-sim", self().name);
+  return text;
+}
 
 // Lists each option as "--name VALUE   description (default: x)".
 class PlainHelp final : public CLI::Formatter {
@@ -61,14 +79,14 @@ int run_command_line(const Program& program, std::vector<std::string> given) {
     std::cerr << arguments.error().detail << "\n";
     return bad_usage;
   }
-  CLI::App app(program.description, "perdure-sim");
+  CLI::App app(program.description, self().name);
   app.formatter(std::make_shared<PlainHelp>());
   app.get_formatter()->column_width(26);
   app.set_help_flag("-h,--help", "Print this help");
   if (!program.version.empty()) {
     app.set_version_flag("--version", program.version, "Print the version and the commit");
   }
-  app.footer(std::string(overview).append(program.examples).append(exit_codes));
+  app.footer(for_this_program(std::string(overview).append(program.examples).append(exit_codes)));
   app.require_subcommand(1);
   struct Parsed {
     CLI::App* command;
@@ -81,9 +99,10 @@ int run_command_line(const Program& program, std::vector<std::string> given) {
   for (const VerbEntry& entry : entries) {
     CLI::App* command = app.add_subcommand(std::string(entry.name), std::string(entry.story));
     if (entry.story.empty()) command->group("");
-    command->footer(entry.examples.empty() ? ""
-                                           : std::string(entry.details) + "\n\nExamples:\n" +
-                                                 std::string(entry.examples));
+    command->footer(entry.examples.empty()
+                        ? ""
+                        : for_this_program(std::string(entry.details) + "\n\nExamples:\n" +
+                                           std::string(entry.examples)));
     parsed.push_back({.command = command, .verb = entry.make(*command)});
     if (extension().wrap) extension().wrap(*command, parsed.back().verb);
   }
@@ -92,8 +111,8 @@ int run_command_line(const Program& program, std::vector<std::string> given) {
     app.parse(*arguments);
   } catch (const CLI::ParseError& error) {
     if (app.get_subcommands().empty() && error.get_exit_code() != 0 && !given.empty()) {
-      std::cerr << "unknown subcommand '" << given.front()
-                << "'; `perdure-sim --help` lists the subcommands\n";
+      std::cerr << "unknown subcommand '" << given.front() << "'; `" << command_text({"--help"})
+                << "` lists the subcommands\n";
       return bad_usage;
     }
     return app.exit(error) == 0 ? all_passed : bad_usage;

@@ -1,5 +1,6 @@
 #include "sim/framework/cli/divergence.h"
 
+#include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -11,6 +12,7 @@
 #include <fmt/format.h>
 
 #include "sim/framework/cli/perturb.h"
+#include "sim/framework/cli/self.h"
 #include "sim/framework/scenario.h"
 #include "sim/framework/scenario_file.h"
 #include "sim/framework/trace/story_file.h"
@@ -32,11 +34,9 @@ Result<trace::Story> run_side(Twin twin, const std::string& scenario, std::uint6
   if (child < 0) return fail(Code::failed, "cannot start a process to trace the seed");
   if (child == 0) {
     become(twin);
-    const std::string descriptor = std::to_string(file), number = std::to_string(seed),
-                      folds = std::to_string(folds_max);
-    ::execl("/proc/self/exe", "perdure-sim", "tell", descriptor.c_str(), scenario.c_str(),
-            number.c_str(), folds.c_str(), nullptr);
-    std::_Exit(127);
+    ::dup2(::open("/dev/null", O_WRONLY | O_CLOEXEC), STDOUT_FILENO);
+    exec_subcommand(this_executable, {"tell", std::to_string(file), scenario, std::to_string(seed),
+                                      std::to_string(folds_max)});
   }
   int status = 0;
   ::waitpid(child, &status, 0);

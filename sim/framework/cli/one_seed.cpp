@@ -6,6 +6,7 @@
 
 #include "sim/framework/cli/report.h"
 #include "sim/framework/scenario_file.h"
+#include "sim/framework/scenario_texts.h"
 
 namespace perdure::sim::cli {
 
@@ -42,7 +43,9 @@ Comparison compare_with_token(const Token& token, std::string_view digest, std::
   }
   std::string_view why = "the same commit must give the same run, so this is nondeterminism";
   const bool same_code = token.source == source && is_exact(source);
-  if (!same_code) {
+  if (source == token.source && scenario_texts().empty()) {  // not Perdure's own simulator
+    why = "the program has changed since then, or it is not deterministic";
+  } else if (!same_code) {
     why = is_exact(token.source) && is_exact(source)
               ? "this program is from another commit"
               : "one of the two programs was built from a modified tree, or without git";

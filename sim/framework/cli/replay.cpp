@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "sim/framework/cli/report.h"
+#include "sim/framework/cli/self.h"
 #include "sim/framework/cli/told.h"
 #include "sim/framework/cli/verbs.h"
 #include "sim/framework/trace/story_file.h"
@@ -106,7 +107,8 @@ class Replay final : public Verb {
         if (!line.starts_with('(')) std::cout << line << "\n";  // the notes name flags of `why`
       }
     }
-    std::cout << fmt::format("\nfor more, add --verbose, or run `perdure-sim shrink {}`\n", token_);
+    std::cout << fmt::format("\nfor more, add --verbose, or run `{}`\n",
+                             command_text({"shrink", token_}));
   }
 
   static int print_summary(const trace::About& about) {

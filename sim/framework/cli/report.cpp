@@ -1,4 +1,5 @@
 #include "sim/framework/cli/report.h"
+#include "sim/framework/cli/self.h"
 
 #include <fmt/format.h>
 
@@ -31,9 +32,9 @@ std::string worth_printing(const SeedResult& result) {
 }
 
 void print_failure(const SeedResult& result) {
-  std::cout << fmt::format("{}: {} ({}): {}\n  perdure-sim replay {}\n", name_of(result.outcome),
-                           result.check, result.subject, worth_printing(result),
-                           token_of(result).text())
+  std::cout << fmt::format("{}: {} ({}): {}\n  {}\n", name_of(result.outcome), result.check,
+                           result.subject, worth_printing(result),
+                           command_text({"replay", token_of(result).text()}))
             << std::flush;
 }
 
@@ -170,10 +171,11 @@ void Report::write_suite(std::ostream& out, const std::string& scenario, const S
     if (failure.scenario != scenario) continue;
     out << fmt::format(
         "<testcase classname=\"{}\" name=\"seed {}\"><failure type=\"{}\" message=\"{}\">"
-        "perdure-sim replay {}\n{}\n{}\n</failure></testcase>\n",
+        "{}\n{}\n{}\n</failure></testcase>\n",
         escaped(scenario), failure.seed, escaped(failure.check),
         escaped(failure.check + ": " + first_line(failure.detail)),
-        escaped(options_.recording_of ? options_.recording_of(failure) : token_of(failure).text()),
+        escaped(command_text({"replay", options_.recording_of ? options_.recording_of(failure)
+                                                              : token_of(failure).text()})),
         escaped(failure.drawn), escaped(failure.detail));
   }
   for (std::uint64_t i = 0; i < folded; ++i) {

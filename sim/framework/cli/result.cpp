@@ -58,8 +58,11 @@ SeedResult result_of_death(std::uint64_t seed, int status, const std::string& wo
   if (check == words.npos) return result;
   const std::size_t line = words.rfind('\n', check) + 1;
   result.subject = words.substr(line, check - line);
-  const bool ours = result.subject.find("/sim/") != result.subject.npos ||
-                    result.subject.find("/faults/") != result.subject.npos;
+  // A user's code may be in a folder of the same name, so the whole path counts.
+  const std::string_view here = __FILE__;
+  const std::string root(here.substr(0, here.rfind("sim/framework/")));
+  const bool ours =
+      result.subject.starts_with(root + "sim/") || result.subject.starts_with(root + "faults/");
   if (!ours) {
     result.outcome = Outcome::failed;
     result.check = "check-failed";

@@ -9,10 +9,12 @@
 #include "sim/framework/cli/child.h"
 #include "sim/framework/cli/one_seed.h"
 #include "sim/framework/cli/report.h"
+#include "sim/framework/cli/self.h"
 #include "sim/framework/cli/shrink.h"
 #include "sim/framework/cli/verbs.h"
 #include "sim/framework/scenario.pb.h"
 #include "sim/framework/scenario_file.h"
+#include "sim/framework/scenario_texts.h"
 #include "sim/framework/shrink/shrink.h"
 
 namespace perdure::sim::cli {
@@ -109,9 +111,9 @@ class Shrinking {
                "# Shrunk from {}, seed {}.\n"
                "# before: {}\n"
                "# after:  {}\n"
-               "# Shrinking took {} runs. To reproduce: perdure-sim run --schedule {}\n",
+               "# Shrinking took {} runs. To reproduce: {}\n",
                identity_, detail, seed_.plan.name, seed_.token.seed, sizes(before), sizes(small),
-               tries_, file)
+               tries_, command_text({"run", "--schedule", file}))
         << text_of_plan(small);
     if (!out.flush()) {
       std::cerr << "cannot write " << file
@@ -121,9 +123,12 @@ class Shrinking {
     std::cout << fmt::format(
         "after:  {}\n"
         "wrote {} after {} runs; inspect it with\n"
-        "  perdure-sim replay {}\n"
-        "to keep it as a regression test, edit its description and move it to scenarios/found\n",
-        sizes(small), file, tries_, file);
+        "  {}\n",
+        sizes(small), file, tries_, command_text({"replay", file}));
+    if (!scenario_texts().empty()) {
+      std::cout << "to keep it as a regression test, edit its description, name a probe in "
+                   "`reaches`, and move it to scenarios/found\n";
+    }
     return all_passed;
   }
 

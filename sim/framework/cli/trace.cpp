@@ -14,6 +14,7 @@
 #include <fmt/format.h>
 
 #include "sim/framework/cli/report.h"
+#include "sim/framework/cli/self.h"
 #include "sim/framework/cli/told.h"
 #include "sim/framework/cli/verbs.h"
 #include "sim/framework/old_names.h"
@@ -94,7 +95,9 @@ class Trace final : public Verb {
       return {};
     };
     const auto done = [&]() -> Result<void> {
-      TRY_VOID(file(html_, [&] { return trace::page_of(story); }));
+      TRY_VOID(file(html_, [&] {
+        return trace::page_of(story, command_text({"replay", story.about.token}));
+      }));
       TRY_VOID(file(perfetto_, [&] { return trace::perfetto_of(story); }));
       return file(out_, [&] { return trace::to_bytes(story); });
     }();

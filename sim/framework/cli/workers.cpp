@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <deque>
@@ -25,6 +26,7 @@
 #include "engine/base/check.h"
 #include "sim/framework/cli/divergence.h"
 #include "sim/framework/cli/perturb.h"
+#include "sim/framework/cli/self.h"
 #include "sim/framework/scenario_file.h"
 #include "sim/framework/world/draw.h"
 
@@ -37,6 +39,8 @@ using WallClock = std::chrono::steady_clock;
 // The limit on memory is a process's, and a heap grows from seed to seed: in the end one would be
 // blamed for all before it.
 constexpr std::uint32_t jobs_per_process = 50;
+
+constexpr std::string_view result_prefix = R"({"seed")";
 
 struct Job {
   std::uint64_t seed = 0;
@@ -81,7 +85,11 @@ class Worker {
     const ssize_t count = ::read(from_child_, some, sizeof some);
     if (count > 0) {
       buffer_.append(some, static_cast<std::size_t>(count));
-      const std::size_t end = buffer_.find('\n');
+      std::size_t end = buffer_.find('\n');
+      // The program may have printed something before it became a worker.
+      for (; end != buffer_.npos && !buffer_.starts_with(result_prefix); end = buffer_.find('\n')) {
+        buffer_.erase(0, end + 1);
+      }
       if (end == buffer_.npos) return std::nullopt;
       auto result = from_json(std::string_view(buffer_).substr(0, end));
       buffer_.erase(0, end + 1);
@@ -146,8 +154,7 @@ class Worker {
     ::dup2(errors_, STDERR_FILENO);
     become(perturbed_ ? Twin::perturbed : Twin::plain);
     for (const auto& [name, value] : environment_) ::setenv(name.c_str(), value.c_str(), 1);
-    ::execl(program_.c_str(), "perdure-sim", "worker", scenario_.c_str(), nullptr);
-    std::_Exit(127);
+    exec_subcommand(program_, {"worker", scenario_});
   }
 
   std::string last_words() const {
@@ -304,13 +311,20 @@ int work(const std::string& scenario) {
     std::cerr << plan.error().detail << "\n";
     return 64;
   }
+  // What the simulated code prints must not get between the results.
+  std::cout << std::endl;
+  std::FILE* const results = ::fdopen(::dup(STDOUT_FILENO), "w");
+  CHECK(results != nullptr);
+  ::dup2(STDERR_FILENO, STDOUT_FILENO);
   std::uint64_t seed = 0;
   int blocks = 0;
   while (std::cin >> seed >> blocks) {
     limit_this_process(seconds_per_seed);
     const Verdict verdict = run(*plan, {.seed = seed});
-    std::cout << to_json(result_of(seed, verdict, blocks != 0)) << std::endl;
+    fmt::print(results, "{}\n", to_json(result_of(seed, verdict, blocks != 0)));
+    std::fflush(results);
   }
+  std::fclose(results);
   return 0;
 }
 

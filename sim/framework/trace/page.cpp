@@ -52,7 +52,10 @@ bool always_out(What what) {
 
 class PageData {
  public:
-  explicit PageData(const Story& story) : story_(story) { choose(); }
+  PageData(const Story& story, std::string_view replay_command)
+      : story_(story), replay_command_(replay_command) {
+    choose();
+  }
 
   std::string write() {
     place_.assign(story_.size() + 1, 0);
@@ -120,19 +123,13 @@ class PageData {
     for (const Moment& moment : story_.moments()) {
       if (moment.what == What::check) found_at = moment.at;
     }
-    return {{"token", about.token},
-            {"build", about.build},
-            {"scenario", about.scenario},
-            {"tale", about.tale},
-            {"seed", about.seed},
-            {"drawn", about.drawn},
-            {"schedule", about.schedule},
-            {"check", about.check},
-            {"subject", about.subject},
-            {"detail", about.detail},
-            {"found_at_event", about.found_at_event},
-            {"found_at", found_at},
-            {"events", about.events},
+    return {{"token", about.token},   {"replay", replay_command_},
+            {"build", about.build},   {"scenario", about.scenario},
+            {"tale", about.tale},     {"seed", about.seed},
+            {"drawn", about.drawn},   {"schedule", about.schedule},
+            {"check", about.check},   {"subject", about.subject},
+            {"detail", about.detail}, {"found_at_event", about.found_at_event},
+            {"found_at", found_at},   {"events", about.events},
             {"time", about.time}};
   }
 
@@ -256,6 +253,7 @@ class PageData {
   }
 
   const Story& story_;
+  const std::string replay_command_;
   std::vector<std::uint64_t> kept_;  // moments of the page, rising
   std::vector<std::size_t> place_;   // by moment, from 1; 0: not kept
   std::vector<std::string> texts_;
@@ -276,13 +274,17 @@ void put(std::string& page, std::string_view name, const std::string& text) {
 }  // namespace
 
 std::string page_of(const Story& story) {
+  return page_of(story, "perdure-sim replay " + story.about.token);
+}
+
+std::string page_of(const Story& story, std::string_view replay_command) {
   std::string page = part(perdure_page_html_begin, perdure_page_html_end);
   put(page, "title", fmt::format("{} {}", story.about.scenario, story.about.seed));
   put(page, "css", part(perdure_page_css_begin, perdure_page_css_end));
   put(page, "js",
       part(perdure_page_draw_begin, perdure_page_draw_end) +
           part(perdure_page_act_begin, perdure_page_act_end));
-  put(page, "data", PageData(story).write());
+  put(page, "data", PageData(story, replay_command).write());
   return page;
 }
 

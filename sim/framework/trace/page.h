@@ -13,6 +13,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "sim/framework/trace/story.h"
 
@@ -20,6 +21,7 @@ namespace perdure::sim::trace {
 
 inline constexpr std::size_t moments_max = 300'000;
 
-std::string page_of(const Story& story);
+std::string page_of(const Story& story, std::string_view replay_command);
+std::string page_of(const Story& story);  // with the command of perdure-sim
 
 }  // namespace perdure::sim::trace

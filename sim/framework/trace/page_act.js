@@ -17,7 +17,7 @@ const signOf = (i) => (SIGNS[D.kinds[what[i]]] || ['·'])[0];
     ['scenario', `${esc(a.scenario)}: ${esc(a.tale)}`],
     ['setup', esc(a.drawn)],
     ['run', `seed ${a.seed}, ${a.events.toLocaleString('en')} events, ${(a.time / 1e9).toFixed(3)} simulated seconds${failed ? `; failed at event ${a.found_at_event} (${fmtTime(a.found_at)})` : ''}`],
-    ['replay', `<code id="replay">perdure-sim replay ${esc(a.token)}</code> <button class="quiet" id="copy">copy</button>`],
+    ['replay', `<code id="replay">${esc(a.replay)}</code> <button class="quiet" id="copy">copy</button>`],
   ];
   if (a.schedule.length) facts.push(['scheduled faults', `<details><summary>show all ${a.schedule.length}</summary><ol>${a.schedule.map((s) => `<li>${esc(s)}</li>`).join('')}</ol></details>`]);
   $('facts').innerHTML = facts.map(([k, v]) => `<dt>${k}</dt><dd>${v}</dd>`).join('');

@@ -77,6 +77,7 @@ void Loop::run_next() {
   fiber_ = 0;
   guard_against_zeno();
   if (!stopped_) slot.action();
+  if (after_event_ && !stopped_) after_event_();
 }
 
 void Loop::guard_against_zeno() {

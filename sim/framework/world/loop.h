@@ -138,6 +138,9 @@ class Loop {
   void watch(LoopWatch* watch) { watch_ = watch; }
   const Digest& digest() const { return digest_; }
 
+  // Calls `check` after every event. It may report a finding, and must change nothing else.
+  void after_each_event(std::function<void()> check) { after_event_ = std::move(check); }
+
   // The last events, oldest first.
   std::vector<Happened> recent() const;
   // Stops once the digest has so many folds.
@@ -185,6 +188,7 @@ class Loop {
   std::uint64_t cause_ = 0;
   std::uint32_t fiber_ = 0;
   LoopWatch* watch_ = nullptr;
+  std::function<void()> after_event_;
   std::vector<Happened> ring_;  // ring_size at most; ring_next_ is the oldest then
   std::size_t ring_next_ = 0;
   std::uint64_t folds_max_ = UINT64_MAX;

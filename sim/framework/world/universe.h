@@ -88,6 +88,7 @@ class Universe {
   faults::Weather weather;
   host::StackPool stacks;
   bool narrow_connections = false;  // HTTP/2 clients with small stream windows have small ones here
+  bool helpers_trigger_faults = true;  // False: only the marks that nodes reach can start a fault.
   std::uint64_t held_fibers_percent = 0;  // of the names of fibers; see held_fibers.h
 
   Network& network() { return *network_; }

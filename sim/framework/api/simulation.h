@@ -1,0 +1,113 @@
+// Tests a distributed system of your own by deterministic simulation (CMake target
+// Perdure::framework). docs/user/simulate_your_system.md is the tutorial.
+//
+//     void keeps_values(framework::Simulation& simulation) {
+//       simulation.add_node("n1", my_server);
+//       simulation.add_client("writer", my_client);
+//       if (simulation.run() && something_is_wrong) simulation.fail("keeps-values", "what is
+//       wrong");
+//     }
+//     int main(int argc, char** argv) {
+//       return framework::run_program(argc, argv, {{.name = "store", .body = keeps_values}});
+//     }
+//
+//     run():  faults ──► no faults, until the clients finish ──► all nodes lose power ──► final
+//     clients
+//
+// The body runs once for each seed. All hosts share one thread, so clients may record what they see
+// in the body's variables without locks. State that outlives the body, such as a global variable,
+// makes a run depend on the seeds before it.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/io/process.h"
+
+namespace perdure::framework {
+
+// One operation of a workload. Both numbers start at 1.
+struct Step {
+  std::uint32_t client = 0;
+  std::uint32_t number = 0;
+};
+
+// Each seed draws how many clients a workload has, and how many operations each one runs.
+struct WorkloadSize {
+  std::uint32_t clients_max = 4;      // 1 to 100
+  std::uint32_t operations_max = 50;  // 1 to 100,000
+};
+
+// A wrong call, such as a host name that is used twice, fails the seed with `harness.usage`.
+class Simulation {
+ public:
+  struct Run;
+  explicit Simulation(Run& run) : run_(run) {}  // The framework constructs it.
+  Simulation(const Simulation&) = delete;
+  Simulation& operator=(const Simulation&) = delete;
+
+  // --- before run() ---
+
+  // A machine that suffers every kind of fault. Other hosts reach it at "NAME:PORT". `main` starts
+  // again after each crash, and 200 ms after it has returned. A name has letters, digits, '-', '_'
+  // and '.'; a simulation has at most 1,000 hosts.
+  void add_node(std::string name, io::Main main);
+  // A host that suffers only network faults. The run waits for `main` to return.
+  void add_client(std::string name, io::Main main);
+  // The clients "client1", "client2" and so on. Each calls `operation` at random times while faults
+  // are injected. Shrinking removes single operations, so each should be independent of the others.
+  void add_workload(std::function<void(io::Process&, Step)> operation, WorkloadSize size = {});
+  // Starts without faults, after the other clients have finished and all nodes have lost power once
+  // more. It therefore sees only what is durable.
+  void add_final_client(std::string name, io::Main main);
+  // `violation` runs after every event, and returns what is wrong, if anything. It must not wait or
+  // change anything.
+  void add_invariant(std::string check, std::function<std::optional<std::string>()> violation);
+
+  // A number from `low` to `high` that the seed draws. A schedule file records it, and shrinking
+  // lowers it.
+  std::uint64_t setting(std::string_view name, std::uint64_t low, std::uint64_t high);
+  // Lets faults wipe or corrupt the disks of up to `nodes` nodes. By default synced data is safe.
+  void allow_lost_disks(std::uint32_t nodes);
+  // A call of the real clock or of real randomness fails the seed. This permits one such function,
+  // by the name in the report, for code whose result cannot affect the run, such as a logger.
+  void allow_real(std::string function);
+
+  // Runs all phases, and then ends all fibers. Call it once. Returns false if a check has failed.
+  // A client that does not finish fails the check `liveness.stuck`.
+  bool run();
+
+  // --- at any time ---
+
+  // Fails the seed, and stops the run after the current event. Only the first failure counts.
+  // Shrinking keeps a change only if the same `check` fails.
+  void fail(std::string check, std::string detail);
+
+ private:
+  friend class History;
+  Run& run_;
+};
+
+struct Scenario {
+  std::string name = {};  // letters, digits and '_'
+  std::string description = "A simulation test.";
+  std::function<void(Simulation&)> body = {};
+  Duration faults_for = std::chrono::seconds(20);     // in simulated time
+  Duration finish_within = std::chrono::seconds(60);  // for the clients, once the faults stop
+  std::vector<std::string> without_faults = {};       // kinds of fault, such as "clock_step"
+  // For a variant with a deliberate bug: the check that must fail, which `doctor` verifies.
+  std::string must_find = {};
+};
+
+// The main function of a simulation program, with the subcommands `run`, `replay`, `shrink`,
+// `trace` and others. `run` uses the first scenario by default. Its workers are further processes
+// of this program, so whatever main() does before this call happens in each of them.
+int run_program(int argc, char** argv, std::vector<Scenario> scenarios);
+
+}  // namespace perdure::framework
