@@ -13,6 +13,7 @@
 #include "sim/perdure/check/latent_corruption.h"
 #include "sim/perdure/check/replicas.h"
 #include "sim/perdure/check/trims.h"
+#include "sim/perdure/cluster/checked_cluster.h"
 #include "sim/perdure/cluster/disk_accidents.h"
 #include "sim/perdure/cluster/fleet.h"
 #include "sim/perdure/cluster/node_guest.h"
@@ -216,52 +217,78 @@ bool survives_old_files(Experiment& experiment, const Fleet& fleet,
   return has_all_copies(experiment, fleet);
 }
 
-// One cluster with its checks. `fleet` is absent until the nodes start.
-struct CheckedCluster {
-  CheckedCluster(Universe& universe, FleetShape of)
-      : shape(std::move(of)),
-        report([this, &universe](Finding finding) {
-          if (!is_lost) universe.loop.report(std::move(finding));
-        }),
-        epochs(report),
-        replicas(universe, report, shape.copies),
-        timeline(universe, replicas),
-        leaders(universe, timeline),
-        group(report) {
-    epochs.attach(universe.recorder);
+std::set<faults::Kind> excluded_faults(const std::optional<FeatureFaults>& feature) {
+  if (!feature) return {};
+  std::set<faults::Kind> kinds = feature->excluded;
+  for (const faults::Entry& entry : faults::catalogue()) {
+    if (entry.loses_data) kinds.insert(entry.kind);
   }
+  return kinds;
+}
 
-  void start(Experiment& experiment, const node::Options& options, const Fleet::Prepare& prepare) {
-    fleet.emplace(experiment, shape, options, replicas, group, prepare);
-    for (Host* host : fleet->hosts()) keep_looking_inside(experiment.universe(), *host, &leaders);
-  }
-
-  const FleetShape shape;
-  bool is_lost = false;  // for good; later events are those of the restored cluster
-  const History::Report report;
-  Epochs epochs;
-  Replicas replicas;
-  Timeline timeline;
-  LeaderRules leaders;
-  RaftGroup group;  // the metadata
-  std::optional<Fleet> fleet;
-};
+FleetShape draw_cluster_shape(Experiment& experiment, const std::optional<FeatureFaults>& feature) {
+  FleetShape shape = draw_fleet(experiment);
+  if (feature && !feature->upgrades) shape.upgraded_in.clear();
+  return shape;
+}
 
 class ClusterRun {
  public:
   ClusterRun(const Config& config, ClusterWorkload& workload)
       : plan_(config.plan),
         workload_(workload),
-        experiment_(std::in_place, config),
+        feature_(workload.feature_faults()),
+        experiment_(std::in_place, config, excluded_faults(feature_)),
         universe_(experiment_->universe()),
         corruption_(*experiment_),
-        original_(universe_, draw_fleet(*experiment_)),
+        original_(*experiment_, draw_cluster_shape(*experiment_, feature_)),
         trims_(
             universe_, [this](Finding finding) { universe_.loop.report(std::move(finding)); },
-            original_.shape.copies) {}
+            original_.shape().copies) {}
 
   Verdict run() {
     start_nodes();
+    feature_ ? run_feature() : run_with_accidents();
+    Verdict verdict = experiment_->verdict();
+    experiment_.reset();  // before the checkers, which its fibers use
+    verdict.drawn += fmt::format("; {} nodes, replication {}, {} elections, {} leader changes{}",
+                                 original_.shape().nodes, original_.shape().copies,
+                                 original_.metadata_group().elections(), original_.epochs().moves(),
+                                 restored_ ? "; restored" : "");
+    // A check that never looked proves nothing.
+    verdict.marks["check.replicas.compared"] = original_.replicas().compared();
+    verdict.marks["check.replicas.openings"] = original_.replicas().openings();
+    verdict.marks["check.trims.looked"] = trims_.looked();
+    verdict.marks["check.leaders.moved"] = original_.epochs().moves();
+    verdict.marks["check.raft.committed"] = original_.metadata_group().committed();
+    if (restored_) verdict.marks["check.restored.compared"] = restored_->replicas().compared();
+    return verdict;
+  }
+
+ private:
+  const Fleet& fleet() const { return original_.fleet(); }
+
+  SimulatedCluster view_of(CheckedCluster& cluster) {
+    return {*experiment_,       cluster.shape(),    cluster.fleet(),
+            cluster.replicas(), cluster.timeline(), heal_};
+  }
+
+  void run_feature() {
+    Experiment& experiment = *experiment_;
+    forms_first_ = true;
+    if (!forms()) return;
+    experiment.have_fair_weather(false);
+    workload_.start();
+    const faults::Victims victims = {
+        .nodes = fleet().names(), .helpers = workload_.helpers(), .marks = feature_->crash_marks};
+    if (!experiment.chaos(victims, feature_->lasts)) return;
+    workload_.stop();
+    if (!experiment.heal(heal_, [this] { return workload_.is_finished(); })) return;
+    workload_.check_end();
+    comes_to_rest(experiment, fleet());
+  }
+
+  void run_with_accidents() {
     draw_events();
     draw_accidents();
     if (forms() && survives_faults()) {
@@ -269,54 +296,33 @@ class ClusterRun {
       if (can_restore ? restored_cluster_recovers() : original_recovers()) {
         corruption_.stop_watching();
         workload_.check_end();
-        const Fleet& last = restored_ ? *restored_->fleet : fleet();
+        const Fleet& last = restored_ ? restored_->fleet() : fleet();
         if (comes_to_rest(*experiment_, last))
           check_idle_cluster(*experiment_, last.hosts(), corrupted_);
       }
     }
-    Verdict verdict = experiment_->verdict();
-    experiment_.reset();  // before the checkers, which its fibers use
-    verdict.drawn +=
-        fmt::format("; {} nodes, replication {}, {} elections, {} leader changes{}",
-                    original_.shape.nodes, original_.shape.copies, original_.group.elections(),
-                    original_.epochs.moves(), restored_ ? "; restored" : "");
-    // A check that never looked proves nothing.
-    verdict.marks["check.replicas.compared"] = original_.replicas.compared();
-    verdict.marks["check.replicas.openings"] = original_.replicas.openings();
-    verdict.marks["check.trims.looked"] = trims_.looked();
-    verdict.marks["check.leaders.moved"] = original_.epochs.moves();
-    verdict.marks["check.raft.committed"] = original_.group.committed();
-    if (restored_) verdict.marks["check.restored.compared"] = restored_->replicas.compared();
-    return verdict;
-  }
-
- private:
-  const Fleet& fleet() const { return *original_.fleet; }
-
-  SimulatedCluster view_of(CheckedCluster& cluster) {
-    return {*experiment_, cluster.shape, *cluster.fleet, cluster.replicas, cluster.timeline, heal_};
   }
 
   void start_nodes() {
     Experiment& experiment = *experiment_;
-    experiment.explore_races(Trigger::Where::backup);
+    experiment.explore_races(feature_ ? Trigger::Where::cluster : Trigger::Where::backup);
     heal_ = experiment.setting_ms("time.heal_ms", workload_.heal_timeout());
     options_ = draw_node_options(experiment);
     options_.remove_stateless_after = seconds(1);  // All nodes have data, so none may be removed.
-    workload_.configure(experiment, original_.shape, options_);
+    workload_.configure(experiment, original_.shape(), options_);
     Dice dice = experiment.dice("cluster.backups");
-    if (experiment.extra("limit.backups", dice.below(3) == 0) != 0) {
+    if (!feature_ && experiment.extra("limit.backups", dice.below(3) == 0) != 0) {
       backup_.emplace(experiment);
       migration_.emplace(experiment, backup_->bucket());
       restores_ = workload_.can_move() && experiment.extra("limit.restore", dice.below(2)) != 0;
       trims_.count_bucket([this](PartitionId id) { return backup_->bucket().newest_snapshot(id); });
     }
-    original_.start(experiment, options_, [this](Host& host, node::Options& options) {
+    original_.start(options_, [this](Host& host, node::Options& options) {
       if (backup_) backup_->configure_original(host, options);
-      return !original_.is_lost;
+      return !original_.is_abandoned();
     });
-    disks_go_ = may_lose_disks(experiment, plan_);
-    if (disks_go_) set_budget(experiment, fleet(), original_.shape);
+    disks_go_ = !feature_ && may_lose_disks(experiment, plan_);
+    if (disks_go_) set_budget(experiment, fleet(), original_.shape());
     workload_.deploy(view_of(original_));
   }
 
@@ -338,13 +344,13 @@ class ClusterRun {
         experiment.dice("cluster.operated").below(experiment.explores() ? 2 : 3) == 0;
     operated_ = experiment.setting("limit.operated", operated) != 0 && forms_first_;
     operator_.emplace(experiment, OperatorOptions{.nodes = fleet().names(),
-                                                  .copies = original_.shape.copies,
-                                                  .zones = original_.shape.zones});
+                                                  .copies = original_.shape().copies,
+                                                  .zones = original_.shape().zones});
   }
 
   void draw_accidents() {
     Experiment& experiment = *experiment_;
-    const FleetShape& shape = original_.shape;
+    const FleetShape& shape = original_.shape();
     Dice dice = experiment.dice("cluster.accidents");
     small_disks_ = std::min<std::uint64_t>(
         experiment.extra("limit.small_disks",
@@ -375,7 +381,7 @@ class ClusterRun {
     let_tables_rot(experiment, fleet().hosts(), no_disk_goes);
     // Other damage to a disk may be beyond repair, and would then block that of the log.
     const bool may_corrupt = options_.scrub_every > Duration::zero() &&
-                             original_.shape.copies > 1 && !operated_ && !disks_go_;
+                             original_.shape().copies > 1 && !operated_ && !disks_go_;
     corrupts_ = experiment.setting("limit.latent_corruption", may_corrupt) != 0;
     workload_.start();
     if (operated_) operator_->start();
@@ -421,13 +427,13 @@ class ClusterRun {
 
   bool survives_faults_at_rest(CheckedCluster& cluster) {
     Experiment& experiment = *experiment_;
-    const Fleet& nodes = *cluster.fleet;
+    const Fleet& nodes = cluster.fleet();
     const bool has_snapshot = snapshot_ && &cluster == &original_;
     return goes_on_without_one(experiment, nodes, probe_within_) &&
            (!fills_disk_at_rest_ || goes_on_beside_full_disk(experiment, nodes)) &&
            (!has_snapshot || survives_old_files(experiment, nodes, *snapshot_)) &&
            (!loses_disk_at_rest_ || restores_copies(experiment, nodes)) &&
-           (!corrupts_ || repairs_latent_corruption(nodes, cluster.replicas));
+           (!corrupts_ || repairs_latent_corruption(nodes, cluster.replicas()));
   }
 
   // Half of the time the node restarts first, so that it has no log records in memory.
@@ -449,7 +455,7 @@ class ClusterRun {
   }
 
   void lose_original() {
-    original_.is_lost = true;
+    original_.abandon();
     trims_.stop();
     for (Host* host : fleet().hosts()) {
       if (host->up()) host->crash(Death::power_loss);
@@ -462,10 +468,10 @@ class ClusterRun {
   bool restored_cluster_recovers() {
     lose_original();
     backup_->start_verifying();
-    FleetShape shape = original_.shape;
+    FleetShape shape = original_.shape();
     shape.prefix = "r";
     shape.upgraded_in.clear();
-    CheckedCluster& restored = restored_.emplace(universe_, std::move(shape));
+    CheckedCluster& restored = restored_.emplace(*experiment_, std::move(shape));
     trims_.follow_next_cluster();
     trims_.count_bucket([this](PartitionId id) {
       return migration_->is_enabled()
@@ -474,25 +480,26 @@ class ClusterRun {
     });
     node::Options restoring;
     backup_->configure_restored(restoring);
-    migration_->start(original_.replicas, restored.replicas, restoring.backup);
-    restored.start(*experiment_, options_, [this](Host& /*host*/, node::Options& options) {
+    migration_->start(original_.replicas(), restored.replicas(), restoring.backup);
+    restored.start(options_, [this](Host& /*host*/, node::Options& options) {
       backup_->configure_restored(options);
       migration_->configure(options);
       return true;
     });
-    if (disks_go_) set_budget(*experiment_, *restored.fleet, restored.shape);
+    if (disks_go_) set_budget(*experiment_, restored.fleet(), restored.shape());
     workload_.move_to(view_of(restored));
-    restored.replicas.inherit(original_.replicas, backup_->latest_cut());
+    restored.replicas().inherit(original_.replicas(), backup_->latest_cut());
     if (!comes_to_be(*experiment_, form_at_most, "liveness.restore",
-                     [&] { return restored.fleet->unformed(); }))
+                     [&] { return restored.fleet().unformed(); }))
       return false;
     workload_.stop();
     return experiment_->heal(heal_, [this] { return workload_.is_finished(); }) &&
-           comes_to_rest(*experiment_, *restored.fleet) && survives_faults_at_rest(restored);
+           comes_to_rest(*experiment_, restored.fleet()) && survives_faults_at_rest(restored);
   }
 
   const Plan& plan_;
   ClusterWorkload& workload_;
+  const std::optional<FeatureFaults> feature_;
   std::optional<Experiment> experiment_;
   Universe& universe_;
   LatentCorruption corruption_;

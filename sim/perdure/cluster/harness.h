@@ -6,6 +6,8 @@
 // The harness checks what holds for any workload: the log, the replicas, the model, the leaders.
 #pragma once
 
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,15 +26,25 @@ struct SimulatedCluster {
   Duration heal;  // the time for all work to finish once the faults have stopped
 };
 
+// A scenario for one feature runs under the swarm's faults alone: no disk is lost, there is no
+// operator or backup, and nothing more happens to the cluster once the faults have stopped.
+struct FeatureFaults {
+  Duration lasts = std::chrono::seconds(30);
+  std::vector<std::string> crash_marks = {};  // where a crash is most likely to show a bug
+  std::set<faults::Kind> excluded = {};
+  bool upgrades = true;  // whether some seeds start with an earlier release
+};
+
 // The harness calls these between events, in this order. It stops at the first finding.
 class ClusterWorkload {
  public:
   virtual ~ClusterWorkload() = default;
 
+  virtual std::optional<FeatureFaults> feature_faults() const { return std::nullopt; }
   virtual Duration heal_timeout() const = 0;  // unless a scenario file sets it
   virtual void configure(Experiment& experiment, const FleetShape& shape,
                          node::Options& options) = 0;
-  // The nodes are starting. One of the workload's handlers must be Echo/echo.
+  // The nodes are starting. Without feature_faults(), one of the handlers must be Echo/echo.
   virtual void deploy(const SimulatedCluster& cluster) = 0;
   virtual bool is_deployed() const = 0;
   virtual void start() = 0;

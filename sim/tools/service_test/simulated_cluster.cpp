@@ -115,15 +115,13 @@ SimulatedCluster::SimulatedCluster(const Services& services, const Workload& wor
       segment_bytes_(first_segment_bytes(workload)),
       experiment_(std::in_place, config),
       universe_(experiment_->universe()),
-      replicas_(universe_, [this](Finding finding) { experiment_->report(std::move(finding)); }),
-      raft_([this](Finding finding) { experiment_->report(std::move(finding)); }),
-      fleet_(*experiment_, {.nodes = 3, .copies = 2, .shards = {1, 1, 1}},
-             cluster_options(*experiment_), replicas_, raft_,
-             [this](Host&, node::Options& options) {
-               options.witness = &invocations_;
-               options.segment_bytes = segment_bytes_;
-               return true;
-             }),
+      cluster_(*experiment_, {.nodes = 3, .copies = 2, .shards = {1, 1, 1}},
+               {.invocations = false, .epochs = false}, cluster_options(*experiment_),
+               [this](Host&, node::Options& options) {
+                 options.witness = &invocations_;
+                 options.segment_bytes = segment_bytes_;
+                 return true;
+               }),
       timeline_(universe_),
       operator_(universe_, workload, timeline_, chance_setting(*experiment_, cancel_setting)),
       proxy_({.universe = universe_,
@@ -141,7 +139,7 @@ SimulatedCluster::SimulatedCluster(const Services& services, const Workload& wor
 }
 
 bool SimulatedCluster::form() {
-  while (!fleet_.unformed().empty() && tick()) continue;
+  while (!cluster_.fleet().unformed().empty() && tick()) continue;
   operator_.register_endpoint();
   if (!await_operator()) return false;
   timeline_.restart();
@@ -163,14 +161,14 @@ bool SimulatedCluster::await_recovery() {
   after_workload_ = invocations_.size();
   Loop& loop = universe_.loop;
   const Nanos deadline = loop.now() + stall_max;
-  while (!loop.stopped() && loop.now() < deadline && !fleet_.unformed().empty()) {
+  while (!loop.stopped() && loop.now() < deadline && !cluster_.fleet().unformed().empty()) {
     loop.run(loop.now() + 5 * poll_interval);
   }
   return !loop.stopped();
 }
 
 void SimulatedCluster::start_faults() {
-  experiment_->chaos({.nodes = fleet_.names()}, Duration(0));
+  experiment_->chaos({.nodes = cluster_.fleet().names()}, Duration(0));
   proxy_.start_faults();
   before_workload_ = invocations_.size();
   faults_since_ = universe_.loop.now();
@@ -206,7 +204,7 @@ void SimulatedCluster::grow_segments() {
   last_fault_at_ = universe_.loop.now();
   segment_bytes_ = proxy_.segment_bytes_needed();
   timeline_.add(EventKind::fault, nullptr, "all nodes restart, to accept larger messages");
-  for (const std::string& name : fleet_.names()) {
+  for (const std::string& name : cluster_.fleet().names()) {
     Host& host = universe_.host(name);
     if (!host.up()) continue;
     host.crash(Death::process_crash);
@@ -248,8 +246,8 @@ bool SimulatedCluster::tick() {
 
 bool SimulatedCluster::has_settled() const {
   constexpr Nanos effects_max = 12 * second;  // of a fault, which itself lasts up to 3 seconds
-  return !last_fault_at_ ||
-         (universe_.loop.now() - *last_fault_at_ > effects_max && fleet_.unformed().empty());
+  return !last_fault_at_ || (universe_.loop.now() - *last_fault_at_ > effects_max &&
+                             cluster_.fleet().unformed().empty());
 }
 
 // No row says that a leader has considered a waiting invocation, so it gets time for that.

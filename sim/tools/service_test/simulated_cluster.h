@@ -7,7 +7,7 @@
 #include <optional>
 #include <string_view>
 
-#include "sim/perdure/cluster/fleet.h"
+#include "sim/perdure/cluster/checked_cluster.h"
 #include "sim/tools/service_test/operator.h"
 #include "sim/tools/service_test/proxy.h"
 #include "sim/tools/service_test/simulation.h"
@@ -59,7 +59,7 @@ class SimulatedCluster {
   Experiment& experiment() { return *experiment_; }
   Universe& universe() { return universe_; }
   const Workload& workload() const { return workload_; }
-  const std::vector<std::string>& nodes() const { return fleet_.names(); }
+  const std::vector<std::string>& nodes() const { return cluster_.fleet().names(); }
   Invocations& invocations() { return invocations_; }
   Timeline& timeline() { return timeline_; }
   const Operator& admin() const { return operator_; }
@@ -78,9 +78,7 @@ class SimulatedCluster {
   std::optional<Experiment> experiment_;
   Universe& universe_;
   Invocations invocations_;
-  Replicas replicas_;  // Fleet needs these two; `invocations_` is the nodes' witness.
-  RaftGroup raft_;
-  Fleet fleet_;
+  CheckedCluster cluster_;  // `invocations_` replaces its witness of the nodes.
   Timeline timeline_;
   Operator operator_;
   Proxy proxy_;

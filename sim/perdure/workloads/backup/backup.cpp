@@ -14,8 +14,8 @@
 #include "sim/framework/tables/tables.h"
 #include "sim/framework/world/guests.h"
 #include "sim/perdure/check/trims.h"
+#include "sim/perdure/cluster/checked_cluster.h"
 #include "sim/perdure/cluster/disk_accidents.h"
-#include "sim/perdure/cluster/fleet.h"
 #include "sim/perdure/cluster/node_guest.h"
 #include "sim/perdure/cluster/serving.h"
 #include "sim/perdure/workloads/backup/cluster_backup.h"
@@ -95,7 +95,7 @@ class RestoredWitness final : public processor::Witness {
  public:
   struct Shared {
     const Replicas& original;
-    Replicas restored;
+    Replicas& restored;
     std::map<PartitionId, Lsn> cut = {};
     std::function<void(const wire::Record&)> on_record = {};
     bool is_migrated = false;  // Migration then prepares the model.
@@ -132,14 +132,15 @@ class BackupRun {
               finding.check == "journal-mismatch" || finding.check == "journal-twice";
           if (!restoring_ || still_holds) report_(std::move(finding));
         }),
-        shape_(draw_shape(*experiment_, "n", "cluster.nodes", "cluster.replication")),
-        restored_shape_(
-            draw_shape(*experiment_, "r", "limit.restored_nodes", "limit.restored_replication")),
+        original_(*experiment_,
+                  draw_shape(*experiment_, "n", "cluster.nodes", "cluster.replication"),
+                  {.epochs = false}),
+        restored_(
+            *experiment_,
+            draw_shape(*experiment_, "r", "limit.restored_nodes", "limit.restored_replication"),
+            {.invocations = false, .epochs = false}),
         options_(draw_node_options(*experiment_)),
-        replicas_(universe_, report_, shape_.copies),
-        trims_(universe_, report_, shape_.copies),
-        group_(report_),
-        restored_group_(report_),
+        trims_(universe_, report_, original_.shape().copies),
         bucket_(universe_, ledger_, report_),
         transfers_(*experiment_, ledger_, bucket_),
         schedules_(*experiment_) {
@@ -166,49 +167,48 @@ class BackupRun {
     experiment_->have_fair_weather(true);
     if (experiment_->heal(seconds(60), [this] { return is_ready(); })) {
       experiment_->have_fair_weather(false);
-      if (experiment_->extra("limit.old_copy", shape_.nodes == 1) != 0) {
-        old_copy_.emplace(*original_->hosts().front());
+      if (experiment_->extra("limit.old_copy", original_.shape().nodes == 1) != 0) {
+        old_copy_.emplace(*original_.fleet().hosts().front());
         copied_at_ = bucket_.catalog(bucket_.original())->generation;
       }
-      transfers_.start(original_->names());
-      schedules_.start(original_->names());
-      topics_.start(replicas_, original_->names());
+      transfers_.start(original_.fleet().names());
+      schedules_.start(original_.fleet().names());
+      topics_.start(original_.replicas(), original_.fleet().names());
       flow_->start();
       universe_.loop.after(nanos(restore_at_), Life(), Kind::nemesis, 0,
                            [this] { begin_restore(); });
       faults::Victims victims{
-          .nodes = original_->names(), .helpers = {"handlers"}, .marks = backup_marks};
-      victims.nodes.insert(victims.nodes.end(), restored_->names().begin(),
-                           restored_->names().end());
+          .nodes = original_.fleet().names(), .helpers = {"handlers"}, .marks = backup_marks};
+      victims.nodes.insert(victims.nodes.end(), restored_.fleet().names().begin(),
+                           restored_.fleet().names().end());
       if (experiment_->chaos(victims, backup_chaos)) finish();
     }
     Verdict verdict = experiment_->verdict();
-    verdict.drawn +=
-        fmt::format("; {} nodes with replication {}, restored to {} with {}", shape_.nodes,
-                    shape_.copies, restored_shape_.nodes, restored_shape_.copies);
+    verdict.drawn += fmt::format("; {} nodes with replication {}, restored to {} with {}",
+                                 original_.shape().nodes, original_.shape().copies,
+                                 restored_.shape().nodes, restored_.shape().copies);
     experiment_.reset();  // before the checkers and the workload, which its fibers use
     return verdict;
   }
 
  private:
   void start_fleets() {
-    original_.emplace(*experiment_, shape_, options_, replicas_, group_,
-                      [this](Host& host, node::Options& options) {
-                        options.witness = &ledger_.witness(host, *options.witness);
-                        options.backup.open = bucket_opener([](std::string_view) {});
-                        return !restoring_ || original_survives_;
-                      });
-    restored_.emplace(
-        *experiment_, restored_shape_, options_, restore_.restored, restored_group_,
-        [this](Host& host, node::Options& options) { return prepare_restored(host, options); });
-    flow_.emplace(*experiment_, replicas_, original_->hosts(), FlowWorkload::Use::sometimes);
-    for (Host* const host : original_->hosts()) keep_looking_inside(universe_, *host, &leaders_);
-    for (Host* const host : restored_->hosts()) keep_looking_inside(universe_, *host);
-    add_handlers(*experiment_, journals_, original_->names(), registered_);
+    original_.start(options_, [this](Host& host, node::Options& options) {
+      options.witness = &ledger_.witness(host, *options.witness);
+      options.backup.open = bucket_opener([](std::string_view) {});
+      return !restoring_ || original_survives_;
+    });
+    restored_.start(options_, [this](Host& host, node::Options& options) {
+      return prepare_restored(host, options);
+    });
+    flow_.emplace(*experiment_, original_.replicas(), original_.fleet().hosts(),
+                  FlowWorkload::Use::sometimes);
+    for (Host* const host : restored_.fleet().hosts()) keep_looking_inside(universe_, *host);
+    add_handlers(*experiment_, journals_, original_.fleet().names(), registered_);
     trims_.count_bucket(
         [this](PartitionId partition) { return bucket_.newest_snapshot(partition); });
     if (loses_local_copies_ && !universe_.rocks()) {
-      for (Host* const host : original_->hosts())
+      for (Host* const host : original_.fleet().hosts())
         host->on_death([this, host](Death) { lose_local_copies(*host); });
     }
   }
@@ -269,7 +269,7 @@ class BackupRun {
   bool is_ready() const {
     const backup::Catalog* const catalog = bucket_.catalog(bucket_.original());
     return registered_ && catalog != nullptr && catalog->latest &&
-           catalog->latest->schema_version > 0 && original_->unformed().empty();
+           catalog->latest->schema_version > 0 && original_.fleet().unformed().empty();
   }
 
   void begin_restore() {
@@ -288,10 +288,10 @@ class BackupRun {
       if (restores_manual_point_ && options_.backup.retention.points > 2)
         choose_manual_point(catalog);
     }
-    migration_.start(replicas_, restore_.restored, restore_options());
-    for (Host* const host : restored_->hosts()) restart(*host, /*wipe=*/false);
+    migration_.start(original_.replicas(), restore_.restored, restore_options());
+    for (Host* const host : restored_.fleet().hosts()) restart(*host, /*wipe=*/false);
     if (original_survives_) return;
-    for (Host* const host : original_->hosts()) restart(*host, /*wipe=*/true);
+    for (Host* const host : original_.fleet().hosts()) restart(*host, /*wipe=*/true);
   }
 
   void choose_manual_point(const backup::Catalog& catalog) {
@@ -310,21 +310,21 @@ class BackupRun {
   void finish() {
     begin_restore();
     transfers_.stop();
-    if (!heals([this] { return restored_->unformed(); })) return;
+    if (!heals([this] { return restored_.fleet().unformed(); })) return;
     const backup::Point* const point = restored_point();
     if (point == nullptr) return;
     if (starts_paused_) resume();
     if (!migration_.keeps_backups()) transfers_.expect_no_backups();
-    transfers_.start_audit(restored_->names(), *point);
+    transfers_.start_audit(restored_.fleet().names(), *point);
     if (!experiment_->heal(backup_heal, [this] { return transfers_.audited(); })) return;
-    schedules_.finish(restored_->names(), /*is_restored=*/true);
+    schedules_.finish(restored_.fleet().names(), /*is_restored=*/true);
     if (!experiment_->heal(backup_heal, [this] { return schedules_.finished(); })) return;
-    topics_.finish(restored_->names());
+    topics_.finish(restored_.fleet().names());
     if (!experiment_->heal(backup_heal, [this] { return topics_.finished(); })) return;
-    flow_->audit_restored(restored_->hosts());
+    flow_->audit_restored(restored_.fleet().hosts());
     if (!experiment_->heal(backup_heal, [this] { return flow_->finished(); })) return;
     const std::uint64_t restored =
-        rooms_on(*restored_->hosts().front()).front()->layout.fingerprint;
+        rooms_on(*restored_.fleet().hosts().front()).front()->layout.fingerprint;
     if (migration_.keeps_backups()) check_garbage(restored);
     // The point after the snapshot may have been under way.
     if (old_copy_ && bucket_.catalog(bucket_.original())->generation > copied_at_ + 1)
@@ -426,24 +426,19 @@ class BackupRun {
   Universe& universe_;
   const History::Report report_;
   Journals journals_;
-  const FleetShape shape_, restored_shape_;
+  CheckedCluster original_, restored_;
   node::Options options_;
-  Replicas replicas_;
-  Timeline timeline_{universe_, replicas_};
-  LeaderRules leaders_{universe_, timeline_};
   Trims trims_;
-  RaftGroup group_, restored_group_;
   Ledger ledger_;
   BucketChecker bucket_;
   Migration migration_{*experiment_, bucket_};
   Transfers transfers_;
   BackgroundSchedules schedules_;
   TopicWorkload topics_;
-  RestoredWitness::Shared restore_{.original = replicas_,
-                                   .restored = {universe_, report_, restored_shape_.copies},
+  RestoredWitness::Shared restore_{.original = original_.replicas(),
+                                   .restored = restored_.replicas(),
                                    .is_migrated = migration_.is_enabled()};
   std::map<std::string, RestoredWitness> witnesses_;  // by host
-  std::optional<Fleet> original_, restored_;
   std::optional<FlowWorkload> flow_;
 
   std::optional<VolumeSnapshot> old_copy_;

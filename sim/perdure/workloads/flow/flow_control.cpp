@@ -7,9 +7,8 @@
 
 #include "engine/node/rooms.h"
 #include "sim/perdure/check/at_rest.h"
-#include "sim/perdure/cluster/fleet.h"
+#include "sim/perdure/cluster/harness.h"
 #include "sim/perdure/cluster/node_guest.h"
-#include "sim/perdure/cluster/serving.h"
 #include "sim/perdure/workloads/flow/flow_workload.h"
 
 namespace perdure::sim {
@@ -43,49 +42,50 @@ void expect_nothing_left(Experiment& experiment, std::string check,
   }
 }
 
+class FlowScenario final : public ClusterWorkload {
+ public:
+  // The oldest release refuses limits, so there are no upgrades.
+  std::optional<FeatureFaults> feature_faults() const override {
+    return FeatureFaults{.lasts = std::chrono::seconds(25),
+                         .crash_marks = {"processor.leader.announced", "invoker.attempt.started",
+                                         "processor.outbox.delayed", "node.checkpoint.done"},
+                         .upgrades = false};
+  }
+  Duration heal_timeout() const override { return std::chrono::seconds(400); }
+  void configure(Experiment&, const FleetShape&, node::Options&) override {}
+  void deploy(const SimulatedCluster& cluster) override {
+    cluster_.emplace(cluster);
+    tenants_.emplace(cluster.experiment, cluster.replicas, cluster.fleet.hosts(),
+                     FlowWorkload::Use::alone);
+  }
+  bool is_deployed() const override { return true; }
+  void start() override {
+    Experiment& experiment = cluster_->experiment;
+    experiment.have_fair_weather(true);
+    tenants_->start();
+    experiment.heal(cluster_->heal, [this] { return tenants_->is_set_up(); });
+    experiment.have_fair_weather(false);
+  }
+  std::vector<std::string> helpers() const override { return {std::string(gates_host)}; }
+  void stop() override { tenants_->stop(); }
+  bool is_finished() const override { return tenants_->finished(); }
+  void check_end() override {
+    Experiment& experiment = cluster_->experiment;
+    expect_nothing_left(experiment, "debt-remains", [this] { return tenants_->leftover(); });
+    expect_nothing_left(experiment, "memory-remains",
+                        [this] { return flow_held_by(cluster_->fleet); });
+  }
+
+ private:
+  std::optional<SimulatedCluster> cluster_;
+  std::optional<FlowWorkload> tenants_;
+};
+
 }  // namespace
 
 Verdict flow_control(const Config& config) {
-  // Lost disks need the budget that only the scenario `cluster` keeps.
-  std::optional<Experiment> experiment(
-      std::in_place, config,
-      std::set{faults::Kind::wipe_disk, faults::Kind::bit_rot, faults::Kind::misdirected_write});
-  const auto report = [&](Finding finding) { experiment->report(std::move(finding)); };
-  Universe& universe = experiment->universe();
-  experiment->explore_races(Trigger::Where::cluster);
-  FleetShape shape = draw_fleet(*experiment);
-  shape.upgraded_in.clear();  // An older release refuses limits.
-  Replicas replicas(universe, report, shape.copies);
-  Timeline timeline(universe, replicas);
-  LeaderRules leaders(universe, timeline);
-  RaftGroup group(report);
-  const Fleet fleet(*experiment, shape, draw_node_options(*experiment), replicas, group);
-  for (Host* host : fleet.hosts()) keep_looking_inside(universe, *host, &leaders);
-  FlowWorkload workload(*experiment, replicas, fleet.hosts(), FlowWorkload::Use::alone);
-
-  const Duration heal = experiment->setting_ms("time.heal_ms", std::chrono::seconds(400));
-  experiment->have_fair_weather(true);
-  bool is_ready = experiment->heal(heal, [&] { return fleet.unformed().empty(); });
-  workload.start();
-  is_ready = is_ready && experiment->heal(heal, [&] { return workload.is_set_up(); });
-  if (is_ready) {
-    experiment->have_fair_weather(false);
-    const faults::Victims victims = {
-        .nodes = fleet.names(),
-        .helpers = {std::string(gates_host)},
-        .marks = {"processor.leader.announced", "invoker.attempt.started",
-                  "processor.outbox.delayed", "node.checkpoint.done"}};
-    const bool survived = experiment->chaos(victims, std::chrono::seconds(25));
-    workload.stop();
-    if (survived && experiment->heal(heal, [&] { return workload.finished(); })) {
-      expect_nothing_left(*experiment, "debt-remains", [&] { return workload.leftover(); });
-      expect_nothing_left(*experiment, "memory-remains", [&] { return flow_held_by(fleet); });
-    }
-  }
-  Verdict verdict = experiment->verdict();
-  verdict.drawn += fmt::format("; {} nodes, replication {}", shape.nodes, shape.copies);
-  experiment.reset();  // ends the fibers that use the objects above
-  return verdict;
+  FlowScenario scenario;
+  return run_on_cluster(config, scenario);
 }
 
 }  // namespace perdure::sim

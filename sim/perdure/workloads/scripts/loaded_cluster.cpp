@@ -46,16 +46,12 @@ bool leads_metadata(Host* host) {
 
 LoadedCluster::LoadedCluster(const Config& config)
     : experiment_(std::in_place, config, every_fault_kind()),
-      journals_([this](Finding finding) { experiment_->report(std::move(finding)); }),
-      group_([this](Finding finding) { experiment_->report(std::move(finding)); }) {}
+      journals_([this](Finding finding) { experiment_->report(std::move(finding)); }) {}
 
 // The experiment's fibers use the other members.
 LoadedCluster::~LoadedCluster() { experiment_.reset(); }
 
 bool LoadedCluster::form(const Shape& shape) {
-  replicas_.emplace(
-      universe(), [this](Finding finding) { experiment_->report(std::move(finding)); },
-      shape.copies);
   // A fleet with split roles expects three voters. The roles themselves are assigned below.
   const FleetShape fleet_shape{.nodes = shape.nodes,
                                .copies = shape.copies,
@@ -69,8 +65,8 @@ bool LoadedCluster::form(const Shape& shape) {
     }
     return true;
   };
-  fleet_.emplace(experiment(), fleet_shape, server_defaults(shape), *replicas_, group_,
-                 assign_roles);
+  cluster_.emplace(experiment(), fleet_shape, ClusterChecks{.invocations = false},
+                   server_defaults(shape), assign_roles);
   universe().add_host({.name = "handlers", .helper = true}).start(deployment({}, journals_));
   if (!wait_until("liveness.forming", [this] { return is_healthy(); })) return false;
   universe()
@@ -82,7 +78,7 @@ bool LoadedCluster::form(const Shape& shape) {
 void LoadedCluster::register_handlers(io::World& world) {
   while (world.fibers.sleep_until(world.fibers.now() + condition_poll) && !registered_) {
     const auto response = ask(world,
-                              {.authority = fleet_->names().front() + ":9070",
+                              {.authority = fleet().names().front() + ":9070",
                                .method = "POST",
                                .target = "/deployments",
                                .headers = {{"content-type", "application/json"}},
@@ -105,7 +101,7 @@ bool LoadedCluster::wait_until(const std::string& check, const std::function<boo
           {.check = check,
            .subject = "cluster",
            .detail = fmt::format("still waiting after {}: {}", faults::show(condition_timeout),
-                                 fleet_->unformed())});
+                                 fleet().unformed())});
     }
     run_for(condition_poll);
   }
@@ -113,23 +109,23 @@ bool LoadedCluster::wait_until(const std::string& check, const std::function<boo
 }
 
 bool LoadedCluster::is_healthy() const {
-  if (!fleet_->unformed().empty()) return false;
-  for (Host* const host : fleet_->hosts()) {
+  if (!fleet().unformed().empty()) return false;
+  for (Host* const host : fleet().hosts()) {
     const membership::Opinion opinion = rooms_on(*host).front()->pulse->opinion();
-    if (opinion.alive.size() < fleet_->hosts().size()) return false;
+    if (opinion.alive.size() < fleet().hosts().size()) return false;
   }
-  return std::ranges::count_if(fleet_->hosts(), leads_metadata) == 1;
+  return std::ranges::count_if(fleet().hosts(), leads_metadata) == 1;
 }
 
 Host& LoadedCluster::metadata_leader() const {
-  const auto leader = std::ranges::find_if(fleet_->hosts(), leads_metadata);
-  CHECK(leader != fleet_->hosts().end());
+  const auto leader = std::ranges::find_if(fleet().hosts(), leads_metadata);
+  CHECK(leader != fleet().hosts().end());
   return **leader;
 }
 
 void LoadedCluster::start_clients(std::uint32_t clients, const Host* avoided) {
   CHECK(running_ == 0);
-  std::vector<std::string> nodes = fleet_->names();
+  std::vector<std::string> nodes = fleet().names();
   if (avoided != nullptr) std::erase(nodes, avoided->name());
   counts_.resize(std::max<std::size_t>(counts_.size(), clients));
   running_ = clients;

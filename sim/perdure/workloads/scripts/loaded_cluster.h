@@ -13,7 +13,7 @@
 
 #include "sim/framework/scenario.h"
 #include "sim/perdure/check/observers.h"
-#include "sim/perdure/cluster/fleet.h"
+#include "sim/perdure/cluster/checked_cluster.h"
 
 namespace perdure::sim {
 
@@ -33,7 +33,7 @@ class LoadedCluster {
 
   Experiment& experiment() { return *experiment_; }
   Universe& universe() { return experiment_->universe(); }
-  const Fleet& fleet() const { return *fleet_; }
+  const Fleet& fleet() const { return cluster_->fleet(); }
 
   // The functions that return a bool run the simulation, and return false after a finding.
   // Starts the nodes and waits until each can serve and has its replicas. Call this once.
@@ -58,9 +58,7 @@ class LoadedCluster {
 
   std::optional<Experiment> experiment_;
   Journals journals_;
-  RaftGroup group_;
-  std::optional<Replicas> replicas_;
-  std::optional<Fleet> fleet_;
+  std::optional<CheckedCluster> cluster_;
   bool registered_ = false;
   std::vector<std::uint64_t> counts_;  // of each client's counter
   std::uint32_t client_hosts_ = 0;

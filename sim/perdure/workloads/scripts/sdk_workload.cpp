@@ -6,7 +6,7 @@
 
 #include "engine/io/random.h"
 #include "sim/framework/world/guests.h"
-#include "sim/perdure/cluster/serving.h"
+#include "sim/perdure/cluster/harness.h"
 #include "sim/perdure/fakes/handlers/serve_handlers.h"
 #include "sim/perdure/workloads/requests.h"
 
@@ -52,49 +52,55 @@ DeploymentOptions draw_deployment(Experiment& experiment) {
 
 }  // namespace
 
+class SdkWorkload::InHarness final : public ClusterWorkload {
+ public:
+  InHarness(SdkWorkload& clients, std::vector<sdk::Service> (*services)(),
+            std::set<faults::Kind> excluded)
+      : clients_(clients), services_(services), excluded_(std::move(excluded)) {}
+
+  std::optional<FeatureFaults> feature_faults() const override {
+    return FeatureFaults{.crash_marks = {"processor.leader.announced", "node.plan.changed"},
+                         .excluded = excluded_};
+  }
+  Duration heal_timeout() const override { return seconds(300); }
+  void configure(Experiment& experiment, const FleetShape& shape, node::Options& options) override {
+    clients_.experiment_ = &experiment;
+    clients_.shape_ = shape;
+    clients_.configure(options);
+  }
+  void deploy(const SimulatedCluster& cluster) override {
+    heal_ = cluster.heal;
+    clients_.hosts_ = cluster.fleet.hosts();
+    clients_.nodes_ = cluster.fleet.names();
+    cluster.experiment.universe()
+        .add_host({.name = "handlers", .helper = true})
+        .start(serve_handlers(services_, draw_deployment(cluster.experiment), watch_));
+    clients_.register_services();
+  }
+  bool is_deployed() const override { return is_finished(); }
+  void start() override { clients_.start(); }
+  std::vector<std::string> helpers() const override { return {"handlers"}; }
+  void stop() override {}  // The clients end by themselves.
+  bool is_finished() const override { return clients_.running_ == 0; }
+  void check_end() override {
+    clients_.start_final_reads();
+    if (!clients_.experiment().heal(heal_, [this] { return is_finished(); })) return;
+    if (auto finding = clients_.check()) clients_.experiment().report(std::move(*finding));
+  }
+
+ private:
+  SdkWorkload& clients_;
+  std::vector<sdk::Service> (*const services_)();
+  const std::set<faults::Kind> excluded_;
+  MismatchWatch watch_{
+      [this](Finding finding) { clients_.experiment().report(std::move(finding)); }};
+  Duration heal_ = {};
+};
+
 Verdict SdkWorkload::run(const Config& config, std::vector<sdk::Service> (*services)(),
                          std::set<faults::Kind> excluded) {
-  // Lost disks need the budget that only the scenario `cluster` keeps.
-  excluded.insert(
-      {faults::Kind::wipe_disk, faults::Kind::bit_rot, faults::Kind::misdirected_write});
-  Experiment& run = experiment_.emplace(config, std::move(excluded));
-  const auto report = [&run](Finding finding) { run.report(std::move(finding)); };
-  Universe& universe = run.universe();
-  run.explore_races(Trigger::Where::cluster);
-  shape_ = draw_fleet(run);
-  Replicas replicas(universe, report, shape_.copies);
-  Timeline timeline(universe, replicas);
-  LeaderRules leaders(universe, timeline);
-  RaftGroup group(report);
-  MismatchWatch watch(report);
-  node::Options options = draw_node_options(run);
-  configure(options);
-  const Fleet fleet(run, shape_, options, replicas, group);
-  hosts_ = fleet.hosts();
-  nodes_ = fleet.names();
-  for (Host* host : fleet.hosts()) keep_looking_inside(universe, *host, &leaders);
-  universe.add_host({.name = "handlers", .helper = true})
-      .start(serve_handlers(services, draw_deployment(run), watch));
-
-  const Duration heal = run.setting_ms("time.heal_ms", seconds(300));
-  const auto finishes = [&] { return run.heal(heal, [this] { return running_ == 0; }); };
-  run.have_fair_weather(true);
-  register_services();
-  if (finishes() && run.heal(heal, [&] { return fleet.unformed().empty(); })) {
-    run.have_fair_weather(false);
-    start();
-    const faults::Victims victims = {.nodes = nodes_,
-                                     .helpers = {"handlers"},
-                                     .marks = {"processor.leader.announced", "node.plan.changed"}};
-    if (run.chaos(victims, seconds(30)) && finishes()) {
-      start_final_reads();
-      if (auto finding = finishes() ? check() : std::nullopt) report(std::move(*finding));
-    }
-  }
-  Verdict verdict = run.verdict();
-  verdict.drawn += fmt::format("; {} nodes, replication {}", shape_.nodes, shape_.copies);
-  experiment_.reset();  // ends the fibers that use the objects above
-  return verdict;
+  InHarness workload(*this, services, std::move(excluded));
+  return run_on_cluster(config, workload);
 }
 
 void SdkWorkload::register_services() {

@@ -50,9 +50,10 @@ class SdkWorkload {
                                   io::Headers headers = {}, std::string body = {});
 
  private:
+  class InHarness;
   void register_services();
 
-  std::optional<Experiment> experiment_;
+  Experiment* experiment_ = nullptr;  // during run()
   FleetShape shape_;
   std::vector<std::string> nodes_;
   std::vector<Host*> hosts_;

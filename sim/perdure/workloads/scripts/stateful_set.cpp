@@ -14,7 +14,7 @@
 #include "engine/node/rooms.h"
 #include "sdk/sdk.h"
 #include "sim/framework/world/guests.h"
-#include "sim/perdure/cluster/fleet.h"
+#include "sim/perdure/cluster/checked_cluster.h"
 #include "sim/perdure/cluster/node_guest.h"
 #include "sim/perdure/cluster/serving.h"
 #include "sim/perdure/fakes/handlers/serve_handlers.h"
@@ -61,18 +61,17 @@ class StatefulSetRun {
         dice_(experiment_->dice("stateful_set")) {}
 
   Verdict run() {
-    const auto report = [this](Finding finding) { experiment_->report(std::move(finding)); };
     const std::uint64_t drawn = experiment_->setting("cluster.replication", 2 + dice_.below(2));
     FleetShape shape{.nodes = pods_max + 1,
                      .copies = std::clamp(static_cast<std::uint32_t>(drawn), 2U, pods_least)};
     for (std::uint32_t i = 0; i < shape.nodes; ++i) {
       shape.shards.push_back(static_cast<std::uint32_t>(1 + dice_.below(2)));
     }
-    Replicas replicas(universe(), report, shape.copies);
-    RaftGroup group(report);
     UnwatchedHandlers watch;
-    const Fleet fleet(*experiment_, shape, draw_node_options(*experiment_), replicas, group,
-                      std::bind_front(&StatefulSetRun::prepare, this));
+    const CheckedCluster cluster(*experiment_, shape, {.invocations = false},
+                                 draw_node_options(*experiment_),
+                                 std::bind_front(&StatefulSetRun::prepare, this));
+    const Fleet& fleet = cluster.fleet();
     hosts_ = fleet.hosts();
     universe()
         .add_host({.name = "handlers", .helper = true})

@@ -13,8 +13,7 @@
 #include "engine/tables/topic_marks.h"
 #include "sdk/sdk.h"
 #include "sim/framework/world/guests.h"
-#include "sim/perdure/cluster/fleet.h"
-#include "sim/perdure/cluster/serving.h"
+#include "sim/perdure/cluster/harness.h"
 #include "sim/perdure/fakes/handlers/serve_handlers.h"
 #include "sim/perdure/workloads/requests.h"
 
@@ -506,54 +505,49 @@ void TopicWorkload::report(std::string check, std::string detail) {
   experiment_->report({.check = std::move(check), .subject = "kafka", .detail = std::move(detail)});
 }
 
-Verdict kafka_subscriptions(const Config& config) {
-  using enum faults::Kind;
-  TopicWorkload workload;
-  // Lost disks need the budget that only the scenario `cluster` keeps.
-  std::optional<Experiment> run(std::in_place, config,
-                                std::set{wipe_disk, bit_rot, misdirected_write});
-  const auto report = [&run](Finding finding) { run->report(std::move(finding)); };
-  Universe& universe = run->universe();
-  run->explore_races(Trigger::Where::cluster);
-  const FleetShape shape = draw_fleet(*run);
-  Replicas replicas(universe, report, shape.copies);
-  Timeline timeline(universe, replicas);
-  LeaderRules leaders(universe, timeline);
-  RaftGroup group(report);
-  node::Options options = draw_node_options(*run);
-  workload.enable(*run, options);
-  const Fleet fleet(*run, shape, options, replicas, group);
-  for (Host* host : fleet.hosts()) keep_looking_inside(universe, *host, &leaders);
+namespace {
 
-  const Duration heal = run->setting_ms("time.heal_ms", std::chrono::seconds(600));
-  run->have_fair_weather(true);
-  if (run->heal(heal, [&] { return fleet.unformed().empty(); })) {
-    run->have_fair_weather(false);
-    workload.start(replicas, fleet.names());
-    const faults::Victims victims = {
-        .nodes = fleet.names(),
-        .helpers = {"ledgers"},
-        .marks = {"kafka.batch.applied", "kafka.partition.started", "processor.leader.announced"}};
-    const bool survived = run->chaos(victims, std::chrono::seconds(30));
-    // Subscriptions need every node to be upgraded.
-    if (survived) fleet.finish_upgrade();
-    workload.finish(fleet.names());
-    if (survived && run->heal(heal, [&] { return workload.finished(); }) &&
-        run->dice("kafka.sweep").below(3) == 0) {
-      const Nanos latest = universe.loop.now() + nanos(std::chrono::minutes(4));
-      while (workload.marks() > 0 && universe.loop.now() < latest && !universe.loop.stopped()) {
-        universe.loop.run(universe.loop.now() + second);
-      }
-      if (workload.marks() > 0) {
-        report(
-            {.check = "kafka-marks", .subject = "kafka", .detail = "marks remain after deletion"});
-      }
-    }
+class KafkaScenario final : public ClusterWorkload {
+ public:
+  std::optional<FeatureFaults> feature_faults() const override {
+    return FeatureFaults{.crash_marks = {"kafka.batch.applied", "kafka.partition.started",
+                                         "processor.leader.announced"}};
   }
-  Verdict verdict = run->verdict();
-  verdict.drawn += fmt::format("; {} nodes, replication {}", shape.nodes, shape.copies);
-  run.reset();  // ends the fibers that use the objects above
-  return verdict;
+  Duration heal_timeout() const override { return std::chrono::seconds(600); }
+  void configure(Experiment& experiment, const FleetShape&, node::Options& options) override {
+    topics_.enable(experiment, options);
+  }
+  void deploy(const SimulatedCluster& cluster) override { cluster_.emplace(cluster); }
+  bool is_deployed() const override { return true; }
+  void start() override { topics_.start(cluster_->replicas, cluster_->fleet.names()); }
+  std::vector<std::string> helpers() const override { return {"ledgers"}; }
+  void stop() override {
+    cluster_->fleet.finish_upgrade();  // Subscriptions need every node to be upgraded.
+    topics_.finish(cluster_->fleet.names());
+  }
+  bool is_finished() const override { return topics_.finished(); }
+  void check_end() override {
+    Experiment& experiment = cluster_->experiment;
+    if (experiment.dice("kafka.sweep").below(3) != 0) return;
+    Loop& loop = experiment.universe().loop;
+    const Nanos latest = loop.now() + nanos(std::chrono::minutes(4));
+    while (topics_.marks() > 0 && loop.now() < latest && !loop.stopped())
+      loop.run(loop.now() + second);
+    if (topics_.marks() == 0) return;
+    experiment.report(
+        {.check = "kafka-marks", .subject = "kafka", .detail = "marks remain after deletion"});
+  }
+
+ private:
+  std::optional<SimulatedCluster> cluster_;
+  TopicWorkload topics_;
+};
+
+}  // namespace
+
+Verdict kafka_subscriptions(const Config& config) {
+  KafkaScenario scenario;
+  return run_on_cluster(config, scenario);
 }
 
 }  // namespace perdure::sim

@@ -1,0 +1,36 @@
+#include "sim/perdure/cluster/checked_cluster.h"
+
+#include <utility>
+
+#include "sim/perdure/cluster/serving.h"
+
+namespace perdure::sim {
+
+CheckedCluster::CheckedCluster(Experiment& experiment, FleetShape shape, ClusterChecks checks)
+    : experiment_(experiment),
+      shape_(std::move(shape)),
+      report_([this](Finding finding) {
+        if (!is_abandoned_) experiment_.report(std::move(finding));
+      }),
+      epochs_(report_),
+      replicas_(experiment.universe(), report_, shape_.copies),
+      group_(report_) {
+  Universe& universe = experiment.universe();
+  if (checks.invocations) leaders_.emplace(universe, timeline_.emplace(universe, replicas_));
+  if (checks.epochs) epochs_.attach(universe.recorder);
+}
+
+CheckedCluster::CheckedCluster(Experiment& experiment, FleetShape shape, ClusterChecks checks,
+                               const node::Options& options, const Fleet::Prepare& prepare)
+    : CheckedCluster(experiment, std::move(shape), checks) {
+  start(options, prepare);
+}
+
+void CheckedCluster::start(const node::Options& options, const Fleet::Prepare& prepare) {
+  CHECK(!fleet_);
+  fleet_.emplace(experiment_, shape_, options, replicas_, group_, prepare);
+  if (!leaders_) return;
+  for (Host* host : fleet_->hosts()) keep_looking_inside(experiment_.universe(), *host, &*leaders_);
+}
+
+}  // namespace perdure::sim
