@@ -23,6 +23,8 @@
 //     9   release_9: compressed payloads; scoped invocations that skip their lane; the index of
 //         scoped state
 //     10  release_10: the head starts of subscriptions, which only an import writes
+//     11  all new formats of release 0.3.0. Each gets a constant below that is named for its
+//         feature, as `births` is.
 //
 //     a node starts ──► its entry says what its build knows
 //     all of them know 2 ──► the nodes configuration says: 2 is in use   (membership/nodes.h)
@@ -36,7 +38,7 @@
 
 namespace perdure::wire {
 
-inline constexpr std::uint32_t features_known = 10;  // by this build
+inline constexpr std::uint32_t features_known = 11;  // by this build
 
 // Those that somebody asks for, by name.
 inline constexpr std::uint32_t release_1 = 1;

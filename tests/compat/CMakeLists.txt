@@ -27,9 +27,9 @@ foreach(folder ${releases})
     set_tests_properties(compat/${release}/backup PROPERTIES ${real_processes} TIMEOUT 300
                          ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster)
   endif()
-
-  add_test(NAME compat/${release}/own_simulation
-           COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/build_example.py
-                   ${CMAKE_COMMAND} ${CMAKE_BINARY_DIR} ${folder}/own_simulation ${installed_with})
-  set_tests_properties(compat/${release}/own_simulation PROPERTIES LABELS slow TIMEOUT 600)
 endforeach()
+
+add_test(NAME compat/examples
+         COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/build_example.py
+                 ${CMAKE_COMMAND} ${CMAKE_BINARY_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/releases ${installed_with})
+set_tests_properties(compat/examples PROPERTIES LABELS slow COST 100 TIMEOUT 900)

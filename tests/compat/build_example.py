@@ -1,6 +1,6 @@
-"""Builds an earlier release's examples/own_simulation against the installed package, and runs it.
+"""Builds the examples/own_simulation of each earlier release against the installed package, and runs it.
 
-    build_example.py CMAKE BUILD_DIR EXAMPLE_DIR [CXX_LAUNCHER]
+    build_example.py CMAKE BUILD_DIR RELEASES_DIR [CXX_LAUNCHER]
 """
 import pathlib
 import shutil
@@ -37,20 +37,26 @@ def check_handlers(program):
 
 
 def main():
-    cmake, build_dir, example, *launcher = sys.argv[1:]
-    # The path is the same in every run, so that ccache recognises the files.
-    scratch = pathlib.Path(build_dir) / "compat" / pathlib.Path(example).parent.name
+    cmake, build_dir, releases, *launcher = sys.argv[1:]
+    # The paths are the same for every release and in every run, so that ccache recognises the files.
+    scratch = pathlib.Path(build_dir) / "compat"
     shutil.rmtree(scratch, ignore_errors=True)
-    prefix, build = scratch / "prefix", scratch / "build"
+    prefix, project = scratch / "prefix", scratch / "project"
     run(cmake, "--install", build_dir, "--prefix", prefix, "--component", "development")
-    run(cmake, "-S", example, "-B", build, "-G", "Ninja", f"-DCMAKE_PREFIX_PATH={prefix}",
-        "-DCMAKE_CXX_FLAGS=-Wall -Wno-missing-field-initializers -Werror",
-        *[f"-DCMAKE_CXX_COMPILER_LAUNCHER={word}" for word in launcher])
-    run(cmake, "--build", build, "-j", 2)
-    check_simulation(build / "bank_simulation")
-    check_handlers(build / "bank")
+    examples = sorted(pathlib.Path(releases).glob("*/own_simulation"))
+    assert examples, f"no example in {releases}"
+    for example in examples:
+        print(example.parent.name, flush=True)
+        build = shutil.copytree(example, project) / "build"
+        run(cmake, "-S", project, "-B", build, "-G", "Ninja", f"-DCMAKE_PREFIX_PATH={prefix}",
+            "-DCMAKE_CXX_FLAGS=-Wall -Wno-missing-field-initializers -Werror",
+            *[f"-DCMAKE_CXX_COMPILER_LAUNCHER={word}" for word in launcher])
+        run(cmake, "--build", build, "-j", 2)
+        check_simulation(build / "bank_simulation")
+        check_handlers(build / "bank")
+        shutil.rmtree(project)
     shutil.rmtree(scratch)
-    print("2 passed, 0 failed")
+    print(f"{len(examples)} passed, 0 failed")
 
 
 if __name__ == "__main__":

@@ -20,6 +20,7 @@ import tarfile
 import tempfile
 
 import level_6
+import level_10
 import workload
 from handlers import Endpoint
 from processes import log_says, start_all, stop_all, wait_until
@@ -71,9 +72,10 @@ def checks(nodes, contents, endpoint, bucket):
     for batch, ids in contents["batches"].items():
         for what, actual, expected in workload.finish(client, batch, ids):
             yield f"{batch}: {what}", actual, expected
-    for batch, ids in contents.get("level_6", {}).items():
-        for what, actual, expected in level_6.finish(client, batch, ids):
-            yield f"{batch}: {what}", actual, expected
+    for level in (level_6, level_10):
+        for batch, ids in contents.get(level.__name__, {}).items():
+            for what, actual, expected in level.finish(client, batch, ids):
+                yield f"{batch}: {what}", actual, expected
     items = [*contents["batches"], "new"]
     yield "state that was checkpointed, then changed in the log", client.call("/List/shared/append", "new"), items
     if is_first_release:

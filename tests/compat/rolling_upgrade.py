@@ -14,6 +14,7 @@ import threading
 import time
 
 import level_6
+import level_10
 import workload
 from handlers import Endpoint
 from processes import start_all, wait_until
@@ -62,6 +63,7 @@ def checks(nodes, old, new, chance, endpoint):
     writers = [Writer(nodes, f"/List/load-{number}") for number in range(4)]
     writers.append(Writer(nodes, "/restate/scope/load/call/List/load"))
     ids = level_6.begin(client, "old")
+    newer_ids = level_10.begin(client, "old")
     now_ms = int(time.time() * 1000)
     older_ids = workload.begin(client, "old", now_ms, now_ms + 30_000)
     for writer in writers:
@@ -80,9 +82,8 @@ def checks(nodes, old, new, chance, endpoint):
         wait_until(lambda goals=goals: all(writer.acknowledged >= goal for writer, goal in goals.items()), 60,
                    "every writer makes progress")
         status = Client([first]).succeed("node", "GET", "/cluster/status")
-        # Release 0.1.0 does not report its commit.
         yield "versions and commits", {each["name"]: (each["version"], each["commit"]) for each in status["nodes"]}, \
-            {f"n{each.number}": build_of(new) if each.binary == new else (build_of(old)[0], "") for each in nodes}
+            {f"n{each.number}": build_of(each.binary) for each in nodes}
     wait_until(lambda: (status := client.succeed("node", "GET", "/cluster/status"))["feature_level"]
                == status["nodes"][0]["feature_level"], 30, "the cluster uses the new release's feature level")
 
@@ -93,6 +94,7 @@ def checks(nodes, old, new, chance, endpoint):
             list(range(1, writer.acknowledged + 1))
     yield from workload.finish(client, "old", older_ids)
     yield from level_6.finish(client, "old", ids)
+    yield from level_10.finish(client, "old", newer_ids)
 
 
 def main():

@@ -1,6 +1,7 @@
 #include "sim/perdure/cluster/fleet.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -40,6 +41,22 @@ std::string unbalanced(const cluster::Plan& plan) {
   return {};
 }
 
+// Most users upgrade from the last release.
+std::uint32_t draw_upgraded_from(Experiment& experiment) {
+  Dice dice = experiment.dice("cluster.old_level");
+  const std::uint32_t drawn = dice.chance(0.6)
+                                  ? released_levels.back()
+                                  : released_levels[dice.below(released_levels.size() - 1)];
+  const std::uint64_t level = experiment.setting("limit.upgrade_from", drawn);
+  if (std::ranges::count(released_levels, level) > 0) return static_cast<std::uint32_t>(level);
+  experiment.report({.check = "harness.plan",
+                     .subject = "file",
+                     .detail = fmt::format("upgrade_from is {}, which is not the feature level of "
+                                           "an earlier release; use one of {}",
+                                           level, fmt::join(released_levels, ", "))});
+  return drawn;
+}
+
 }  // namespace
 
 FleetShape draw_fleet(Experiment& experiment) {
@@ -66,6 +83,7 @@ FleetShape draw_fleet(Experiment& experiment) {
   for (std::uint32_t i = 0; upgrades && i < shape.nodes; ++i) {
     shape.upgraded_in.push_back(static_cast<std::uint32_t>(1 + dice.below(3)));
   }
+  shape.upgraded_from = draw_upgraded_from(experiment);
   return shape;
 }
 
@@ -82,12 +100,6 @@ Fleet::Fleet(Experiment& experiment, const FleetShape& shape, const node::Option
     hosts_.push_back(&universe.add_host({.name = names_.back(), .shards = shards_max}));
     hosts_.back()->use_shards(shape.shards[i]);
   }
-  // Half of the upgrades begin at the oldest supported release, and the others at level 6 or later.
-  Dice levels = experiment.dice("cluster.old_level");
-  const std::uint64_t recent =
-      wire::release_6 + levels.below(wire::features_known - wire::release_6);
-  const auto old_features =
-      static_cast<std::uint32_t>(levels.below(2) == 0 ? wire::births : recent);
   for (std::uint32_t i = 0; i < shape.nodes; ++i) {
     Host& host = *hosts_[i];
     node::Options own = options;
@@ -105,8 +117,8 @@ Fleet::Fleet(Experiment& experiment, const FleetShape& shape, const node::Option
       return std::make_unique<CloseTrace>(universe, host, group, below);
     };
     const std::uint32_t upgraded_in = shape.upgraded_in.empty() ? 0 : shape.upgraded_in[i];
-    host.start([&universe, &host, own, closer, first = i == 0, upgraded_in, old_features,
-                changes = shape.restarts_change_settings,
+    host.start([&universe, &host, own, closer, first = i == 0, upgraded_in,
+                old_features = shape.upgraded_from, changes = shape.restarts_change_settings,
                 prepare](std::span<const io::World> worlds) -> std::unique_ptr<Guest> {
       node::Options this_time = own;
       if (first && host.wipes() == 0) this_time.join.clear();  // its first disk makes the cluster

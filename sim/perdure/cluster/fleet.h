@@ -10,18 +10,23 @@
 // Between events only.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <string>
 #include <vector>
 
 #include "engine/node/options.h"
+#include "engine/wire/features.h"
 #include "sim/framework/scenario.h"
 #include "sim/framework/world/host.h"
 #include "sim/perdure/check/raft_history.h"
 #include "sim/perdure/check/replicas.h"
 
 namespace perdure::sim {
+
+// The highest feature level of each earlier release.
+inline constexpr std::array released_levels = {wire::births, wire::release_6, wire::release_10};
 
 struct FleetShape {
   std::uint32_t nodes = 3;
@@ -35,7 +40,8 @@ struct FleetShape {
   // With four nodes or more: the second is no worker, the third has no log, and only the first
   // three are metadata members.
   bool splits_roles = false;
-  bool restarts_change_settings = false;  // see restart_settings.h
+  bool restarts_change_settings = false;                 // see restart_settings.h
+  std::uint32_t upgraded_from = released_levels.back();  // the feature level before an upgrade
 
   std::uint32_t voters() const { return splits_roles ? 3 : nodes; }
 };
