@@ -6,6 +6,7 @@
 #include "engine/backup/bucket_source.h"
 #include "engine/backup/rebuild.h"
 #include "engine/base/knob.h"
+#include "engine/base/probe.h"
 #include "engine/io/clock.h"
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
@@ -239,7 +240,10 @@ Result<void> Archiver::skip_trimmed(PartitionId id, PartitionState& here) {
   if (stored && stored->catalog.id == catalog_id_) {
     here.state.learn_archived(stored->catalog.archived(id));
   }
-  if (here.state.uploaded().through >= missing) return {};
+  if (here.state.uploaded().through >= missing) {
+    PROBE("backup.trimmed_records_were_archived");
+    return {};
+  }
 
   const replica::Replica* const leader = leader_of(id);
   if (leader == nullptr) return not_the_leader();

@@ -441,6 +441,7 @@ Result<void> Coordinator::publish(Point point, const Now& began,
   const Retention& retention = parts_.options.retention;
   Result<Catalog> extended = with_point(stored_->catalog, point, uploaded, retention);
   if (!extended) {
+    PROBE("backup.point_does_not_fit_catalog");
     stored_.reset();  // the leaders may have followed a newer one, written by a deposed coordinator
     return std::unexpected(extended.error());
   }

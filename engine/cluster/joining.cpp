@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "engine/base/probe.h"
 #include "engine/cluster/founding.h"
 #include "engine/io/clock.h"
 #include "engine/io/http.h"
@@ -198,6 +199,7 @@ Result<std::string> admit_newcomer(io::World& world, metadata::Metadata& metadat
                  world, metadata, membership::nodes_key, world.clock.steady() + store_patience,
                  [&](membership::Nodes nodes) -> Result<membership::Nodes> {
                    // The first entry gets the id of the founder, which may not have registered yet.
+                   PROBE_IF(nodes.nodes.empty(), "cluster.join_before_founder");
                    if (nodes.nodes.empty()) return fail(Code::retry_later, "this node is starting");
                    const membership::NodeEntry* const known = nodes.find(process.name);
                    const bool other = known != nullptr && known->storage != process.storage;

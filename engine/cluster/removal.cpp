@@ -36,6 +36,13 @@ Lsn checkpoint_needed(const ReplicaProgress& leader, const Reports& staying,
     }
   }
   const Lsn by_predecessors = std::min(leader.inherited, highest_checkpoint);
+  PROBE_IF(std::ranges::any_of(staying,
+                               [&](const auto& replica) {
+                                 return replica &&
+                                        replica->laid_down >= std::max(leader.trimmed, Lsn(1)) &&
+                                        replica->laid_down < by_predecessors;
+                               }),
+           "cluster.replica_behind_earlier_trim");
   // Once the leader has a checkpoint, the others need one even if nothing is trimmed yet: a trim
   // may be under way that did not wait for empty replicas.
   return std::max({leader.trimmed, by_predecessors, std::min(leader.laid_down, Lsn(1))});

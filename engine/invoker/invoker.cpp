@@ -201,6 +201,8 @@ std::size_t Invoker::attempts_that_fit() const {
       options_.bytes_max - std::min(shared_.bytes_held, options_.bytes_max);
   const std::size_t by_memory =
       in_flight() + unused / std::max<std::uint64_t>(options_.attempt_bytes, 1);
+  PROBE_IF(by_memory < attempts_max() && in_flight() >= by_memory / 2,
+           "invoker.memory_limits_attempts");
   return std::min(attempts_max(), std::max<std::size_t>(by_memory, 1));
 }
 

@@ -5,6 +5,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
+#include "engine/base/probe.h"
 #include "engine/log/loglet_store.h"
 #include "engine/log/sealing.h"
 
@@ -159,6 +160,7 @@ Result<void> Reader::ask_writer_without_copy() {
                                  parts_.fibers.now() + one_read);
   if (!tail && tail.error().code == Code::cancelled) return std::unexpected(tail.error());
   if (tail && asked == committed_of_ && tail->committed > committed_) {
+    PROBE("log.commit_point_from_writer");
     parts_.trace.event(io::Level::debug, "log.reader.asked_writer",
                        {{"loglet", asked.raw()}, {"committed", tail->committed.raw()}});
     committed_ = tail->committed;

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/base/probe.h"
 #include "engine/processor/commands.h"
 #include "engine/processor/gather.h"
 #include "engine/processor/history.h"
@@ -112,7 +113,10 @@ void reads(Gather& gather, const wire::Invoke& invoke) {
 }
 
 void on(Context& context, const wire::Invoke& invoke) {
-  if (is_removed_request(context, invoke)) return;
+  if (is_removed_request(context, invoke)) {
+    PROBE("processor.removed_request_repeated");
+    return;
+  }
   if (Live* live = context.live(invoke.id)) return join(context, *live, invoke);
   if (const auto ended = context.ended(invoke.id)) {
     if (context.kept(invoke.id, *ended)) return answer(context, *ended, invoke);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/probe.h"
 #include "engine/raft/state.h"
 
 namespace perdure::raft {
@@ -30,6 +31,8 @@ void Raft::State::tick(Instant at) {
   // Until its removal is committed, a member may have the only log that can win (T4.2.2).
   const bool is_leaving = log.configured_at() > commit &&
                           log.configuration_at(log.configured_at().prev()).is_voter(options.self);
+  PROBE_IF(is_leaving && !log.configuration().is_voter(options.self),
+           "raft.leaving_member_campaigns");
   if (log.configuration().is_voter(options.self) || is_leaving) return ask_before_campaign();
   put_off_election();
 }

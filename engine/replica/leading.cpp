@@ -189,6 +189,7 @@ Result<void> Replica::restore_copies() {
     if (!done) {
       // A trim may have removed the records that were being copied. The next try leaves them out.
       const bool was_overtaken = standing_->log->trim_point() > trimmed;
+      PROBE_IF(was_overtaken, "replica.trim_overtook_repair");
       const bool is_handed_over = done.error().code == Code::cancelled;  // to the next leader
       needs_.world.trace.event(was_overtaken || is_handed_over ? io::Level::debug : io::Level::warn,
                                "node.replica.copies_missing",

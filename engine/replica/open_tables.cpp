@@ -57,6 +57,7 @@ Result<Lsn> find_trim_point(const ReplicaNeeds& needs, PartitionId partition, Ot
     if (others == OtherNodes::not_asked)
       return fail(Code::not_found, "part of the log is on other nodes");
     TRY(reply, reach.tail(node, {.loglet = loglet}, deadline));
+    PROBE("replica.trim_point_from_other_node");
     return reply.trim_point;
   };
   Lsn trimmed = chain.trim_point;

@@ -88,6 +88,7 @@ void Replica::live() {
 
 Result<void> Replica::make() {
   if (partition_) return {};
+  PROBE_IF(!closing_.expired(), "replica.tables_still_closing");
   TRY_VOID(wait_until_closed());
   auto standing = std::make_shared<Standing>(
       Standing{.snapshots = {needs_.world.disk, needs_.world.trace, id_}});

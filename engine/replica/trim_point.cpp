@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/check.h"
+#include "engine/base/probe.h"
 #include "engine/cluster/plan.h"
 
 namespace perdure::replica {
@@ -15,7 +16,12 @@ Lsn safe_trim_point(const TrimFacts& facts) {
   const std::size_t staying = facts.log_is_full ? facts.checkpoints.size() + 1 : facts.copies;
   Lsn elsewhere = cluster::laid_down_elsewhere(facts.checkpoints, staying);
   const bool waits_for_all = !facts.log_is_full && facts.log_bytes <= kept_for_all_replicas_bytes;
-  if (waits_for_all && !facts.checkpoints.empty()) elsewhere = std::ranges::min(facts.checkpoints);
+  if (waits_for_all && !facts.checkpoints.empty()) {
+    const Lsn slowest = std::ranges::min(facts.checkpoints);
+    PROBE_IF(std::max(slowest, facts.in_bucket) < std::min(wanted, elsewhere),
+             "replica.trim_waits_for_slowest");
+    elsewhere = slowest;
+  }
   const Lsn safe = std::min(wanted, std::max(elsewhere, facts.in_bucket));
 
   const auto behind = static_cast<std::size_t>(

@@ -9,6 +9,7 @@
 #include <mutex>
 #include <ranges>
 
+#include "engine/base/probe.h"
 #include "engine/rocks/core.h"
 #include "engine/rocks/manifest.h"
 #include "engine/rocks/run_writer.h"
@@ -34,6 +35,7 @@ void widen_to_last_level(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, s
   for (const rocksdb::LevelMetaData& level : std::views::reverse(metadata.levels)) {
     for (const rocksdb::SstFileMetaData& file : level.files) {
       if (file.largestkey < first || file.smallestkey > last) continue;
+      PROBE_IF(file.smallestkey < first || file.largestkey > last, "rocks.compaction_widened");
       first = std::min(first, file.smallestkey);
       last = std::max(last, file.largestkey);
       return;

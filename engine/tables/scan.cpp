@@ -99,6 +99,7 @@ Result<void> Scan::open() {
     TRY(cursor, store_.family_.scan(from_, to_));
     cursor_ = std::move(cursor);
     if (live_ == store_.active_.get()) return {};
+    PROBE("tables.scan_opened_again");
   }
   return fail(Code::retry_later, "the scan was interrupted by too many checkpoints; retry it");
 }

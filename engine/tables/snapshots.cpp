@@ -216,6 +216,7 @@ Result<void> Snapshots::write_manifest(const SnapshotManifest& snapshot) {
   TRY_VOID(disk_.sync_folder(folder));  // The manifest must not outlive the name of `rows`.
   TRY(file, disk_.open(folder + "/manifest", io::Open::create_new));
   TRY_VOID(file->write_and_sync(0, as_bytes(bytes)));
+  PROBE("tables.manifest_name_not_synced");
   TRY_VOID(disk_.sync_folder(folder));
   // A kept snapshot shows that the name of the partition's folder is durable already.
   return kept_.empty() ? sync_names_above() : disk_.sync_folder(folder_);

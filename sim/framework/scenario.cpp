@@ -213,6 +213,7 @@ bool Experiment::heal(Duration within, const std::function<bool()>& done) {
   if (universe_->run_until(universe_->loop.now() + nanos(within), done)) return true;
   // Before chaos(), background faults are still on.  Progress is owed only without them.
   if (!nemesis_ && !universe_->loop.stopped() && !what_is_unfair(universe_->weather).empty()) {
+    universe_->recorder.count("probe.harness.waited_without_faults", 1);
     const faults::Weather faulty = std::exchange(universe_->weather, {});
     const bool finished = universe_->run_until(universe_->loop.now() + nanos(within), done);
     universe_->weather = faulty;

@@ -129,5 +129,18 @@ TEST(Result, CrossesAPipeAsOneLine) {
   EXPECT_EQ(back->marks.at("journal.recovered"), 3U);
 }
 
+// `run` fails if no seed reaches the probe, so the scenario cannot miss its branch unnoticed.
+TEST(Scenarios, EveryRegressionScenarioRequiresAProbe) {
+  std::size_t regressions = 0;
+  for (const Plan& plan : all_plans()) {
+    if (!plan.name.starts_with("found/")) continue;
+    ++regressions;
+    const auto is_probe = [](const std::string& mark) { return mark.starts_with("probe."); };
+    EXPECT_TRUE(std::ranges::any_of(plan.reaches, is_probe))
+        << plan.name << ": put a PROBE on the branch that it guards, and name it in `reaches`";
+  }
+  EXPECT_GT(regressions, 0U);
+}
+
 }  // namespace
 }  // namespace perdure::sim

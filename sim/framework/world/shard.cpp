@@ -362,7 +362,9 @@ bool Shard::carry_out(Kind kind, std::uint64_t payload, Nanos latency, Action ef
     });
   };
   universe_.loop.after(latency, life_, kind, payload, [this, id, kind, held, complete] {
+    send_probes_to(&twins_->trace);  // The storage engine runs here, outside of any turn.
     host_.take_in_flight(id)();
+    send_probes_to(nullptr);
     if (held == 0) return complete();
     universe_.loop.after(held, life_, kind, 0, complete);
   });

@@ -8,6 +8,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/match.h"
+#include "engine/base/probe.h"
 #include "engine/processor/context.h"
 #include "engine/processor/entries.h"
 #include "engine/tables/lock.h"
@@ -152,6 +153,7 @@ void RowRules::before_erasing(const tables::KeyRange& range) {
   for (auto at = rows_.lower_bound(range.from); at != rows_.lower_bound(range.to); ++at) {
     const tables::PromiseRow promise = decoded<tables::PromiseRow>(&at->second).value();
     for (const wire::Waiter& waiter : promise.waiters) {
+      PROBE("check.promise_purged_under_waiter");
       dropped_waiters_.emplace(waiter.invocation, waiter.born, waiter.completion_id);
     }
   }

@@ -369,6 +369,7 @@ class BackupRun {
     };
     const std::string key = remains(oldest_garbage);
     if (key.empty()) return;
+    universe_.recorder.count("probe.check.bucket_never_clean", 1);
     const Duration age_max =
         std::min(3 * options_.backup.cleanup_every + seconds(5), backup_heal / 2);
     if (universe_.loop.now() - garbage_since.at(key) > nanos(age_max)) {
