@@ -209,5 +209,13 @@ function(tests folder)
   endforeach()
 endfunction()
 
+# How many tests with real servers may run at once (`real_processes` in tests/CMakeLists.txt).
+include(ProcessorCount)
+ProcessorCount(cores)
+math(EXPR server_tests "${cores} + 1")
+set(CTEST_RESOURCE_SPEC_FILE ${CMAKE_BINARY_DIR}/test_resources.json)
+file(CONFIGURE OUTPUT ${CTEST_RESOURCE_SPEC_FILE} CONTENT
+     [[{"version": {"major": 1, "minor": 0}, "local": [{"servers": [{"id": "0", "slots": @server_tests@}]}]}]])
+
 include(GoogleTest)
 enable_testing()

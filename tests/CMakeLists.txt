@@ -53,11 +53,10 @@ endif()
 add_subdirectory(bench)
 add_subdirectory(fuzz)
 
-# Tests of real processes mostly wait, and mind when others take their processor: they begin first
-# (COST), one after the other, and what only computes fills the time gently.
+# Tests of real processes mostly wait, and have ports of their own (cluster/ports.py). They begin first
+# (COST), a few at a time, and the tests that only compute use the idle time at a low priority.
 set(gently nice -n 19)
-set(real_processes LABELS e2e COST 1000 RESOURCE_LOCK real_processes)
-
+set(real_processes LABELS e2e COST 1000 RESOURCE_GROUPS servers:1)
 # Gates over the tree and the archives.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME gate/layers COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/layers.py)
@@ -130,8 +129,10 @@ if(TARGET perdure-sim)
 endif()
 # The simulator tests itself: determinism re-runs, deliberate bugs and deliberate nondeterminism.
 if(TARGET perdure-sim AND NOT PERDURE_SANITIZE)
-  add_test(NAME sim/doctor COMMAND ${gently} $<TARGET_FILE:perdure-sim> doctor --seeds 5 --jobs 2)
-  set_tests_properties(sim/doctor PROPERTIES COST 100 TIMEOUT 600)
+  foreach(part RANGE 1 10)
+    add_test(NAME sim/doctor_${part} COMMAND ${gently} $<TARGET_FILE:perdure-sim> doctor --seeds 5 --jobs 1 --part ${part}/10)
+    set_tests_properties(sim/doctor_${part} PROPERTIES COST 100 TIMEOUT 600)
+  endforeach()
 endif()
 
 # Real processes: C++ handlers, and stock TypeScript services, against the server.
@@ -158,6 +159,7 @@ if(TARGET perdure AND NOT PERDURE_SANITIZE)
 endif()
 
 # Real processes under kill -9, SIGSTOP and a network that lies.
+add_test(NAME cluster/ports COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/cluster/ports_test.py)
 add_test(NAME cluster/judge COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/cluster/judge_test.py)
 set(arguments_of_separate_nodes --seconds 9 --seed 1)
 set(arguments_of_cluster --seconds 22 --seed 1)

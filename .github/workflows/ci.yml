@@ -14,6 +14,13 @@ concurrency:
 
 jobs:
   check:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {name: check, command: .ci/run}
+          - {name: asan, command: ./dev check-asan}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
@@ -31,6 +38,6 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: ${{ env.CCACHE_DIR }}
-          key: ccache-${{ github.sha }}
-          restore-keys: ccache-
-      - run: .ci/run
+          key: ccache-${{ matrix.name }}-${{ github.sha }}
+          restore-keys: ccache-${{ matrix.name }}-
+      - run: ${{ matrix.command }}

@@ -1,4 +1,4 @@
-# Runs each part of ./dev nightly in a job of its own. The seeds follow from the commit.
+# Runs each part of ./dev nightly in a job of its own. Each run draws new seeds, and prints how to repeat it.
 name: Nightly
 
 on:
@@ -45,13 +45,13 @@ jobs:
       - uses: actions/cache/restore@v4  # CI saves it.
         with:
           path: ${{ env.CCACHE_DIR }}
-          key: ccache-${{ github.sha }}
-          restore-keys: ccache-
+          key: ccache-${{ startsWith(matrix.part, 'asan') && 'asan' || 'check' }}-${{ github.sha }}
+          restore-keys: ccache-${{ startsWith(matrix.part, 'asan') && 'asan' || 'check' }}-
       - if: matrix.part == 'package' || matrix.part == 'kube'
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: ./dev nightly "$PART" --seed commit
+      - run: ./dev nightly "$PART"
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

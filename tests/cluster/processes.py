@@ -1,27 +1,13 @@
 """Servers as real processes on the loopback: started, killed, stopped still, looked at."""
 import os
-import random
 import signal
-import socket
 import subprocess
 import threading
 import time
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
-# Below those that the kernel gives to whoever asks for any: nobody has one while a node is away.
-PORTS = iter(random.sample(range(10_000, 32_768), 5_000))
-
-
-def free_port():
-    while True:
-        port = next(PORTS)
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-                return port
-            except OSError:
-                pass  # somebody has it
+from ports import free_port
 
 
 class Node:

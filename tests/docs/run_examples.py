@@ -7,9 +7,7 @@ package and the wheel are installed; otherwise their sources are used.
 """
 import os
 import pathlib
-import random
 import re
-import socket
 import subprocess
 import sys
 import tempfile
@@ -18,8 +16,9 @@ import time
 import manual
 from shell import Shell
 
-sys.path.append(str(manual.ROOT / "tests/install"))
+sys.path += [str(manual.ROOT / "tests/install"), str(manual.ROOT / "tests/cluster")]
 import source_packages
+from ports import free_port
 
 E2E = manual.ROOT / "tests" / "e2e"
 PYTHON_SDK = manual.ROOT / "build" / "sdks" / "python" / "bin"
@@ -31,18 +30,6 @@ TOKEN = re.compile(r"\bS2-[0-9a-z.]+-[0-9a-f]{8}-")
 NO_ADDRESS = re.compile(r"perdure (?:cluster|log|backup create|backup status)\b(?!.*--(?:node|data-dir) )")
 
 
-def free_port() -> int:
-    """Picks from below the ephemeral range, so that no outgoing connection takes the port."""
-    while True:
-        port = random.randrange(10000, 32000)
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-            return port
-
-
 class Substitutions:
     """Maps the ports and the commit and digest of the replay token printed in a page to those of this run."""
 
@@ -51,10 +38,8 @@ class Substitutions:
         self._ports: dict[str, int] = {}
 
     def _port(self, printed: str) -> int:
-        while printed not in self._ports:
-            port = free_port()
-            if port not in self._ports.values():
-                self._ports[printed] = port
+        if printed not in self._ports:
+            self._ports[printed] = free_port()
         return self._ports[printed]
 
     def apply(self, text: str) -> str:

@@ -1,23 +1,13 @@
 // Starts and kills real processes: a server, and the services' endpoint.
 import { ChildProcess, spawn } from "node:child_process";
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "./ports.ts";
+
+export { freePort };
 
 export const sleep = (ms: number) => new Promise((wake) => setTimeout(wake, ms));
-
-// Below those that the kernel gives to whoever asks for any: nobody has one while a server is away.
-let nextPort = 10_000 + Math.floor(Math.random() * 20_000);
-
-export async function freePort(): Promise<number> {
-  const port = nextPort++;
-  const isFree = await new Promise<boolean>((tell) => {
-    const probe = createServer().on("error", () => tell(false));
-    probe.listen(port, "127.0.0.1", () => probe.close(() => tell(true)));
-  });
-  return isFree ? port : freePort();
-}
 
 /** Asks until `done` says yes; throws with the last answer when it never does. */
 export async function eventually<T>(ask: () => Promise<T>, done: (answer: T) => boolean, seconds = 60): Promise<T> {

@@ -57,11 +57,16 @@ class NightlyTest(unittest.TestCase):
         self.assertIn("./dev build broken failed", output)
         self.assertTrue(output.endswith("1 passed, 2 failed\n"), output)
 
-    def test_the_workflow_gets_the_parts_and_one_seed_per_commit(self):
+    def test_the_parts_are_listed_and_a_seed_can_follow_from_the_commit(self):
         table = [Part(name, "1s", "release", (), lambda run: f"seed {run.seed}") for name in ("one", "two")]
         self.assertEqual(self.main(["--list"], table), (0, '["one", "two"]\n'))
         commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=ROOT, text=True)
         self.assertIn(f"one passed: seed {int(commit[:7], 16) + 1}\n", self.main(["one", "--seed", "commit"], table)[1])
+
+    def test_each_night_has_new_seeds(self):
+        self.assertNotIn("--seed", (ROOT / ".github/workflows/nightly.yml").read_text())
+        table = [Part("one", "1s", "release", (), lambda run: f"seed {run.seed}")]
+        self.assertGreater(len({self.main(["one"], table)[1] for _ in range(3)}), 1)
 
     def test_a_race_is_reported_although_its_test_passed(self):
         (self.root / "CTestTestfile.cmake").write_text("add_test(cluster/racy ./racy)\nadd_test(tests/net/calm true)\n")

@@ -85,6 +85,11 @@ def asan(run: Run) -> str:
     return f"{require_progress(passed, 'tests')}, {seeds(run)}"
 
 
+def asan_check(run: Run) -> str:
+    """Run `./dev check-asan`, with its fixed tests and seeds, once."""
+    return run.require("check", ROOT / "dev", "check-asan").rpartition("== ")[2].splitlines()[0]
+
+
 def tsan(run: Run) -> str:
     """Run the tests of real clusters and of Kafka once under TSan, then repeat the unit tests of threads."""
     reports = run.directory / "reports"
@@ -294,6 +299,13 @@ def fetch(run: Run) -> str:
     return run.require("fetch", sys.executable, ROOT / "tests/install/fetch_content.py").splitlines()[-1]
 
 
+def tutorial(run: Run) -> str:
+    """Follow "Simulate your own system" with the last commit, fetched and installed without the server, once."""
+    ways = ("fetch", "install")
+    script = ROOT / "tests/docs/own_system.py"
+    return "; ".join(f"{way}: {run.require(way, sys.executable, script, way).splitlines()[-1]}" for way in ways)
+
+
 def services(run: Run) -> str:
     """Run `perdure-sim test` on the stock SDKs: each example's bug is found in 50 seeds, and 300 pass without it."""
     tests, simulator = ROOT / "tests/service_test", run.build / "perdure-sim"
@@ -326,6 +338,7 @@ def migration(run: Run) -> str:
 
 PARTS = [
     Part("asan", "1h", "asan", ("all",), asan),
+    Part("asan-ci", "10m", "asan", ("perdure-sim",), asan_check),
     Part("tsan", "10m", "tsan", ("tests_host", "tests_net", "tests_kafka", "perdure", "kafka_service"), tsan),
     Part("fuzz", "30m", "fuzz", ("fuzzers",), fuzz, packages=("clang-19", "libclang-rt-19-dev", "llvm-19")),
     Part("cli", "1m", "release", ("perdure",), cli),
@@ -343,6 +356,7 @@ PARTS = [
     Part("package", "30m", "release", ("perdure", "perdure-sim", "example_counter"), package,
          packages=("debootstrap", "iproute2", "skopeo", "umoci", "python3-venv", "mandoc", "zsh", "fish")),
     Part("fetch", "15m", "release", ("perdure-sim",), fetch),
+    Part("tutorial", "5m", "release", ("sim_framework_api",), tutorial),
     Part("kube", "20m", "release", ("perdure",), kubernetes_part.kubernetes, packages=kubernetes_part.PACKAGES),
     Part("services", "20m", "release", ("perdure-sim",), services, packages=SDK_PACKAGES),
     Part("journals", "5m", "release", ("perdure", "perdure-sim"), journals,

@@ -42,7 +42,7 @@ class WithServer(SimulatorCase):
     @classmethod
     def deploy(cls, command):
         """Returns the service's port and the file of its output."""
-        [port] = servers.free_ports(1)
+        port = servers.free_port()
         log = cls.home / f"{port}.log"
         cls.enterClassContext(servers.process([*command, str(port)], {}, log))
         deployment = {"uri": f"http://127.0.0.1:{port}", "force": True}

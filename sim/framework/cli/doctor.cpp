@@ -16,6 +16,7 @@
 
 #include <fmt/format.h>
 
+#include "engine/base/number.h"
 #include "sim/framework/cli/perturb.h"
 #include "sim/framework/cli/report.h"
 #include "sim/framework/cli/verbs.h"
@@ -146,10 +147,22 @@ class Doctor final : public Verb {
                     "Also check that the engine built in this source tree reaches\nthe operating "
                     "system only through engine/io")
         ->type_name("DIR");
+    command
+        .add_option("--part", part_, "Check only the K-th of N parts of the scenarios, such as 2/8")
+        ->type_name("K/N");
   }
   int run() override {
+    const std::string_view text = part_;
+    const std::size_t slash = std::min(text.find('/'), text.size());
+    const auto part = number_in<std::uint32_t>(text.substr(0, slash));
+    const auto parts = number_in<std::uint32_t>(text.substr(std::min(slash + 1, text.size())));
+    if (!part || !parts || *part < 1 || *part > *parts) {
+      std::cerr << "invalid --part '" << part_ << "'; give K/N with 1 <= K <= N, for example 2/8\n";
+      return bad_usage;
+    }
     Examination examination(seeds_, jobs_);
-    for (const Scenario& scenario : scenarios()) examination.scenario(scenario);
+    for (std::size_t i = *part - 1; i < scenarios().size(); i += *parts)
+      examination.scenario(scenarios()[i]);
     if (!tree_.empty()) examination.symbols(tree_);
     return examination.finish();
   }
@@ -157,7 +170,7 @@ class Doctor final : public Verb {
  private:
   std::uint64_t seeds_ = 100;
   std::uint32_t jobs_ = 2;
-  std::string tree_;
+  std::string tree_, part_ = "1/1";
 };
 
 }  // namespace
