@@ -6,6 +6,9 @@ if(TARGET perdure AND TARGET perdure-sim AND NOT PERDURE_SANITIZE)
            COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_pages.py $<TARGET_FILE_DIR:perdure>)
   add_test(NAME docs/examples
            COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run_examples.py $<TARGET_FILE_DIR:perdure>)
+  add_test(NAME docs/own_system
+           COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/own_system.py ${CMAKE_BINARY_DIR})
+  set_tests_properties(docs/own_system PROPERTIES LABELS slow COST 100 TIMEOUT 900)
   # Like the end-to-end tests, it may have to wait for their npm packages.
   set_tests_properties(docs/examples PROPERTIES ${real_processes} COST 900 TIMEOUT 600)
 endif()

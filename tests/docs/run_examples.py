@@ -22,10 +22,12 @@ from ports import free_port
 
 E2E = manual.ROOT / "tests" / "e2e"
 PYTHON_SDK = manual.ROOT / "build" / "sdks" / "python" / "bin"
+OWN_SYSTEM = manual.ROOT / "docs/user/simulate_your_system.md"  # own_system.py runs it
 TIMEOUT_S = 30
 PORT = re.compile(r"(localhost:|127\.0\.0\.1:|listen\()(\d{4})\b")
 FILE_NAME = re.compile(r"(?://|#) ([\w.-]+\.(?:mjs|py|txt|txtpb))\n")
 TOKEN = re.compile(r"\bS2-[0-9a-z.]+-[0-9a-f]{8}-")
+WHOLE_TOKEN = re.compile(TOKEN.pattern + r"\w+-\d+")
 # Without an address these would reach a developer's own server on the default port.
 NO_ADDRESS = re.compile(r"perdure (?:cluster|log|backup create|backup status)\b(?!.*--(?:node|data-dir) )")
 
@@ -33,8 +35,9 @@ NO_ADDRESS = re.compile(r"perdure (?:cluster|log|backup create|backup status)\b(
 class Substitutions:
     """Maps the ports and the commit and digest of the replay token printed in a page to those of this run."""
 
-    def __init__(self, token_prefix: str) -> None:
+    def __init__(self, token_prefix: str = "") -> None:
         self._token_prefix = token_prefix
+        self._token = ""
         self._ports: dict[str, int] = {}
 
     def _port(self, printed: str) -> int:
@@ -42,9 +45,14 @@ class Substitutions:
             self._ports[printed] = free_port()
         return self._ports[printed]
 
+    def see(self, output: str) -> None:
+        """Without a given prefix, the first token that a command prints replaces every token of the page."""
+        if not self._token_prefix and not self._token and (found := WHOLE_TOKEN.search(output)):
+            self._token = found[0]
+
     def apply(self, text: str) -> str:
         text = PORT.sub(lambda found: f"{found[1]}{self._port(found[2])}", text)
-        return TOKEN.sub(self._token_prefix, text)
+        return TOKEN.sub(self._token_prefix, text) if self._token_prefix else WHOLE_TOKEN.sub(self._token, text)
 
 
 def token_prefix_of(build: pathlib.Path) -> str:
@@ -76,18 +84,20 @@ def start_shell(folder: pathlib.Path, build: pathlib.Path, actual: Substitutions
     })
 
 
-def run_step(shell: Shell, step: manual.Step, actual: Substitutions) -> str | None:
+def run_step(shell: Shell, step: manual.Step, actual: Substitutions, timeout_s: float = TIMEOUT_S) -> str | None:
     """Returns what went wrong, if anything."""
     if NO_ADDRESS.search(step.command):
         return "give the command --node or --data-dir"
-    command, expected = actual.apply(step.command), actual.apply(step.output)
+    command = actual.apply(step.command)
     stated = re.search(r"# exits with (\d+)", command)
     expected_status = int(stated[1]) if stated else 0
     in_background = command.endswith("&")
     deadline = time.monotonic() + TIMEOUT_S
     while True:
         status, output = shell.run(
-            command, lambda text: not in_background or manual.matches(expected, text), TIMEOUT_S)
+            command, lambda text: not in_background or manual.matches(actual.apply(step.output), text), timeout_s)
+        actual.see(output)
+        expected = actual.apply(step.output)
         if status == expected_status and manual.matches(expected, output):
             return None
         if "# repeat until" not in command or time.monotonic() > deadline:
@@ -96,33 +106,37 @@ def run_step(shell: Shell, step: manual.Step, actual: Substitutions) -> str | No
         time.sleep(0.2)
 
 
-def run_page(page: pathlib.Path, build: pathlib.Path, token_prefix: str) -> tuple[int, str | None]:
-    """Returns the number of commands that passed, and the first failure."""
-    actual = Substitutions(token_prefix)
+def run_blocks(page: pathlib.Path, folder: pathlib.Path, shell: Shell, actual: Substitutions,
+               timeout_s: float = TIMEOUT_S) -> tuple[int, str | None]:
+    """Returns the number of commands that passed, and the first failure. Closes the shell."""
     passed = 0
+    try:
+        for block in manual.blocks(page.read_text()):
+            if file := FILE_NAME.match(block.text):
+                (folder / file[1]).write_text(actual.apply(block.text))
+            for step in manual.steps(block) if block.language == "console" else []:
+                if failure := run_step(shell, step, actual, timeout_s):
+                    logs = "".join(f"\n--- end of {log.name}\n{log.read_text()[-1000:]}"
+                                   for log in sorted(folder.glob("*.log")))
+                    return passed, f"{page}:{step.line}: $ {step.command}\n{failure}{logs}"
+                passed += 1
+    finally:
+        shell.close()
+    return passed, None
+
+
+def run_page(page: pathlib.Path, build: pathlib.Path, token_prefix: str) -> tuple[int, str | None]:
+    actual = Substitutions(token_prefix)
     with tempfile.TemporaryDirectory(prefix="perdure-docs-", ignore_cleanup_errors=True) as name:
         folder = pathlib.Path(name)
-        shell = start_shell(folder, build, actual)
-        try:
-            for block in manual.blocks(page.read_text()):
-                if file := FILE_NAME.match(block.text):
-                    (folder / file[1]).write_text(actual.apply(block.text))
-                for step in manual.steps(block) if block.language == "console" else []:
-                    if failure := run_step(shell, step, actual):
-                        logs = "".join(f"\n--- end of {log.name}\n{log.read_text()[-1000:]}"
-                                       for log in sorted(folder.glob("*.log")))
-                        return passed, f"{page}:{step.line}: $ {step.command}\n{failure}{logs}"
-                    passed += 1
-        finally:
-            shell.close()
-    return passed, None
+        return run_blocks(page, folder, start_shell(folder, build, actual), actual)
 
 
 def main() -> int:
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     build = pathlib.Path(sys.argv[1]).resolve()
-    pages = [pathlib.Path(name) for name in sys.argv[2:]] or manual.pages()
+    pages = [pathlib.Path(name) for name in sys.argv[2:]] or [page for page in manual.pages() if page != OWN_SYSTEM]
     subprocess.run([E2E / "install"], check=True)
     subprocess.run([manual.ROOT / "tests" / "sdks" / "build", "python"], check=True, stdout=subprocess.DEVNULL)
     token_prefix = token_prefix_of(build)
