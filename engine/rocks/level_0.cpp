@@ -55,28 +55,39 @@ std::size_t newest_files_to_merge(std::span<const std::uint64_t> sizes, std::uin
 }
 
 struct Level0Merger::Job {
-  // A failure needs no handling here: RocksDB reports it as it does that of its own compactions.
+  // Files may arrive during a merge, and nothing else would merge them before the next checkpoint.
   static void run(void* argument) {
     const Job& job = *static_cast<Job*>(argument);
-    rocksdb::DB& db = job.merger.db_;
+    while (job.take_request()) job.merge();
+    end(argument);
+  }
+
+  // After false, the next request schedules a new job.
+  bool take_request() const {
+    const std::lock_guard guard(merger.lock_);
+    if (std::exchange(merger.is_due_.at(family->GetID()), false)) return true;
+    merger.is_due_.erase(family->GetID());
+    return false;
+  }
+
+  // A failure needs no handling here: RocksDB reports it as it does that of its own compactions.
+  void merge() const {
     const std::vector<std::string> inputs =
-        level_0_merge_inputs(db, job.family.get(), job.appended_from);
+        level_0_merge_inputs(merger.db_, family.get(), appended_from);
+    if (inputs.empty()) return;
     rocksdb::CompactionOptions options;
     options.compression = rocksdb::kDisableCompressionOption;  // This means the family's own.
-    if (!inputs.empty()) {
-      db.CompactFiles(options, job.family.get(), inputs, /*output_level=*/0).PermitUncheckedError();
-    }
-    end(argument);
+    merger.db_.CompactFiles(options, family.get(), inputs, /*output_level=*/0)
+        .PermitUncheckedError();
   }
 
   // The handle must be gone before the destructor lets the database close.
   static void end(void* argument) {
     std::unique_ptr<Job> job(static_cast<Job*>(argument));
     Level0Merger& merger = job->merger;
-    const std::uint32_t id = job->family->GetID();
     job.reset();
     const std::lock_guard guard(merger.lock_);
-    merger.scheduled_.erase(id);
+    --merger.jobs_;
   }
 
   Level0Merger& merger;
@@ -88,7 +99,7 @@ Level0Merger::~Level0Merger() {
   constexpr int pause_microseconds = 1000;
   const auto is_idle = [this] {
     const std::lock_guard guard(lock_);
-    return scheduled_.empty();
+    return jobs_ == 0;
   };
   db_.GetEnv()->UnSchedule(this, rocksdb::Env::LOW);
   while (!is_idle()) db_.GetEnv()->SleepForMicroseconds(pause_microseconds);
@@ -98,7 +109,8 @@ void Level0Merger::consider(Family family, std::string appended_from) {
   if (level_0_merge_inputs(db_, family.get(), appended_from).empty()) return;
   {
     const std::lock_guard guard(lock_);
-    if (!scheduled_.insert(family->GetID()).second) return;
+    if (!is_due_.insert_or_assign(family->GetID(), true).second) return;
+    ++jobs_;
   }
   auto job = std::make_unique<Job>(*this, std::move(family), std::move(appended_from));
   db_.GetEnv()->Schedule(Job::run, job.release(), rocksdb::Env::LOW, this, Job::end);

@@ -9,8 +9,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
-#include <set>
 #include <span>
 #include <string>
 
@@ -47,7 +47,9 @@ class Level0Merger {
 
   rocksdb::DB& db_;
   SpinLock lock_;
-  std::set<std::uint32_t> scheduled_;  // ids of families, under the lock
+  // Under the lock. A family is in the map while it has a job, and true if that must look again.
+  std::map<std::uint32_t, bool> is_due_;
+  std::size_t jobs_ = 0;  // that still hold their family
 };
 
 }  // namespace perdure::rocks
