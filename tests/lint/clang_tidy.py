@@ -1,13 +1,14 @@
 """Run clang-tidy on C++ sources and headers.
 
-Most of clang-tidy's time goes into the standard headers. The files of one directory are therefore
-checked in batches: one generated file includes them all, as in a unity build. A batch that has
-passed is not checked again until one of its inputs changes.
+Most of clang-tidy's time goes into the headers and templates that all files share. The files of
+neighbouring directories are therefore checked in batches: one generated file includes them all, as
+in a unity build. A batch that has passed is not checked again until one of its inputs changes.
 """
 import collections
 import dataclasses
 import functools
 import hashlib
+import itertools
 import json
 import os
 import re
@@ -18,7 +19,8 @@ from files import PROJECT, Job, execute, output_of
 
 CLANG_TIDY = "clang-tidy-22"
 CONFIG = PROJECT / ".clang-tidy"
-BATCH_FILES_MAX = 16
+BATCH_FILES_MAX = 64
+SEPARATE_PROJECTS = ("examples/", "tests/compat/releases/")
 DIAGNOSTIC = re.compile(r"^(?:(\S+?):\d+:\d+: )?(?:warning|error): .*$", re.MULTILINE)
 COMPILE_ERROR = "[clang-diagnostic-error"
 
@@ -94,7 +96,9 @@ class Batch:
         source.unlink(missing_ok=True)
         if COMPILE_ERROR in findings and len(self.paths) > 1:
             # Two files may define the same local name, which is an error only within a batch.
-            findings = "".join(Batch(self.root, (path,), self.flags).findings(version) for path in self.paths)
+            half = len(self.paths) // 2
+            findings = "".join(Batch(self.root, paths, self.flags).findings(version)
+                               for paths in (self.paths[:half], self.paths[half:]))
         if not findings:
             passed.touch()
         return findings
@@ -115,15 +119,36 @@ class Batch:
         return "".join(kept).replace(f"{self.root}/", "").replace(",-warnings-as-errors", "")
 
 
+def _packed(paths: list[Path]) -> list[tuple[Path, ...]]:
+    """Fill batches with whole directories where possible, because the files of one share the most."""
+    batches: list[list[Path]] = []
+    # Sorting puts a header right after its source file, which includes it anyway.
+    ordered = sorted(paths, key=lambda path: (path.parent, path))
+    for _, directory in itertools.groupby(ordered, lambda path: path.parent):
+        files = list(directory)
+        if batches and len(batches[-1]) + len(files) <= BATCH_FILES_MAX:
+            batches[-1] += files
+        else:
+            batches += [files[first:first + BATCH_FILES_MAX] for first in range(0, len(files), BATCH_FILES_MAX)]
+    return [tuple(batch) for batch in batches]
+
+
 def jobs(root: Path, names: list[str]) -> list[Job]:
     if not names:
         return []
     known = _configure(root)
     version = output_of(root, CLANG_TIDY, "--version")
-    groups: dict[tuple[Path, Flags], list[Path]] = collections.defaultdict(list)
-    # Sorting puts a header right after its source file, which includes it anyway.
-    for path in sorted(root / name for name in names):
-        groups[path.parent, _flags_for(path, known)].append(path)
-    batches = [Batch(root, tuple(paths[first:first + BATCH_FILES_MAX]), flags)
-               for (_, flags), paths in groups.items() for first in range(0, len(paths), BATCH_FILES_MAX)]
+    groups: dict[tuple[str, Flags], list[Path]] = collections.defaultdict(list)
+    for name in names:
+        path = root / name
+        # Two programs cannot share a batch, nor can the copies of one example.
+        if re.search(r"^int main\(", _text(path), re.MULTILINE):
+            neighbours = name
+        elif name.startswith(SEPARATE_PROJECTS):
+            neighbours = str(path.parent)
+        else:
+            neighbours = name.partition("/")[0]
+        groups[neighbours, _flags_for(path, known)].append(path)
+    batches = [Batch(root, paths, flags) for (_, flags), group in groups.items() for paths in _packed(group)]
+    batches.sort(key=lambda batch: len(batch.paths), reverse=True)
     return [Job("clang-tidy", functools.partial(batch.findings, version)) for batch in batches]
