@@ -183,7 +183,14 @@ void check_for_leaked_rows(Experiment& experiment, const std::vector<Host*>& nod
   // A restored cluster inherits rows that expire by the clocks of its original.
   Duration ahead = {};
   for (const auto& host : universe.hosts()) ahead = std::max(ahead, host->clocks().most_ahead());
-  if (comes_to_nothing(universe, laid_down_at_most + ahead, left, debt)) return;
+  // The tables show only what is checkpointed, and a scenario file may ask for few checkpoints.
+  Duration checkpointed_within = laid_down_at_most;
+  for (Host* node : nodes) {
+    for (const node::Shard::Rooms* rooms : rooms_on(*node)) {
+      checkpointed_within = std::max(checkpointed_within, 2 * rooms->options.checkpoint_every);
+    }
+  }
+  if (comes_to_nothing(universe, checkpointed_within + ahead, left, debt)) return;
   experiment.report({.check = "debt-remains", .subject = "tables", .detail = left});
 }
 
