@@ -122,8 +122,14 @@ if(TARGET perdure-sim)
     if(scenario MATCHES "^(bucket|cluster|flow|leadership|reads|serverless|telemetry)/")  # a seed of a whole cluster costs as much as four others
       set(seeds 4)
     endif()
+    set(further_seeds "")
+    if(scenario MATCHES "^found/")  # Their probes are rare, and a change of timing moves them to other seeds.
+      set(seeds 4)
+      set(further_seeds --extend-to 150)
+    endif()
     add_test(NAME scenarios/${scenario}
-             COMMAND ${gently} $<TARGET_FILE:perdure-sim> run --scenario ${scenario} --seeds ${seeds} --rerun-one-in 4)
+             COMMAND ${gently} $<TARGET_FILE:perdure-sim> run --scenario ${scenario} --seeds ${seeds} --rerun-one-in 4
+                     ${further_seeds})
     set_tests_properties(scenarios/${scenario} PROPERTIES TIMEOUT 600)
   endforeach()
 endif()

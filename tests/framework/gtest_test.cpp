@@ -70,6 +70,36 @@ TEST(InATest, ARunThatDependsOnItsProcessIsReported) {
   EXPECT_TRUE(message.contains("the runs diverge at event")) << message;
 }
 
+TEST(InATest, ARunIsExtendedUntilItReachesARequiredProbe) {
+  const Scenario scenario = {.name = "rare", .body = [](Simulation& simulation) {
+                               const bool is_rare = simulation.setting("draw", 1, 20) == 1;
+                               simulation.add_node("n1", [is_rare](io::Process& process) {
+                                 PROBE_IF(is_rare, "test.rare");
+                                 idle(process);
+                               });
+                               simulation.run();
+                             }};
+  std::uint64_t first = 1;
+  while (!run_one(scenario, first).marks.contains("probe.test.rare")) ++first;
+  ASSERT_GT(first, 1U);
+  const testing::AssertionResult result =
+      passes(scenario,
+             {"--seeds", "1", "--jobs", "1", "--extend-to", "500", "--require", "probe.test.rare"});
+  EXPECT_TRUE(result);
+  EXPECT_TRUE(
+      std::string(result.message()).ends_with("\n" + std::to_string(first) + " passed, 0 failed\n"))
+      << result.message();
+}
+
+TEST(InATest, AProbeThatNoSeedReachesFailsTheRun) {
+  const testing::AssertionResult result =
+      passes(node_that_runs([](Simulation&, io::Process&) {}),
+             {"--seeds", "1", "--extend-to", "3", "--require", "probe.never"});
+  EXPECT_FALSE(result);
+  EXPECT_TRUE(std::string(result.message()).ends_with("\n3 passed, 0 failed\n"))
+      << result.message();
+}
+
 TEST(InATest, AnInvalidScenarioAndASecondCallAreRefused) {
   Scenario scenario = node_that_runs([](Simulation&, io::Process&) {});
   scenario.without_faults = {"earthquake"};

@@ -9,6 +9,9 @@ from run import ROOT, Run
 
 SEEDS = 1000         # those of CI
 PROBE_SEEDS = 3000
+# The default seeds hardly ever reach these probes. CI does, with the scenarios in scenarios/found that name them.
+REACHED_BY_REGRESSIONS = ("probe.backup.trimmed_records_were_archived", "probe.replica.tables_still_closing",
+                          "probe.replica.trim_point_from_other_node")
 EVENT = re.compile(r'\bevent\(\s*[^";]*"([a-z_]+\.[a-z_.]+)"')
 
 Counts = dict[str, dict[int, int]]  # executions, by file and line
@@ -67,5 +70,9 @@ def probes(run: Run) -> str:
     simulator = run.build / "perdure-sim"
     run.require("seeds", simulator, "run", "--seed-range", f"{first}:{first + PROBE_SEEDS}", "--jobs", run.jobs,
                 "--json", results)
-    report = run.require("probes", simulator, "coverage", "--probes", results)
-    return f"{report.count(' probe.')} probes reached by {PROBE_SEEDS} seeds, starting at {first}"
+    outcome = run.execute("probes", simulator, "coverage", "--probes", results)
+    report = outcome.output()
+    missed = set(re.findall(r"^never reached: (.+)$", report, re.MULTILINE))
+    if outcome.status != 0 and not (missed and missed <= set(REACHED_BY_REGRESSIONS)):
+        raise outcome.failure()
+    return f"{report.count(' probe.') - len(missed)} probes reached by {PROBE_SEEDS} seeds, starting at {first}"

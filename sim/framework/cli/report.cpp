@@ -90,6 +90,13 @@ void Report::add(const SeedResult& result) {
   if (options_.progress) print_progress(result);
 }
 
+bool Report::has_reached_all() const {
+  return std::ranges::all_of(options_.marks, [this](const auto& required) {
+    const auto found = marks_.find(required.first);
+    return found != marks_.end() && found->second >= required.second;
+  });
+}
+
 void Report::print_progress(const SeedResult& last) const {
   const bool of_many = last.scenario != options_.scenario;
   std::cerr << fmt::format("\r\033[K{} of {} seeds, {} failed, {:.0f} simulated seconds{}",

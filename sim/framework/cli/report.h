@@ -55,6 +55,7 @@ class Report {
   // Prints the last lines, writes the files.
   ExitCode finish(double wall_seconds);
 
+  bool has_reached_all() const;  // the required marks
   std::uint64_t failed() const { return failures_.size(); }
   const std::vector<SeedResult>& failures() const { return failures_; }
 

@@ -4,6 +4,7 @@
 #include <CLI/CLI.hpp>
 #include <chrono>
 #include <iostream>
+#include <numeric>
 #include <sstream>
 
 #include <fmt/format.h>
@@ -60,6 +61,10 @@ class Run final : public Verb {
     command.add_option("--json", json_, "Write one line of JSON for each seed")->type_name("FILE");
     command.add_option("--require", marks_, "Exit with code 5 unless some seed reaches each mark")
         ->type_name("MARK...");
+    command
+        .add_option("--extend-to", seeds_max_,
+                    "Run further seeds, up to N in all, until each required mark is reached")
+        ->type_name("N");
     command
         .add_option("--rerun-one-in", twins_one_in_,
                     "Run one seed in N twice to check determinism; 0 disables")
@@ -118,6 +123,15 @@ class Run final : public Verb {
       report.add(result);
       corpus.add(result);
     });
+    // A schedule has only its own seed.
+    for (std::uint64_t count = seeds->size(); !plan->seed && count > 0 && count < seeds_max_ &&
+                                              report.failed() == 0 && !report.has_reached_all();
+         count += order.seeds.size()) {
+      if (until && std::chrono::steady_clock::now() >= *order.until) break;
+      order.seeds.resize(std::min<std::uint64_t>(jobs_, seeds_max_ - count));
+      std::iota(order.seeds.begin(), order.seeds.end(), seeds->front() + count);
+      run_seeds(order, [&report](const SeedResult& result) { report.add(result); });
+    }
     if (variants_ > 0 && (keep_going_ || report.failed() == 0)) {
       order.seeds = corpus.variants(variants_);
       order.until = until;
@@ -161,7 +175,7 @@ class Run final : public Verb {
   }
 
   std::string scenario_ = std::string(default_scenario());
-  std::uint64_t seeds_ = 1000, variants_ = 0;
+  std::uint64_t seeds_ = 1000, variants_ = 0, seeds_max_ = 0;
   std::string range_;  // "A:B", B not included
   std::string schedule_, commit_;
   std::uint64_t budget_ = 0;  // seconds; 0: none

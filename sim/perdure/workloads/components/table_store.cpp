@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/io/disk.h"
 #include "engine/tables/scan.h"
 #include "engine/tables/store.h"
 #include "sim/framework/world/host.h"
@@ -25,6 +26,8 @@ constexpr Nanos store_restart_pause = 100 * millisecond;
 struct StoreModel {
   std::vector<StoreRows> checkpoints = {{}};  // of which a restart must find one
   std::uint64_t values = 0, checkpoints_done = 0;
+  std::uint64_t checkpoints_per_snapshot = 0;  // 0: none
+  std::uint64_t filler_rows = 0;
 };
 
 StoreRows rows_within(const StoreRows& rows, const tables::KeyRange& range) {
@@ -87,9 +90,23 @@ class StoreGuest final : public Guest {
     }
   }
 
+  // Rows that nothing reads. They give RocksDB a second level, which a dozen keys would not.
+  Result<void> fill() {
+    if (model_.filler_rows == 0) return {};
+    std::vector<std::string> keys(model_.filler_rows);
+    for (std::size_t row = 0; row < keys.size(); ++row) keys[row] = fmt::format("~{:020}", row);
+    TRY(first, family_->get(keys.front()));
+    if (first) return {};
+    const std::string value(1000, 'x');
+    io::Run run;
+    for (const std::string& key : keys) run.changes.push_back({.key = key, .value = value});
+    return family_->ingest(std::move(run));
+  }
+
   Result<void> open() {
     TRY(family, world_.tables.open("rows"));
     family_ = std::move(family);
+    TRY_VOID(fill());
     TRY(scan, store_.emplace(world_.fibers, *family_).scan("a", "z"));
     TRY(rows, rest_of(*scan));
     if (std::ranges::count(model_.checkpoints, rows) == 0)
@@ -173,7 +190,18 @@ class StoreGuest final : public Guest {
     if (!written || host_.dying()) return written;
     model_.checkpoints.erase(model_.checkpoints.begin(), model_.checkpoints.end() - 1);
     ++model_.checkpoints_done;
-    return {};
+    const std::uint64_t every = model_.checkpoints_per_snapshot;
+    return every > 0 && model_.checkpoints_done % every == 0 ? snapshot() : Result<void>();
+  }
+
+  // No checkpoint runs meanwhile, so the export has no reason to ask for a retry.
+  Result<void> snapshot() {
+    (void)world_.disk.remove_folder("snapshot");
+    Result<void> exported = family_->export_to("snapshot");
+    if (exported) universe_.recorder.count("check.store.exported", 1);
+    if (!exported && exported.error().code == Code::retry_later)
+      report("store-snapshot", exported.error().detail);
+    return exported;
   }
 
   std::size_t now() const { return versions_.size() - 1; }
@@ -216,6 +244,9 @@ Verdict table_store(const Config& config) {
   Experiment experiment(config);
   experiment.explore_races(Trigger::Where::cluster);
   Universe& universe = experiment.universe();
+  model.checkpoints_per_snapshot = experiment.extra(
+      "limit.checkpoints_per_snapshot", experiment.dice("table_store.snapshots").between(10, 60));
+  model.filler_rows = experiment.extra("limit.filler_rows", universe.rocks() ? 700 : 0);
   Host& host = universe.add_host({.name = "n1"});
   host.start([&](std::span<const io::World> worlds) {
     return std::make_unique<StoreGuest>(worlds.front(), universe, host, model);
