@@ -112,31 +112,30 @@ if(NOT PERDURE_SANITIZE)
   set_tests_properties(install/test_servers PROPERTIES ${real_processes} TIMEOUT 300)
 endif()
 
-# Every scenario file over a few seeds; it must pass, and reach what it says it reaches.
+# Every scenario file over a few seeds, and further ones until it has reached what it says it reaches.
+# `./dev nightly scenarios` runs more, and new ones.
 if(TARGET perdure-sim)
   file(GLOB_RECURSE scenarios CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/scenarios
        ${CMAKE_SOURCE_DIR}/scenarios/*.txtpb)
   foreach(scenario ${scenarios})
     string(REGEX REPLACE "\\.txtpb$" "" scenario ${scenario})
-    set(seeds 8)
+    set(seeds 4)
     if(scenario MATCHES "^(bucket|cluster|flow|leadership|reads|serverless|telemetry)/")  # a seed of a whole cluster costs as much as four others
-      set(seeds 4)
+      set(seeds 2)
     endif()
-    set(further_seeds "")
+    set(seeds_max 16)
     if(scenario MATCHES "^found/")  # Their probes are rare, and a change of timing moves them to other seeds.
-      set(seeds 4)
-      set(further_seeds --extend-to 150)
+      set(seeds_max 150)
     endif()
     add_test(NAME scenarios/${scenario}
-             COMMAND ${gently} $<TARGET_FILE:perdure-sim> run --scenario ${scenario} --seeds ${seeds} --rerun-one-in 4
-                     ${further_seeds})
+             COMMAND ${gently} $<TARGET_FILE:perdure-sim> run --scenario ${scenario} --seeds ${seeds} --extend-to ${seeds_max})
     set_tests_properties(scenarios/${scenario} PROPERTIES TIMEOUT 600)
   endforeach()
 endif()
 # The simulator tests itself: determinism re-runs, deliberate bugs and deliberate nondeterminism.
 if(TARGET perdure-sim AND NOT PERDURE_SANITIZE)
   foreach(part RANGE 1 10)
-    add_test(NAME sim/doctor_${part} COMMAND ${gently} $<TARGET_FILE:perdure-sim> doctor --seeds 5 --jobs 1 --part ${part}/10)
+    add_test(NAME sim/doctor_${part} COMMAND ${gently} $<TARGET_FILE:perdure-sim> doctor --seeds 2 --jobs 1 --part ${part}/10)
     set_tests_properties(sim/doctor_${part} PROPERTIES COST 100 TIMEOUT 600)
   endforeach()
 endif()

@@ -55,7 +55,7 @@ def run_part(part: Part, root: Path, budget: int, seed: int) -> bool:
 
 
 def main(argv: Sequence[str], parts: Sequence[Part] = PARTS, root: Path = ROOT) -> int:
-    table = "\n".join(f"  {part.name:9}{part.budget:>4}  {part.description}" for part in parts)
+    table = "\n".join(f"  {part.name:10}{part.budget:>4}  {part.description}" for part in parts)
     parser = argparse.ArgumentParser(
         prog="./dev nightly", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
         epilog=f"parts, with their default budgets:\n{table}\n\nexample:\n  ./dev nightly fuzz --budget 10m")

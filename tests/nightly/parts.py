@@ -79,6 +79,22 @@ def backup(run: Run) -> str:
     return seeds(run, "backup")
 
 
+def scenarios(run: Run) -> str:
+    """Run the scenario files with 8 new seeds each, in random order, and then the doctor with 10."""
+    simulator, first, folder = run.build / "perdure-sim", run.seed * 1000, ROOT / "scenarios"
+    names = sorted(str(path.relative_to(folder).with_suffix("")) for path in folder.rglob("*.txtpb"))
+    random.Random(run.seed).shuffle(names)
+    commands = [("run", "--scenario", name, "--seed-range", f"{first}:{first + 8}", "--extend-to", "300",
+                 "--rerun-one-in", "4") for name in names]
+    finished = 0
+    for command in [*commands, ("doctor", "--seeds", "10")]:
+        if run.seconds_left() == 0:
+            break
+        run.require("scenario", simulator, *command, "--jobs", run.jobs)
+        finished += 1
+    return f"{require_progress(finished, 'runs')} of {len(commands) + 1}, starting at seed {first}"
+
+
 def asan(run: Run) -> str:
     """Run all tests except the end-to-end and slow ones, then new seeds, under ASan and UBSan."""
     passed = run_ctest(run, run.seconds_left() * 3 / 4, "-LE", "e2e|slow")
@@ -363,6 +379,7 @@ PARTS = [
          packages=(*SDK_PACKAGES, "cargo-web", "iproute2")),
     Part("migration", "3m", "release", ("perdure", "backup_bank"), migration, packages=("python3-venv", "iproute2")),
     Part("seeds", "1h", "release", ("perdure-sim",), seeds),
+    Part("scenarios", "1h", "release", ("perdure-sim",), scenarios),
     Part("probes", "15m", "release", ("perdure-sim",), probes),
     Part("coverage", "30m", "release", ("perdure-sim-coverage",), coverage),
     Part("tokens", "10m", "release", ("perdure-sim",), tokens),
