@@ -70,6 +70,7 @@ def link(release: Release, program: str) -> bytes:
     glue = [GLUE / "system.cpp"]
     if program == "perdure-sim":
         glue.append(GLUE / "replaced_symbols.cpp")
+        own.append("-Wl,--undefined=perdure_describe_system")  # see sim/framework/system.h
         archives["rocksdb"] = _replaceable_rocksdb(release.work)
     wrapped = {name for path in glue for name in re.findall(r"__wrap_(\w+)", path.read_text())}
     output = release.work / program
