@@ -38,7 +38,8 @@ def _configure(root: Path) -> dict[Path, Flags]:
     if headers := [output for output in outputs if output.endswith(".h")]:
         output_of(root, "ninja", "-C", build, *headers)
     # Code that is compiled against the installed package also includes these headers.
-    installed_only = ("-iquote", str(root / "compat/include"), "-iquote", str(build / "forwarding"))
+    installed_only = ("-iquote", str(root / "compat/include"), "-iquote", str(build / "forwarding"),
+                      "-isystem", str(build / "proto"))
     flags = {}
     for entry in json.loads((build / "compile_commands.json").read_text()):
         words = shlex.split(entry["command"])
