@@ -60,7 +60,8 @@ Result<void> store_write_mark(io::Disk& disk, std::uint64_t storage_id, std::uin
   TRY(file, disk.open(marks_file, io::Open::create));
   TRY(size, file->size());
   if (size == 0) TRY_VOID(disk.sync_folder(""));
-  return file->write_and_sync(std::uint64_t{sector} * wal::sector_bytes, as_bytes(bytes));
+  return file->write_and_sync(std::uint64_t{sector} * wal::usual_physical_sector_bytes,
+                              as_bytes(bytes));
 }
 
 Error refuse_directory(io::Disk& disk, const std::string& why) {

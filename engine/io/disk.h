@@ -7,7 +7,9 @@
 //            the last write() of this process to those bytes.  A name that was made,
 //            renamed or removed stays so after sync_folder() of its folder.
 // Allowed    Unsynced writes may survive, vanish, or tear at any 512-byte line,
-//            each on its own.  Unsynced names likewise.  Synced bytes may rot later:
+//            each on its own.  A power cut may also garble the whole physical sector of
+//            4 KiB that such a write touches, including its synced bytes.
+//            Unsynced names may survive or vanish.  Synced bytes may rot later:
 //            so checksum, always.  Any call may take minutes, or fail; after a failed
 //            sync() the unsynced bytes of that file are in doubt for ever: a later
 //            sync() that succeeds says nothing about them.

@@ -9,8 +9,10 @@ namespace perdure::node {
 
 inline wal::Options with_knobs(wal::Options options) {
   options.first_segment_bytes =
-      knob("wal.first_segment_bytes", options.first_segment_bytes, 16 << 10);
-  options.batch_bytes_max = knob("wal.batch_bytes", options.batch_bytes_max, wal::sector_bytes);
+      knob("wal.first_segment_bytes", options.first_segment_bytes,
+           std::uint64_t{wal::physical_sectors_per_segment_min} * options.physical_sector_bytes);
+  options.batch_bytes_max =
+      knob("wal.batch_bytes", options.batch_bytes_max, options.physical_sector_bytes);
   options.memory_bytes = knob("wal.memory_bytes", options.memory_bytes);
   options.read_window_bytes =
       knob("wal.read_window_bytes", options.read_window_bytes, wal::sector_bytes);

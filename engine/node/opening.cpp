@@ -55,9 +55,11 @@ wal::Options wal_options(Rooms& r, std::uint32_t number) {
                           .segment_bytes = static_cast<std::uint32_t>(r.options.segment_bytes),
                           .bytes_max = r.options.log_bytes_max,
                           .rest_after_open = start_in_peace,
-                          .became_full = [&r] {
-                            if (r.checkpointer) r.checkpointer->look();
-                          }};
+                          .became_full =
+                              [&r] {
+                                if (r.checkpointer) r.checkpointer->look();
+                              },
+                          .physical_sector_bytes = r.options.physical_sector_bytes};
   return with_knobs(std::move(options));
 }
 

@@ -138,6 +138,10 @@ struct Options {
   io::Kafka* kafka = nullptr;  // outlives the node; null: the node consumes no subscriptions
   std::string commit;          // of this build, for the node list; empty: unknown
 
+  std::uint32_t physical_sector_bytes = 4096;  // of the disk; see wal::Options
+  // How long a node may be dead or sick before its replicas are replaced. Zero: for ever.
+  Duration replace_after = std::chrono::minutes(5);
+
   // Modules below engine/node each take only the settings that they use.
   operator cluster::JoinOptions() const;
   operator replica::ReplicaOptions() const;

@@ -36,19 +36,21 @@ Result<void> Wal::flush_one() {
   const Position begin = batches_.front().begin;
   const std::uint32_t from = byte_of(begin);
   const std::uint32_t used = batches_.front().end - from;
-  const std::uint32_t size = round_up(batches_.front().end, sector_bytes) - from;
+  const std::uint32_t padding = batches_.front().padding;
+  const std::uint32_t size = round_up(batches_.front().end + padding, sector_bytes) - from;
   std::byte* const bytes = memory_.find(begin, size);
   CHECK(bytes != nullptr);
   std::uint64_t frames = 0;
   for (std::uint32_t at = 0; at < used; at += frame_bytes(length_of(bytes + at)), ++frames) {
     put_checks(bytes + at, seed_at(options_.stream_id, begin + at));
   }
+  if (padding > 0) put_checks(bytes + used, seed_at(options_.stream_id, begin + used));
 
   Segment* const segment = segments_.find(segment_of(begin));
   CHECK(segment != nullptr);
   // From here on others append; the front batch stays where and as it is.
   const Instant begun = fibers_.now();
-  TRY_VOID(segment->file->write_and_sync(from, std::span(bytes, size)));
+  TRY_VOID(write(*segment, from, std::span(bytes, size)));
   trace_.took("wal.sync", fibers_.now() - begun);
 
   const bool crossed = segment_of(durable_) != segment_of(begin);
@@ -57,6 +59,7 @@ Result<void> Wal::flush_one() {
   std::vector<Touched> touched = std::move(batches_.front().touched);
   batches_.pop_front();
   memory_.evict(durable_);
+  moving_frames_.erase(moving_frames_.begin(), moving_frames_.lower_bound(durable_));
   trace_.count("wal.syncs");
   trace_.count("wal.frames", frames);
   trace_.count("wal.bytes", size);
@@ -71,6 +74,13 @@ Result<void> Wal::flush_one() {
   return zero_ahead(size);
 }
 
+Result<void> Wal::write(Segment& segment, std::uint32_t at, std::span<const std::byte> bytes) {
+  write_begun_ = fibers_.now();
+  Result<void> written = segment.file->write_and_sync(at, bytes);
+  write_begun_.reset();
+  return written;
+}
+
 // The first write to an allocated block also changes the file's metadata, which makes the sync of
 // a small batch much slower. Zeros ahead of the log pay that cost once for many batches. Only the
 // flusher writes to a segment in use, so the zeros cannot overtake a batch.
@@ -81,12 +91,13 @@ Result<void> Wal::zero_ahead(std::uint32_t batch_bytes) {
   if (segment.written >= byte_of(durable_) + 2 * batch_bytes) return {};
   // A torn write must not reach a page that holds an acknowledged frame.
   const std::uint32_t from = round_up(segment.written, zeroed_page_bytes);
-  if (from >= segment.capacity) return {};
+  const std::uint32_t limit = segment.capacity - end_room_bytes();  // It spares the head's copy.
+  if (from >= limit) return {};
   CHECK(from >= byte_of(durable_));
   const std::uint32_t wanted = std::max(batches_per_zeroing * batch_bytes, zeroed_bytes_min);
-  const std::uint32_t length = std::min(wanted, segment.capacity - from);
+  const std::uint32_t length = std::min(wanted, limit - from);
   const std::vector<Sector> zeros(round_up(length, sector_bytes) / sector_bytes);
-  TRY_VOID(segment.file->write_and_sync(from, std::as_bytes(std::span(zeros)).first(length)));
+  TRY_VOID(write(segment, from, std::as_bytes(std::span(zeros)).first(length)));
   segment.written = from + length;
   return {};
 }

@@ -2,8 +2,8 @@
 //
 // How the stream looks on disk.
 //
-//     segment   [ head 512 | batch | batch ...              | batch with an end | rest ]
-//     batch     [ frame | frame | frame, last | zeros to the next 512 ]
+//     segment   [ head 512 | batch | batch ...   | batch with an end | rest | copy of the head ]
+//     batch     [ frame | frame | padding frame, last | zeros to the next 512 ]
 //     frame     [ header 40 | bytes | zeros to the next 8 ]
 //
 //      0  checksum       XXH3-64 over [8, 40 + length)
@@ -20,9 +20,13 @@
 // twice: so a frame verifies at the one place where it was written, in the one life of
 // the file in which it was written, and nowhere else.
 //
-// One batch is written at a time, so what is known durable is where the batch begins.  A
-// batch begins at a line of 512 bytes: writing it never touches the sector of a frame
-// that was acknowledged.
+// One batch is written at a time, so what is known durable is where the batch begins.
+//
+// A power cut may garble the whole physical sector that is being written. A batch therefore ends at
+// the boundary of one, so that the next write touches no acknowledged frame. Readers know only the
+// boundaries of 512 bytes, so a padding frame covers a longer gap. Two writes begin inside a
+// physical sector: the first of a segment, for which the head has its copy, and the first after a
+// recovery, for which last_batch.h has one.
 #pragma once
 
 #include <cstddef>
@@ -51,6 +55,9 @@ inline constexpr std::uint32_t byte_of(Position p) { return static_cast<std::uin
 inline constexpr std::uint32_t header_bytes = 40;
 inline constexpr std::uint32_t sector_bytes = 512;
 inline constexpr std::uint32_t segment_head_bytes = sector_bytes;
+// Of most disks, including those that accept writes of 512 bytes.
+inline constexpr std::uint32_t usual_physical_sector_bytes = 4096;
+inline constexpr std::uint32_t physical_sectors_per_segment_min = 32;
 // Memory for what begins at such a line on disk: it begins at one, too, so that a disk can
 // take it from where it is, without a copy.
 struct alignas(sector_bytes) Sector {
@@ -93,6 +100,12 @@ struct Header {
   LogletId loglet;
   Offset offset;
 };
+
+// A padding frame drops this loglet, which never exists, so every release reads it without effect.
+inline constexpr LogletId padding_loglet{UINT64_MAX - 8};
+inline constexpr bool is_padding(const Header& header) {
+  return header.kind == Kind::drop && header.loglet == padding_loglet;
+}
 
 // The seed of all checks at that place.
 std::uint64_t seed_at(std::uint64_t stream_id, Position at);

@@ -39,7 +39,7 @@ std::uint32_t Wal::bytes_to_tell() const {
   const auto lines = static_cast<std::uint32_t>(loglets_.size() + 2);
   const auto drops = static_cast<std::uint32_t>(drops_put_off_.size() + 1);
   const std::uint32_t bytes = frame_bytes(lines * roster_line_bytes) + drops * frame_bytes(0);
-  return bytes + (2 + 2 * bytes / options_.batch_bytes_max) * sector_bytes;
+  return bytes + (2 + 2 * bytes / options_.batch_bytes_max) * options_.physical_sector_bytes;
 }
 
 void Wal::tell_what_was_put_off() {

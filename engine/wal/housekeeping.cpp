@@ -212,7 +212,7 @@ std::uint32_t Wal::bytes_to_move(std::uint32_t segment) const {
   const std::uint64_t live = loglets_.live_in(segment).bytes;
   const std::uint64_t batches =
       2 + live / options_.read_window_bytes + live / options_.batch_bytes_max;
-  return static_cast<std::uint32_t>(live + batches * sector_bytes);
+  return static_cast<std::uint32_t>(live + batches * options_.physical_sector_bytes);
 }
 
 // In one turn, so that nobody takes the room meanwhile: it frees the file, and may take the last.
@@ -234,7 +234,7 @@ Result<void> Wal::move_rest_at_once(std::uint32_t segment) {
   });
   std::uint32_t wanted = 0;
   for (const Copied& copied : rest) wanted += frame_bytes(copied.found.place.length);
-  wanted += wanted / options_.batch_bytes_max * sector_bytes;  // where one batch ends
+  wanted += wanted / options_.batch_bytes_max * options_.physical_sector_bytes;  // for padding
   if (!fits_here(wanted) && !fits_in_a_ready_one(wanted)) return no_room();
   if (bytes_left(wanted) < wanted + held_back(Admission::freeing)) return no_room();
   for (const Copied& copied : rest) {
@@ -264,6 +264,7 @@ void Wal::move(const Loglets::Found& found, Kind kind, std::string_view bytes) {
                    .offset = found.offset,
                    .bytes = bytes,
                    .flags = moved});
+  if (is_durable(found.place)) moving_frames_.insert(freed_at_);
 }
 
 }  // namespace perdure::wal

@@ -12,6 +12,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
+#include "engine/base/probe.h"
 
 namespace perdure::wal {
 namespace {
@@ -219,7 +220,7 @@ class Scan {
     if (header.kind == Kind::end) {
       TRY_VOID(take_next_number(header.offset));
     }
-    ++frames;
+    if (!is_padding(header)) ++frames;
     batch_begin = end - header.since_durable;
     end += frame_bytes(header.length);
     if ((header.flags & last_of_batch) != 0) end = round_up(end, sector_bytes);
@@ -260,6 +261,26 @@ Result<void> restore_size(Segment& segment) {
   return segment.file->sync();
 }
 
+// A power cut can garble a head together with the first batch of its segment. A damaged head before
+// a valid frame is corruption instead, unless the copy of the last batch has restored it.
+Result<void> check_head(Segment& segment) {
+  if (!segment.damaged_head) return {};
+  std::string bytes(segment_head_bytes, '\0');
+  TRY_VOID(segment.file->read(0, std::as_writable_bytes(std::span(bytes))));
+  if (!decode_head(bytes)) return std::unexpected(*segment.damaged_head);
+  segment.damaged_head.reset();
+  return {};
+}
+
+// Precondition: the segment has no frame that may have been acknowledged.
+Result<void> repair_head(Segment& segment, std::uint64_t stream_id) {
+  if (!std::exchange(segment.damaged_head, std::nullopt)) return {};
+  PROBE("wal.head_repaired");
+  const SegmentHead head{
+      .number = segment.number, .capacity = segment.capacity, .stream_id = stream_id};
+  return segment.file->write_and_sync(0, as_bytes(encode_head(head)));
+}
+
 // A segment without an end is the last; if a later one was used, that end has rotted.
 Result<void> check_unused(Segments& segments, std::size_t from, Loglets& loglets,
                           std::uint64_t stream_id) {
@@ -287,6 +308,7 @@ Result<Recovered> recover(Segments& segments, LastBatch& copy, Loglets& loglets,
     Segment& segment = segments.at(i);
     auto scan = std::make_unique<Scan>(segment, loglets, stream_id);
     TRY_VOID(scan->run(earlier));
+    if (scan->frames > 0) TRY_VOID(check_head(segment));
     recovered.frames += scan->frames;
     if (scan->next_number == 0) {
       TRY_VOID(scan->check_not_cut());
@@ -296,7 +318,10 @@ Result<Recovered> recover(Segments& segments, LastBatch& copy, Loglets& loglets,
       TRY_VOID(earlier.check_oldest_is_there(segments.at(0).number));
       if (scan->frames == 0 && before != nullptr) TRY_VOID(before->settle(copy));
       TRY_VOID(scan->settle(copy));
-      for (std::size_t k = i; k < segments.all(); ++k) TRY_VOID(restore_size(segments.at(k)));
+      for (std::size_t k = i; k < segments.all(); ++k) {
+        TRY_VOID(restore_size(segments.at(k)));
+        TRY_VOID(repair_head(segments.at(k), stream_id));
+      }
       segments.use_first(i + 1);
       recovered.head = position_of(segment.number, scan->end);
       recovered.zeroed_bytes = scan->stale_end - scan->end;

@@ -30,6 +30,21 @@ std::uint32_t number_in(std::string_view name, std::string_view ending) {
   return error == std::errc() && stopped == end ? number : 0;
 }
 
+Result<SegmentHead> read_head(io::File& file, std::uint64_t at) {
+  std::string bytes(segment_head_bytes, '\0');
+  TRY(size, file.read(at, std::as_writable_bytes(std::span(bytes))));
+  bytes.resize(size);
+  return decode_head(bytes);
+}
+
+// Error: corrupt, if there is none, as in the segments of releases before 0.3.0.
+Result<SegmentHead> read_copy_of_head(io::File& file, std::uint32_t number) {
+  TRY(size, file.size());
+  TRY(head, read_head(file, size - std::min<std::uint64_t>(size, segment_head_bytes)));
+  if (head.number != number || head.capacity != size) return fail(Code::corrupt, "a stale copy");
+  return head;
+}
+
 }  // namespace
 
 Segments::Segments(io::Disk& disk, SegmentsOptions options)
@@ -85,11 +100,14 @@ Result<void> Segments::make_folders() {
 Result<void> Segments::load_segment(const std::string& name, std::uint32_t number) {
   const std::string where = options_.folder + "/" + name;
   TRY(file, disk_.open(where, io::Open::existing));
-  std::string bytes(segment_head_bytes, '\0');
-  TRY(size, file->read(0, std::as_writable_bytes(std::span(bytes))));
-  bytes.resize(size);
-  auto head = decode_head(bytes);
-  if (!head) return fail(head.error().code, where + ": " + head.error().detail);
+  Result<SegmentHead> head = read_head(*file, 0);
+  std::optional<Error> damage;
+  if (!head) {
+    damage = Error{head.error().code, where + ": " + head.error().detail};
+    if (damage->code != Code::corrupt) return std::unexpected(*damage);
+    head = read_copy_of_head(*file, number);
+    if (!head) return std::unexpected(head.error().code == Code::corrupt ? *damage : head.error());
+  }
   if (head->number != number) {
     return fail(Code::corrupt,
                 where + ": its header has the segment number " + std::to_string(head->number));
@@ -97,8 +115,10 @@ Result<void> Segments::load_segment(const std::string& name, std::uint32_t numbe
   if (head->stream_id != options_.stream_id) {
     return fail(Code::corrupt, where + ": belongs to another data directory");
   }
-  segments_.push_back(std::make_unique<Segment>(
-      Segment{.number = number, .capacity = head->capacity, .file = std::move(file)}));
+  segments_.push_back(std::make_unique<Segment>(Segment{.number = number,
+                                                        .capacity = head->capacity,
+                                                        .file = std::move(file),
+                                                        .damaged_head = damage}));
   return {};
 }
 
@@ -219,6 +239,7 @@ Result<void> Segments::sweep() {
 Result<void> Segments::finish(std::unique_ptr<io::File> file, const std::string& raw,
                               std::uint32_t number, std::uint32_t capacity, std::uint32_t written) {
   const SegmentHead head{.number = number, .capacity = capacity, .stream_id = options_.stream_id};
+  TRY_VOID(file->write(capacity - segment_head_bytes, as_bytes(encode_head(head))));
   TRY_VOID(file->write_and_sync(0, as_bytes(encode_head(head))));
   TRY_VOID(disk_.rename(raw, path(number, ".segment")));
   TRY_VOID(disk_.sync_folder(options_.folder));

@@ -42,6 +42,8 @@ struct Segment {
   // The file is known to have been written up to here, by this segment or an earlier one. It is a
   // hint: behind it, a sync may also have to update the file system's metadata.
   std::uint32_t written = 0;
+  // Set if the head was damaged and its copy was used. Recovery repairs it, or returns this error.
+  std::optional<Error> damaged_head = {};
 };
 
 struct SegmentsOptions {

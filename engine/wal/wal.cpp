@@ -1,6 +1,8 @@
 #include "engine/wal/wal.h"
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <cstring>
 #include <utility>
 
@@ -9,9 +11,7 @@
 namespace perdure::wal {
 namespace {
 
-// What stays free behind every frame: the next batch begins at a sector, so does the one
-// with the end frame, and that is one sector itself.
-constexpr std::uint32_t end_room_bytes = 3 * sector_bytes;
+constexpr std::array<char, usual_physical_sector_bytes> zeros_of_padding = {};
 
 Result<void> check_offset(Offset offset) {
   if (offset <= offset_max) return {};
@@ -24,6 +24,11 @@ Options in_whole_sectors(Options options) {
   options.segment_bytes = round_up(options.segment_bytes, sector_bytes);
   options.first_segment_bytes =
       std::min(round_up(options.first_segment_bytes, sector_bytes), options.segment_bytes);
+  CHECK(std::has_single_bit(options.physical_sector_bytes));
+  CHECK(options.physical_sector_bytes <= usual_physical_sector_bytes);
+  if (options.first_segment_bytes <
+      physical_sectors_per_segment_min * options.physical_sector_bytes)
+    options.physical_sector_bytes = sector_bytes;
   // Memory is allocated and evicted in blocks of one batch.
   options.batch_bytes_max = static_cast<std::uint32_t>(std::min<std::uint64_t>(
       options.batch_bytes_max, std::max<std::uint64_t>(options.memory_bytes / 4, 1 << 20)));
@@ -48,7 +53,7 @@ Wal::Wal(io::Disk& disk, io::Fibers& fibers, io::Trace& trace, Options options)
                        .stream_id = options_.stream_id,
                        .bytes_max = options_.bytes_max,
                        .left_to_others_bytes = options_.first_segment_bytes}),
-      memory_(options_.memory_bytes, options_.batch_bytes_max + sector_bytes),
+      memory_(options_.memory_bytes, options_.batch_bytes_max + options_.physical_sector_bytes),
       old_frames_(fibers, options_.stream_id, options_.read_window_bytes, options_.read_windows),
       work_(fibers),
       house_(fibers),
@@ -174,12 +179,12 @@ std::unexpected<Error> Wal::no_room() const {
 bool Wal::fits_here(std::uint32_t bytes) const {
   const Segment& current = segments_.at(segments_.in_use() - 1);
   const std::uint32_t before = is_fresh() ? opening_bytes() : 0;
-  return std::uint64_t{byte_of(head_)} + before + bytes + end_room_bytes <= current.capacity;
+  return std::uint64_t{byte_of(head_)} + before + bytes + end_room_bytes() <= current.capacity;
 }
 
 bool Wal::fits_in_a_ready_one(std::uint32_t bytes) const {
   const std::uint64_t wanted =
-      std::uint64_t{segment_head_bytes} + opening_bytes() + bytes + end_room_bytes;
+      std::uint64_t{segment_head_bytes} + opening_bytes() + bytes + end_room_bytes();
   for (std::size_t i = segments_.in_use(); i < segments_.all(); ++i) {
     if (wanted <= segments_.at(i).capacity) return true;
   }
@@ -191,9 +196,9 @@ std::uint64_t Wal::bytes_left(std::uint32_t wanted) const {
   std::uint64_t left = 0;
   if (fits_here(wanted)) {
     const Segment& current = segments_.at(segments_.in_use() - 1);
-    left += current.capacity - byte_of(head_) - end_room_bytes;
+    left += current.capacity - byte_of(head_) - end_room_bytes();
   }
-  const std::uint32_t lost = segment_head_bytes + opening_bytes() + end_room_bytes;
+  const std::uint32_t lost = segment_head_bytes + opening_bytes() + end_room_bytes();
   for (std::size_t i = segments_.in_use(); i < segments_.all(); ++i) {
     const std::uint32_t capacity = segments_.at(i).capacity;
     if (capacity > lost) left += capacity - lost;
@@ -241,7 +246,8 @@ Position Wal::put_here(const Frame& frame) {
   if (batch_is_open()) {
     Batch& open = batches_.back();
     const std::uint64_t grown = std::uint64_t{open.end} - byte_of(open.begin) + bytes;
-    if (grown > options_.batch_bytes_max || !memory_.continues(head_, bytes + sector_bytes)) {
+    if (grown > options_.batch_bytes_max ||
+        !memory_.continues(head_, bytes + options_.physical_sector_bytes)) {
       close_batch(open);
     }
   }
@@ -284,9 +290,8 @@ void Wal::touch(Batch& batch, LogletId loglet, Offset last) {
 }
 
 void Wal::begin_batch(std::uint32_t first_frame_bytes) {
-  if (!memory_.continues(head_, first_frame_bytes + sector_bytes)) {
-    memory_.begin_block(head_, first_frame_bytes + sector_bytes);
-  }
+  const std::uint32_t padded_bytes = first_frame_bytes + options_.physical_sector_bytes;
+  if (!memory_.continues(head_, padded_bytes)) memory_.begin_block(head_, padded_bytes);
   batches_.push_back({.begin = head_,
                       .end = byte_of(head_),
                       .last_frame = byte_of(head_),
@@ -295,13 +300,32 @@ void Wal::begin_batch(std::uint32_t first_frame_bytes) {
 
 void Wal::close_batch(Batch& batch) {
   const std::uint32_t segment = segment_of(batch.begin);
-  mark_last(memory_.find(position_of(segment, batch.last_frame), header_bytes));
-  const std::uint32_t padding = round_up(batch.end, sector_bytes) - batch.end;
-  if (padding > 0) {
-    std::memset(memory_.extend(position_of(segment, batch.end), padding), 0, padding);
-  }
+  const auto last_frame = [&] {
+    return memory_.find(position_of(segment, batch.last_frame), header_bytes);
+  };
+  const bool ends_segment = kind_of(last_frame()) == Kind::end;
+  if (!ends_segment) pad(batch);
+  mark_last(last_frame());
+  const std::uint32_t end = batch.end + batch.padding;
+  const std::uint32_t zeros = round_up(end, sector_bytes) - end;
+  if (zeros > 0) std::memset(memory_.extend(position_of(segment, end), zeros), 0, zeros);
   batch.closed = true;
-  head_ = position_of(segment, batch.end + padding);
+  head_ = position_of(segment, end + zeros);
+  IMPLIES(!ends_segment, byte_of(head_) % options_.physical_sector_bytes == 0);
+}
+
+void Wal::pad(Batch& batch) {
+  const std::uint32_t gap = round_up(batch.end, options_.physical_sector_bytes) - batch.end;
+  if (gap < sector_bytes) return;
+  const std::uint32_t before = batch.end - byte_of(batch.begin);
+  put_frame(memory_.extend(position_of(segment_of(batch.begin), batch.end), gap),
+            {.kind = Kind::drop,
+             .flags = names_oldest,
+             .since_durable = before,
+             .loglet = padding_loglet},
+            std::string_view(zeros_of_padding.data(), gap - header_bytes));
+  batch.last_frame = batch.end;
+  batch.padding = gap;
 }
 
 // The current segment ends; admit() has seen that one stands ready.  One that is too small for what
@@ -353,9 +377,14 @@ Result<std::vector<Record>> Wal::read(LogletId loglet, Offset from, Offset to,
 IntervalSet Wal::held(LogletId loglet, Offset first, Offset last) const {
   IntervalSet held;
   loglets_.each(loglet, first, last, [&](Offset offset, Place place) {
-    if (position_of(place.segment, place.byte) < durable_) held.insert(offset.raw());
+    if (is_durable(place)) held.insert(offset.raw());
   });
   return held;
+}
+
+bool Wal::is_durable(Place place) const {
+  const Position at = position_of(place.segment, place.byte);
+  return at < durable_ || moving_frames_.contains(at);
 }
 
 // A view into memory that stays until the fiber parks.

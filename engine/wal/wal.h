@@ -42,6 +42,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -97,6 +98,8 @@ struct Options {
   // A folder without segments is then corrupt, and not a new stream. So is one that has lost its
   // oldest segment.
   bool must_exist = false;
+  // A power of two from 512 to 4,096. It is reduced for segments too small to hold 32 such sectors.
+  std::uint32_t physical_sector_bytes = usual_physical_sector_bytes;
 };
 
 // A segment has room for the largest record and for what is held back from it.
@@ -166,6 +169,9 @@ class Wal {
   void listen(LogletId loglet, Listener& listener) { listeners_[loglet] = &listener; }
   void unlisten(LogletId loglet) { listeners_.erase(loglet); }
   bool is_syncing() const { return !batches_.empty(); }  // some frames are not durable yet
+  // How long the write in flight has been waiting for the disk; zero if there is none.
+  Duration write_age() const { return write_begun_ ? fibers_.now() - *write_begun_ : Duration(); }
+  bool cannot_create_segment() const { return no_next_.has_value(); }
   bool failed() const { return failure_.has_value(); }
   // The next segment could not be made for want of room.  What is ready is still used.
   bool is_full() const { return no_next_ && no_next_->code == Code::full; }
@@ -228,6 +234,7 @@ class Wal {
     std::uint32_t last_frame = 0;  // byte of it
     bool closed = false;
     std::vector<Touched> touched;
+    std::uint32_t padding = 0;  // the size of the padding frame that follows `end`
   };
 
   Wal(io::Disk& disk, io::Fibers& fibers, io::Trace& trace, Options options);
@@ -252,14 +259,19 @@ class Wal {
   std::unexpected<Error> no_room() const;
   void begin_batch(std::uint32_t first_frame_bytes);
   void close_batch(Batch& batch);
+  void pad(Batch& batch);
+  // Stays free behind every frame, for the padding of its batch, the end frame and the head's copy.
+  std::uint32_t end_room_bytes() const { return 3 * options_.physical_sector_bytes; }
   bool batch_is_open() const { return !batches_.empty() && !batches_.back().closed; }
   void roll();
   static void touch(Batch& batch, LogletId loglet, Offset last);
   Result<OldFrames::Frame> fetch(Place place);
+  bool is_durable(Place place) const;
 
   // --- flushing (flush.cpp) ---
   void flush_forever();
   Result<void> flush_one();
+  Result<void> write(Segment& segment, std::uint32_t at, std::span<const std::byte> bytes);
   Result<void> zero_ahead(std::uint32_t batch_bytes);
   void tell(const std::vector<Touched>& touched);
   void fail_safe(const Error& why);
@@ -326,6 +338,7 @@ class Wal {
   Position freed_at_;         // position of the last frame that set something free
   bool has_put_off_ = false;  // trims or drops
   std::set<LogletId> drops_put_off_;
+  std::set<Position> moving_frames_;     // not durable here yet, but at their previous place
   std::uint32_t oldest_needed_ = 0;      // see Recovered
   std::optional<std::uint32_t> moving_;  // the segment for whose survivors room is kept
   Ring<Batch> batches_;                  // the front one may be in flight, the last one may be open
@@ -336,6 +349,7 @@ class Wal {
   std::optional<Error> no_next_;  // why the next segment could not be made
   Duration prepare_pause_{};      // before that is tried again
   Instant segment_begun_;
+  std::optional<Instant> write_begun_;
   // admit() changes nothing that is stored, but a record that it sees may call for a whole segment.
   mutable Instant whole_until_;
   mutable Instant large_record_until_;

@@ -221,9 +221,15 @@ def snapshots_of_all_nodes(binary, folder):
         yield "snapshots of different times make a new cluster", code == 0 and written[0] <= keys_of(new)
 
 
+def used_bytes(path):
+    """A segment ends with unused space and a copy of its head."""
+    data = path.read_bytes()
+    return len((data[:-512] if path.suffix == ".segment" else data).rstrip(b"\0"))
+
+
 def spoil(path, how, old):
     data = bytearray(path.read_bytes())
-    middle = len(data.rstrip(b"\0")) // 2
+    middle = used_bytes(path) // 2
     if how == "missing":
         path.unlink()
     elif how == "old" and old.exists() and old.read_bytes() != data:
@@ -252,7 +258,7 @@ def single_files(binary, folder):
         node.kill()
         whole = snapshot(node, "whole")
         for name in sorted(path.relative_to(whole) for path in whole.rglob("*") if path.is_file()):
-            has_records = name.suffix == ".segment" and len((whole / name).read_bytes().rstrip(b"\0")) > 512
+            has_records = name.suffix == ".segment" and used_bytes(whole / name) > 512
             for how in ("missing", "old", "cut short", "damaged"):
                 if not spoil(copy_folder(whole, node.folder) / name, how, old / name):
                     continue

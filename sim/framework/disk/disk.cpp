@@ -13,6 +13,8 @@ namespace {
 constexpr Nanos stall_max = 20 * second;
 constexpr double bytes_per_nanosecond = 0.5;  // 500 MB/s
 
+using Operation = DiskStore::Operation;
+
 // What the calls of disk and files have in common.
 class Calls {
  public:
@@ -54,7 +56,18 @@ class Calls {
     return result;
   }
 
+  // The same, unless the disk refuses that kind of operation.
+  template <class T, class Effect>
+  Result<T> perform(Operation operation, std::string_view what, std::string_view path,
+                    std::uint64_t payload, Nanos latency, Effect effect) {
+    return perform<T>(what, path, payload, latency, [&]() -> Result<T> {
+      TRY_VOID(store().check_allowed(operation));
+      return effect();
+    });
+  }
+
   Result<void> write(DiskStore::Inode inode, std::uint64_t at, std::string_view bytes) {
+    TRY_VOID(store().check_allowed(Operation::write));
     const bool told_to = store().take_write_failure();
     auto how = befalls(faults::Kind::io_error, weather().write_error);
     if (!told_to && !how) return store().write(inode, at, bytes);
@@ -64,7 +77,8 @@ class Calls {
     return fail(Code::failed, "write failed: input/output error");
   }
   Result<void> sync(DiskStore::Inode inode, std::uint64_t up_to) {
-    if (!store().take_sync_failure() && !befalls(faults::Kind::sync_error, weather().sync_error)) {
+    if (store().check_allowed(Operation::sync) && !store().take_sync_failure() &&
+        !befalls(faults::Kind::sync_error, weather().sync_error)) {
       return store().sync(inode, up_to);
     }
     store().fail_sync(inode, up_to);
@@ -87,13 +101,14 @@ class SimFile final : public io::File {
 
   Result<std::size_t> read(std::uint64_t at, std::span<std::byte> into) override {
     const Nanos latency = calls_.takes(calls_.weather().disk_read, into.size());
-    return calls_.perform<std::size_t>("read", path_, at, latency, [&]() -> Result<std::size_t> {
-      if (calls_.store().take_read_failure() ||
-          calls_.befalls(faults::Kind::io_error, calls_.weather().read_error)) {
-        return fail(Code::failed, "read failed: input/output error");
-      }
-      return calls_.store().read(inode_, at, into);
-    });
+    return calls_.perform<std::size_t>(
+        Operation::read, "read", path_, at, latency, [&]() -> Result<std::size_t> {
+          if (calls_.store().take_read_failure() ||
+              calls_.befalls(faults::Kind::io_error, calls_.weather().read_error)) {
+            return fail(Code::failed, "read failed: input/output error");
+          }
+          return calls_.store().read(inode_, at, into);
+        });
   }
   Result<void> write(std::uint64_t at, std::span<const std::byte> bytes) override {
     const Nanos latency = calls_.takes(calls_.weather().disk_write, bytes.size());
@@ -111,7 +126,8 @@ class SimFile final : public io::File {
   }
   Result<std::uint64_t> size() override { return store_.size(inode_); }
   Result<void> truncate(std::uint64_t size) override {
-    return calls_.perform<void>("truncate", path_, size, calls_.takes(calls_.weather().disk_write),
+    return calls_.perform<void>(Operation::allocate, "truncate", path_, size,
+                                calls_.takes(calls_.weather().disk_write),
                                 [&] { return calls_.store().truncate(inode_, size); });
   }
 
@@ -126,23 +142,30 @@ class SimFile final : public io::File {
 
 Result<std::unique_ptr<io::File>> SimDisk::open(std::string_view path, io::Open mode) {
   Calls calls(shard_);
-  auto inode = calls.perform<DiskStore::Inode>("open", path, hash64(path),
-                                               calls.takes(calls.weather().disk_write),
-                                               [&] { return calls.store().open(path, mode); });
+  auto inode = calls.perform<DiskStore::Inode>(
+      "open", path, hash64(path), calls.takes(calls.weather().disk_write),
+      [&]() -> Result<DiskStore::Inode> {
+        const Result<void> may_create = calls.store().check_allowed(Operation::create);
+        if (may_create || mode == io::Open::existing) return calls.store().open(path, mode);
+        if (mode == io::Open::create && calls.store().bytes(path))
+          return calls.store().open(path, mode);
+        return std::unexpected(may_create.error());
+      });
   if (!inode) return std::unexpected(inode.error());
   return std::make_unique<SimFile>(shard_, *inode, path);
 }
 
 Result<void> SimDisk::rename(std::string_view from, std::string_view to) {
   Calls calls(shard_);
-  return calls.perform<void>("rename", from, hash64(from, hash64(to)),
+  return calls.perform<void>(Operation::rename, "rename", from, hash64(from, hash64(to)),
                              calls.takes(calls.weather().disk_write),
                              [&] { return calls.store().rename(from, to); });
 }
 
 Result<void> SimDisk::remove(std::string_view path) {
   Calls calls(shard_);
-  return calls.perform<void>("remove", path, hash64(path), calls.takes(calls.weather().disk_write),
+  return calls.perform<void>(Operation::remove, "remove", path, hash64(path),
+                             calls.takes(calls.weather().disk_write),
                              [&] { return calls.store().remove(path); });
 }
 
@@ -155,21 +178,21 @@ Result<void> SimDisk::make_folder(std::string_view path) {
 
 Result<void> SimDisk::remove_folder(std::string_view path) {
   Calls calls(shard_);
-  return calls.perform<void>("remove folder", path, hash64(path),
+  return calls.perform<void>(Operation::remove, "remove folder", path, hash64(path),
                              calls.takes(calls.weather().disk_write),
                              [&] { return calls.store().remove_folder(path); });
 }
 
 Result<void> SimDisk::sync_folder(std::string_view path) {
   Calls calls(shard_);
-  return calls.perform<void>("sync folder", path, hash64(path),
+  return calls.perform<void>(Operation::sync, "sync folder", path, hash64(path),
                              calls.takes(calls.weather().disk_sync),
                              [&] { return calls.store().sync_folder(path); });
 }
 
 Result<std::vector<std::string>> SimDisk::list(std::string_view path) {
   Calls calls(shard_);
-  return calls.perform<std::vector<std::string>>("list", path, hash64(path),
+  return calls.perform<std::vector<std::string>>(Operation::list, "list", path, hash64(path),
                                                  calls.takes(calls.weather().disk_read),
                                                  [&] { return calls.store().list(path); });
 }

@@ -255,6 +255,13 @@ void DiskStore::heal() {
   full_until_ = stalled_until_ = 0;
   slow_ = 1;
   syncs_to_fail_ = reads_to_fail_ = writes_to_fail_ = 0;
+  refused_.reset();
+}
+
+Result<void> DiskStore::check_allowed(Operation operation) const {
+  if (!refused_ || refused_->first != operation) return {};
+  return fail(refused_->second,
+              refused_->second == Code::full ? "disk quota exceeded" : "input/output error");
 }
 
 // --- power ---
@@ -287,6 +294,8 @@ void DiskStore::lose_unsynced(File& file) {
         }
         from = to;
       }
+      if (physical_sector_ > sector && dice_.chance(0.5))
+        garble_physical_sector(write, file.durable);
     }
   }
   used_ += file.durable.size();
@@ -294,6 +303,16 @@ void DiskStore::lose_unsynced(File& file) {
   file.unsynced.clear();
   file.bytes = file.durable;
   file.held = 0;
+}
+
+// The first sector is the likeliest to hold synced bytes too, so it is chosen half of the time.
+void DiskStore::garble_physical_sector(const Unsynced& write, std::string& bytes) {
+  if (write.bytes->empty()) return;
+  const std::uint64_t at = write.at + (dice_.chance(0.5) ? 0 : dice_.below(write.bytes->size()));
+  const std::uint64_t begin = at / physical_sector_ * physical_sector_;
+  if (begin >= bytes.size()) return;
+  const std::size_t length = std::min(physical_sector_, bytes.size() - begin);
+  bytes.replace(begin, length, length, dice_.chance(0.5) ? '\0' : static_cast<char>(dice_.next()));
 }
 
 void DiskStore::lose_unsynced(Folder& folder) {

@@ -10,7 +10,8 @@
 //
 // On a power loss every unsynced write is kept, dropped, or torn at 512-byte lines; of
 // the unsynced names of a folder either a prefix survives or each by its own coin.  A
-// process crash loses nothing that was written.
+// process crash loses nothing that was written. On a disk with larger physical sectors, a torn
+// write may also garble one of them whole, including bytes that had been synced.
 //
 // Damage (damage.h) changes what is durable, and what is read.
 #pragma once
@@ -81,6 +82,11 @@ class DiskStore {
   bool take_sync_failure() { return syncs_to_fail_ > 0 && syncs_to_fail_-- > 0; }
   bool take_read_failure() { return reads_to_fail_ > 0 && reads_to_fail_-- > 0; }
   bool take_write_failure() { return writes_to_fail_ > 0 && writes_to_fail_-- > 0; }
+  // Every call of that kind fails with this code, although bytes_free() shows space.
+  enum class Operation { create, allocate, write, sync, read, rename, remove, list };
+  void refuse(Operation operation, Code code) { refused_ = {operation, code}; }
+  Result<void> check_allowed(Operation operation) const;
+  void set_physical_sector(std::size_t bytes) { physical_sector_ = bytes; }
   void heal();
   void set_now(Nanos now) { now_ = now; }  // before a write: is it full?
 
@@ -120,6 +126,7 @@ class DiskStore {
   void change(Inode folder, NameChange change);
   void lose_unsynced(File& file);
   void lose_unsynced(Folder& folder);
+  void garble_physical_sector(const Unsynced& write, std::string& bytes);
   void collect_garbage();
 
   Dice dice_;
@@ -132,6 +139,8 @@ class DiskStore {
   Nanos now_ = 0, full_until_ = 0, stalled_until_ = 0;
   std::uint32_t slow_ = 1, syncs_to_fail_ = 0, reads_to_fail_ = 0, writes_to_fail_ = 0;
   bool damaged_ = false;
+  std::optional<std::pair<Operation, Code>> refused_;
+  std::size_t physical_sector_ = sector;
 };
 
 }  // namespace perdure::sim

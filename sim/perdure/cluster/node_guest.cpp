@@ -66,6 +66,10 @@ class NodeGuest final : public Guest {
       shards_.push_back(std::make_unique<node::Shard>(options, world));
     }
     ingress_ = options.ingress_address;
+    // The WAL assumes smaller sectors if its segments are tiny.
+    if (options.segment_bytes / wal::physical_sectors_per_segment_min >=
+        options.physical_sector_bytes)
+      host.disk().set_physical_sector(options.physical_sector_bytes);
   }
 
   void run(std::uint32_t index) override {

@@ -8,6 +8,7 @@
 
 #include "engine/io/fibers.h"
 #include "engine/io/random.h"
+#include "engine/wal/frame.h"
 #include "sim/framework/tables/tables.h"
 #include "sim/framework/world/guests.h"
 #include "sim/perdure/check/final_checks.h"
@@ -113,7 +114,13 @@ node::Options draw_node_options(Experiment& experiment) {
   options.node_address = "0.0.0.0:5122";
   options.protocol_v7 =
       experiment.setting("limit.protocol_v7", experiment.dice("node.protocol").below(3) == 0) != 0;
-  options.segment_bytes = limit("segment_bytes", (64u << 10) << dice.below(5));
+  const bool has_large_sectors =
+      experiment.extra("limit.large_sectors", experiment.dice("node.sectors").below(2)) != 0;
+  options.physical_sector_bytes =
+      has_large_sectors ? wal::usual_physical_sector_bytes : wal::sector_bytes;
+  options.segment_bytes = limit("segment_bytes", std::max((64u << 10) << dice.below(5),
+                                                          wal::physical_sectors_per_segment_min *
+                                                              options.physical_sector_bytes));
   options.log_bytes_max = limit("log_bytes_max", options.log_bytes_max);
   options.checkpoint_log_bytes = limit("checkpoint_log_bytes", (4u << 10) << dice.below(6));
   options.dirty_bytes_max = limit("dirty_bytes_max", (4u << 10) << dice.below(6));

@@ -91,6 +91,7 @@ TEST(Cluster, ARecordOnOneDiskIsRepairedBeforeItsLogletEnds) {
     ASSERT_TRUE(nodes.loop.fibers.sleep_until(nodes.loop.in(milliseconds(20))));
     EXPECT_EQ(old.committed(), Lsn(1));
     EXPECT_EQ(nodes.held(1), "1..2");
+    nodes.answers_late(2);
     Log& young = *nodes.must_open(3);
     EXPECT_EQ(young.tail(), Lsn(3));  // "b" is not lost: its writer may be told that it is safe
     const auto reader = nodes.reader(2);

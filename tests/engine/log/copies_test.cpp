@@ -282,6 +282,7 @@ TEST(Copies, WhatIsTooLargeForTheOthersIsLeftBehind) {
     ASSERT_TRUE(old.append(large));
     ASSERT_TRUE(nodes.loop.fibers.sleep_until(nodes.loop.in(seconds(1))));
     EXPECT_EQ(old.committed(), Lsn(1));
+    nodes.answers_late(2);
     Log& young = *nodes.must_open(3);
     EXPECT_EQ(young.tail(), Lsn(2));
     EXPECT_TRUE(nodes.commits(young, "c"));

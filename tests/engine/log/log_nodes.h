@@ -124,6 +124,14 @@ class LogNodes {
     }
   }
 
+  // The first requests to that node are lost, so the answers of the others come first.
+  void answers_late(std::uint64_t n) {
+    isolate(n);
+    at(n).serving.start("reconnects", [this, n] {
+      if (loop.fibers.sleep_until(loop.in(10 * one_way))) isolate(n, false);
+    });
+  }
+
   bool run(std::function<void()> body) { return loop.run(std::move(body)); }
   void start() {
     for (const auto& node : nodes) open_disk(*node, false);

@@ -460,6 +460,7 @@ TEST(Partition, WhatHasExpiredIsSweptByTheHour) {
 
 TEST(Partition, LargePayloadsAreSweptWithTheirHourAndNoOthers) {
   PartitionNode node;
+  node.node.wal_options.first_segment_bytes = node.node.wal_options.segment_bytes;
   node.start();
   const auto input_of = [](std::uint64_t n) { return std::string(3000, 'x') + std::to_string(n); };
   const auto is_kept_long = [](std::uint64_t n) { return n == 15 || n == 17; };

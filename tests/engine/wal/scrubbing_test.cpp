@@ -152,5 +152,21 @@ TEST(WalScrubbing, ACrashDuringAnEvacuationLosesNothing) {
   }
 }
 
+// A repair asks which records a node holds, and waits for those that no node reports.
+TEST(Scrubbing, ARecordIsHeldWhileItIsMoved) {
+  ScrubbedNode node(6);
+  std::uint64_t moves = 0;
+  const auto check_held = [&](std::uint64_t /*bytes*/) -> Result<void> {
+    ++moves;
+    const IntervalSet held = node.wal->held(LogletId(7), Offset(1), Offset(6));
+    EXPECT_EQ(held.intervals(), (std::vector<IntervalSet::Interval>{{3, 6}}));
+    return {};
+  };
+  EXPECT_TRUE(node.run([&] {
+    EXPECT_TRUE(node.wal->evacuate(node.wal->segment_numbers().front(), {.moved = check_held}));
+  }));
+  EXPECT_GT(moves, 0U);
+}
+
 }  // namespace
 }  // namespace perdure::wal

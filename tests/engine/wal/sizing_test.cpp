@@ -52,13 +52,14 @@ class WalSizing : public testing::Test {
                 {.stream_id = 7,
                  .segment_bytes = whole_bytes,
                  .first_segment_bytes = small_bytes,
-                 .whole_segments_from_rate = 1 << 20}};
+                 .whole_segments_from_rate = 1 << 20,
+                 .physical_sector_bytes = sector_bytes}};  // as small as the segments
   std::uint64_t last_ = 0;
 };
 
 TEST_F(WalSizing, AnEmptyStreamHoldsTwoSmallSegments) {
   EXPECT_EQ(node_.disk.used(), 2 * small_bytes);
-  EXPECT_EQ(node_.disk.bytes_written(), 2 * segment_head_bytes);
+  EXPECT_EQ(node_.disk.bytes_written(), 4 * segment_head_bytes);  // each head, and its copy
 }
 
 TEST(WalSizingByLoglets, ASegmentGrowsWhenTheirListWouldFillIt) {
