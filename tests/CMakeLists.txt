@@ -174,6 +174,7 @@ set(cluster_scripts separate_nodes cluster cluster_verbs moved_server one_list o
                     access monitoring schedules scrub leaving service_limit waiters shards)
 if(NOT PERDURE_SANITIZE)  # These measure or limit the server's memory, which a sanitizer multiplies.
   list(APPEND cluster_scripts host_limits overload)
+  list(APPEND cluster_scripts sick_nodes)  # It preloads a library, which a sanitizer does not allow.
 endif()
 foreach(script ${cluster_scripts})
   add_test(NAME cluster/${script}

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "engine/base/probe.h"
 #include "engine/cluster/removal.h"
 #include "engine/cluster/takeover.h"
 #include "engine/io/clock.h"
@@ -42,8 +43,15 @@ void Controller::start() {
 
 void Controller::stop() { group_.stop(); }
 
+void Controller::set_overdue(std::set<NodeId> nodes) {
+  if (nodes == overdue_) return;
+  overdue_ = std::move(nodes);
+  look();
+}
+
 void Controller::run() {
   while (true) {
+    if (metadata_.leads() && pulse_.is_excluded(layout_.node)) hand_over_group();
     const bool led = metadata_.leads();
     const std::set<NodeId> alive = pulse_.opinion().alive;
     bool more = false;
@@ -179,6 +187,7 @@ std::vector<PlacedNode> Controller::placed_nodes(const membership::Nodes& nodes)
     const auto disk = pulse_.detector().disk_of(node.id);
     if (disk) largest_kib = std::max(largest_kib, disk->largest_replica_kib);
   }
+  const std::set<NodeId> alive = pulse_.opinion().alive;
   std::vector<PlacedNode> placed;
   for (const membership::NodeEntry& node : nodes.nodes) {
     if (!node.has(membership::NodeRole::worker)) continue;
@@ -188,15 +197,36 @@ std::vector<PlacedNode> Controller::placed_nodes(const membership::Nodes& nodes)
       case membership::NodeState::draining: use = NodeUse::draining; break;
       case membership::NodeState::joining: break;
       case membership::NodeState::active:
-        if (pulse_.detector().is_usable(node.id)) use = NodeUse::usable;
+        if (overdue_.contains(node.id)) use = NodeUse::overdue;
+        if (alive.contains(node.id)) use = NodeUse::usable;
     }
-    placed.push_back({.id = node.id, .zone = node.zone, .region = node.region, .use = use});
+    placed.push_back({.id = node.id,
+                      .zone = node.zone,
+                      .region = node.region,
+                      .use = use,
+                      .is_sick = pulse_.is_excluded(node.id)});
     if (const auto disk = pulse_.detector().disk_of(node.id)) {
       placed.back().is_disk_full = disk->level >= DiskLevel::full;
-      placed.back().replicas_that_fit = static_cast<std::int64_t>(disk->spare_kib / largest_kib);
+      // The log that is kept for an overdue node is trimmed once its replicas are replaced.
+      const std::uint64_t spare_kib =
+          std::max(disk->spare_kib, overdue_.empty() ? 0 : disk->spare_after_trim_kib.value_or(0));
+      placed.back().replicas_that_fit = static_cast<std::int64_t>(spare_kib / largest_kib);
     }
   }
   return placed;
+}
+
+// A sick node may still send heartbeats, so Raft alone would keep it as the leader.
+void Controller::hand_over_group() {
+  const raft::Raft& raft = metadata_.raft();
+  std::vector<NodeId> candidates = raft.configuration().voters;
+  std::erase_if(candidates, [this](NodeId node) { return !state_.is_usable(node); });
+  if (candidates.empty()) return;
+  PROBE("cluster.sick_metadata_leader");
+  const NodeId successor =
+      std::ranges::max(candidates, {}, [&raft](NodeId node) { return raft.match_of(node); });
+  (void)metadata_.act(metadata::GroupAct::transfer, successor,
+                      world_.clock.steady() + report_patience);
 }
 
 // One change at a time, as Raft's membership wants it (Raft, dissertation, 4.1).

@@ -18,6 +18,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "engine/cluster/cluster_state.h"
@@ -37,12 +38,14 @@ class Controller {
              const membership::Pulse& pulse, const Layout& layout, rpc::Rpc& rpc);
 
   void start();
-  void stop();                            // parks
-  void look() { changed_.notify_all(); }  // something changed
+  void stop();                               // parks
+  void look() { changed_.notify_all(); }     // something changed
+  void set_overdue(std::set<NodeId> nodes);  // see node_health.h
 
  private:
   void run();
   Result<bool> improve_plan();  // whether there was something to change
+  void hand_over_group();
   Result<void> tend_group();
   Result<void> tend_features();
   Heirs heirs_in(const Plan&, const std::vector<PlacedNode>&);
@@ -57,6 +60,7 @@ class Controller {
   const membership::Pulse& pulse_;
   const Layout& layout_;
   rpc::Rpc& rpc_;
+  std::set<NodeId> overdue_;
   io::Event changed_;
   io::Group group_;
 };

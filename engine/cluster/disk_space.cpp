@@ -25,10 +25,11 @@ DiskSpace assess_disk(const DiskFacts& facts) {
   CHECK(!facts.shards.empty());
   DiskSpace space{.free_bytes = facts.free_bytes,
                   .floor_bytes = (2 * facts.shards.size() + 4) * facts.small_segment_bytes};
-  std::uint64_t compaction = 0, stored = 0, largest = 0;
+  std::uint64_t compaction = 0, stored = 0, largest = 0, log_bytes = 0;
   for (const DiskUse& shard : facts.shards) {
     space.dirty_bytes += shard.dirty_bytes;
     stored += shard.stored_bytes;
+    log_bytes += shard.log_bytes;
     compaction += std::min(shard.largest_replica_bytes, compaction_bytes_per_shard_max);
     largest = std::max(largest, shard.largest_replica_bytes);
   }
@@ -50,6 +51,9 @@ DiskSpace assess_disk(const DiskFacts& facts) {
   space.report = {.level = level,
                   .spare_kib = (available - std::min(available, low)) >> 10,
                   .largest_replica_kib = largest >> 10};
+  // The log has taken a third of its space. The rest lasts while an absent replica is replaced.
+  if (2 * log_bytes > std::max(space.bytes_until_full(), space.floor_bytes))
+    space.report.spare_after_trim_kib = ((space.bytes_until_full() + log_bytes) / 2) >> 10;
   space.is_tight = space.bytes_until_full() <
                    whole_segments_per_shard * facts.shards.size() * facts.whole_segment_bytes;
   IMPLIES(space.is_full(), space.is_tight && space.report.spare_kib == 0);

@@ -27,10 +27,12 @@ struct DiskUse {
   std::uint64_t dirty_bytes = 0;
   std::uint64_t stored_bytes = 0;  // of tables and log files
   std::uint64_t largest_replica_bytes = 0;
+  std::uint64_t log_bytes = 0;  // of the records that are not trimmed
   static constexpr auto fields =
       wire::list(wire::field(1, "dirty_bytes", &DiskUse::dirty_bytes),
                  wire::field(2, "stored_bytes", &DiskUse::stored_bytes),
-                 wire::field(3, "largest_replica_bytes", &DiskUse::largest_replica_bytes));
+                 wire::field(3, "largest_replica_bytes", &DiskUse::largest_replica_bytes),
+                 wire::field(4, "log_bytes", &DiskUse::log_bytes));
 };
 
 struct DiskSpace {

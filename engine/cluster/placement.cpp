@@ -59,10 +59,16 @@ class Placing {
            found->second.is_disk_full;
   }
 
+  bool is_sick(NodeId node) const { return nodes_.contains(node) && nodes_.at(node).is_sick; }
+  bool is_running(NodeId node) const {
+    return use(node) == NodeUse::usable || use(node) == NodeUse::draining || is_sick(node);
+  }
+
   bool may_take(const PlanLine& line, const PlacedNode& node) const {
     if (use(node.id) != NodeUse::usable || has(line, node.id)) return false;
     const auto stays = [this](NodeId replica) {
-      return is_full(replica) || use(replica) == NodeUse::usable || use(replica) == NodeUse::away;
+      return is_full(replica) ||
+             (use(replica) != NodeUse::draining && use(replica) != NodeUse::gone);
     };
     return node.replicas_that_fit > 0 || std::ranges::count_if(line.replicas, stays) < wish_.copies;
   }
@@ -86,6 +92,7 @@ class Placing {
       if (usable_of(line) > 0) remove(line, *unwanted);
       return;
     }
+    if (find_used(line, NodeUse::overdue) != line.replicas.end()) return replace_overdue(line);
     // A leader first: the one too many may be the only heir.
     const bool is_led = !heirs_.contains(line.partition);
     if (!is_led) return;
@@ -93,6 +100,14 @@ class Placing {
     if (lack_of(line) == Lack()) return;
     const std::optional<NodeId> newcomer = best_newcomer(line);
     if (newcomer && lack_after_exchange(line, *newcomer) < lack_of(line)) add(line, *newcomer);
+  }
+
+  // A newcomer needs another replica to copy from, and may become overdue before it has finished.
+  void replace_overdue(PlanLine& line) {
+    const auto present = std::ranges::count_if(
+        line.replicas, [this](NodeId node) { return use(node) != NodeUse::overdue; });
+    if (present >= wish_.copies) return remove(line, *find_used(line, NodeUse::overdue));
+    if (usable_of(line) > 0) add_best(line);
   }
 
   std::vector<NodeId>::const_iterator find_used(const PlanLine& line, NodeUse as) const {
@@ -168,10 +183,18 @@ class Placing {
         line.replicas, [&](NodeId replica) { return use(replica) == NodeUse::usable; }));
   }
 
+  bool are_all_usable(const PlanLine& line) const {
+    return usable_of(line) == line.replicas.size();
+  }
+
   // Of those that do not lead and whose zone is missed least, the one with most replicas.
+  // With one copy, a replica can move only together with the leadership.
   NodeId least_needed(const PlanLine& line) {
     return std::ranges::min(line.replicas | std::views::reverse, {}, [&](NodeId node) {
-      return std::tuple(line.leader == node, lack_of(line, node), -replicas_[node]);
+      const bool leads = line.leader == node;
+      const bool must_stay =
+          leads && (wish_.copies > 1 || line.pinned == node || !are_all_usable(line));
+      return std::tuple(must_stay, lack_of(line, node), -replicas_[node], leads);
     });
   }
 
@@ -206,6 +229,11 @@ class Placing {
       const auto full =
           std::ranges::find_if(line.replicas, [this](NodeId node) { return is_full(node); });
       if (full != line.replicas.end()) best = *full;
+    }
+    if (!best && (!line.leader || !is_running(*line.leader))) {
+      const auto sick =
+          std::ranges::find_if(line.replicas, [this](NodeId node) { return is_sick(node); });
+      if (sick != line.replicas.end()) best = *sick;
     }
     // Nobody who may: one that drains, or is away and may be back, leads on as it can.
     if (!best && line.leader && has(line, *line.leader)) return;
@@ -246,7 +274,7 @@ class Placing {
     });
     if (under_way) return;
     for (PlanLine& line : lines_) {
-      if (line.frozen) continue;
+      if (line.frozen || usable_of(line) == 0) continue;
       if (const std::optional<NodeId> newcomer = who_relieves(line)) return add(line, *newcomer);
     }
   }

@@ -4,7 +4,7 @@
 // should be comes out.
 //
 //     replicas    as many as wanted, in as many zones, on usable nodes with few of them;
-//                 one that is away keeps its place until it is gone for good, and one more
+//                 one that is away keeps its place until it is overdue or gone, and one more
 //                 is moved at a time: never a whole set
 //                 moved to a zone or region that is missing, as soon as it has a node
 //                 moved for balance alone, one at a time, from a node that has two more than
@@ -38,6 +38,7 @@ enum class NodeUse : std::uint8_t {
   away,      // not now; it may come back: keeps its replicas, does not lead
   draining,  // keeps what it has until somebody else has it
   gone,      // will not come back
+  overdue,   // away for too long: its replicas are replaced wherever another node has the space
 };
 
 struct PlacedNode {
@@ -48,6 +49,8 @@ struct PlacedNode {
   bool is_disk_full = false;
   // It gets more only if a partition would otherwise lack a copy, or to relieve a draining node.
   std::int64_t replicas_that_fit = INT64_MAX;
+  // Of a node that is away or overdue: it runs, and so leads where no other replica does.
+  bool is_sick = false;
 };
 
 // One line of the plan; the object under the key "partitions" is a list of them.

@@ -47,7 +47,9 @@ bool is_leading(const std::optional<ReplicaProgress>& replica) { return replica 
 bool may_take_over(const std::optional<ReplicaProgress>& leader,
                    const std::optional<ReplicaProgress>& candidate) {
   if (!leader || !leader->leads) return true;
-  return candidate && candidate->applied.raw() + lag_max >= leader->applied.raw();
+  // Behind the trim point it would first fetch a snapshot, however few records it lacks.
+  return candidate && candidate->applied >= leader->trimmed &&
+         candidate->applied.raw() + lag_max >= leader->applied.raw();
 }
 
 }  // namespace perdure::cluster

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "engine/wire/codec.h"
@@ -29,10 +30,14 @@ struct DiskReport {
   DiskLevel level = DiskLevel::ok;
   std::uint64_t spare_kib = 0;  // that it can take before it is low
   std::uint64_t largest_replica_kib = 0;
+  // Present while the untrimmed log threatens to fill the disk: what the disk can take once that
+  // log is trimmed.
+  std::optional<std::uint64_t> spare_after_trim_kib = {};
   static constexpr auto fields =
       wire::list(wire::field(1, "level", &DiskReport::level),
                  wire::field(2, "spare_kib", &DiskReport::spare_kib),
-                 wire::field(3, "largest_replica_kib", &DiskReport::largest_replica_kib));
+                 wire::field(3, "largest_replica_kib", &DiskReport::largest_replica_kib),
+                 wire::field(4, "spare_after_trim_kib", &DiskReport::spare_after_trim_kib));
 };
 
 }  // namespace perdure::membership

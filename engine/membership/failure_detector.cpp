@@ -107,6 +107,7 @@ void FailureDetector::hear(const Gossip& gossip) {
     peer.leaving = heard.leaving || (peer.leaving && !newer);
     peer.heard = true;
     if (heard.disk || newer) peer.disk = heard.disk;
+    peer.report = heard.report;
     if (peer.lost_for && heard.age < *peer.lost_for) peer.lost_for.reset();  // it lives on
   }
 }
@@ -125,8 +126,12 @@ void FailureDetector::found(NodeId node) {
 Gossip FailureDetector::gossip() const {
   Gossip gossip{.from = self_};
   if (!is_lonely()) {
-    gossip.heard.push_back(
-        {.node = self_, .life = life_, .age = 0, .leaving = leaving_, .disk = disk_});
+    gossip.heard.push_back({.node = self_,
+                            .life = life_,
+                            .age = 0,
+                            .leaving = leaving_,
+                            .disk = disk_,
+                            .report = report_});
   }
   for (const auto& [node, peer] : peers_) {
     if (!peer.heard) continue;
@@ -134,7 +139,8 @@ Gossip FailureDetector::gossip() const {
                             .life = peer.life,
                             .age = peer.age,
                             .leaving = peer.leaving,
-                            .disk = peer.disk});
+                            .disk = peer.disk,
+                            .report = peer.report});
   }
   return gossip;
 }
@@ -184,6 +190,16 @@ std::optional<DiskReport> FailureDetector::disk_of(NodeId node) const {
   if (node == self_) return disk_;
   const auto found = peers_.find(node);
   return found == peers_.end() ? std::nullopt : found->second.disk;
+}
+
+void FailureDetector::set_report(const HealthReport& report) {
+  report_ = report == HealthReport() ? std::nullopt : std::optional(report);
+}
+
+HealthReport FailureDetector::report_of(NodeId node) const {
+  if (node == self_) return report_.value_or(HealthReport());
+  const auto found = peers_.find(node);
+  return found == peers_.end() ? HealthReport() : found->second.report.value_or(HealthReport());
 }
 
 }  // namespace perdure::membership

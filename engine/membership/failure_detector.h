@@ -39,6 +39,7 @@
 
 #include "engine/base/ids.h"
 #include "engine/membership/disk_report.h"
+#include "engine/membership/health_report.h"
 #include "engine/membership/nodes.h"
 #include "engine/wire/codec.h"
 
@@ -59,13 +60,14 @@ struct DetectorOptions {
 struct HeardOf {
   NodeId node;
   NodeLife life;
-  std::uint32_t age = 0;                // ticks
-  bool leaving = false;                 // shuts down: give it nothing more
-  std::optional<DiskReport> disk = {};  // A node of release 0.1.0 neither sends nor relays it.
-  static constexpr auto fields =
-      wire::list(wire::field(1, "node", &HeardOf::node), wire::field(2, "life", &HeardOf::life),
-                 wire::field(3, "age", &HeardOf::age), wire::field(4, "leaving", &HeardOf::leaving),
-                 wire::field(5, "disk", &HeardOf::disk));
+  std::uint32_t age = 0;                    // ticks
+  bool leaving = false;                     // shuts down: give it nothing more
+  std::optional<DiskReport> disk = {};      // A node of release 0.1.0 neither sends nor relays it.
+  std::optional<HealthReport> report = {};  // absent while all is well, and before release 0.3.0
+  static constexpr auto fields = wire::list(
+      wire::field(1, "node", &HeardOf::node), wire::field(2, "life", &HeardOf::life),
+      wire::field(3, "age", &HeardOf::age), wire::field(4, "leaving", &HeardOf::leaving),
+      wire::field(5, "disk", &HeardOf::disk), wire::field(6, "report", &HeardOf::report));
 };
 struct Gossip {
   NodeId from;
@@ -92,6 +94,7 @@ class FailureDetector {
   void found(NodeId);  // and is there again
   void leave() { leaving_ = true; }
   void set_disk(const DiskReport& disk) { disk_ = disk; }
+  void set_report(const HealthReport& report);
 
   Gossip gossip() const;
   std::vector<NodeId> take_gossip_targets();  // once after each tick
@@ -103,6 +106,7 @@ class FailureDetector {
   bool is_silent(NodeId) const;
   bool is_lonely() const;
   std::optional<DiskReport> disk_of(NodeId) const;  // the latest report, if there was one
+  HealthReport report_of(NodeId) const;
   // A later life of this node exists: stop.
   bool is_superseded() const { return superseded_; }
 
@@ -117,6 +121,7 @@ class FailureDetector {
     std::optional<std::uint32_t> lost_for;  // ticks
     Health health = Health::unknown;
     std::optional<DiskReport> disk;
+    std::optional<HealthReport> report;
   };
 
   void judge(NodeId, Peer&, std::uint32_t intervals);
@@ -132,6 +137,7 @@ class FailureDetector {
   bool leaving_ = false;
   bool superseded_ = false;
   std::optional<DiskReport> disk_;
+  std::optional<HealthReport> report_;
   std::vector<HealthChange> changes_;
 };
 

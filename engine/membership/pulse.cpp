@@ -17,12 +17,14 @@ struct UsableWords {
   std::vector<NodeId> awaited;
   std::vector<NodeId> silent;
   std::vector<NodeId> disk_full, disk_critical;
+  bool is_log_short_of_space = false;
   static constexpr auto fields =
       wire::list(wire::field(1, "alive", &UsableWords::alive),
                  wire::field(2, "awaited", &UsableWords::awaited),
                  wire::field(3, "silent", &UsableWords::silent),
                  wire::field(4, "disk_full", &UsableWords::disk_full),
-                 wire::field(5, "disk_critical", &UsableWords::disk_critical));
+                 wire::field(5, "disk_critical", &UsableWords::disk_critical),
+                 wire::field(6, "is_log_short_of_space", &UsableWords::is_log_short_of_space));
 };
 
 }  // namespace
@@ -79,6 +81,13 @@ void Pulse::leave() {
   look();
 }
 
+void Pulse::exclude(std::set<NodeId> nodes, bool are_silent) {
+  excluded_are_silent_ = are_silent;
+  if (nodes == excluded_) return;
+  excluded_ = std::move(nodes);
+  look();
+}
+
 void Pulse::run() {
   Instant last = world_.clock.steady();
   while (true) {
@@ -132,7 +141,8 @@ void Pulse::tell_shards() {
       .awaited = std::vector(told_.awaited.begin(), told_.awaited.end()),
       .silent = std::vector(told_.silent.begin(), told_.silent.end()),
       .disk_full = std::vector(told_.disk_full.begin(), told_.disk_full.end()),
-      .disk_critical = std::vector(told_.disk_critical.begin(), told_.disk_critical.end())});
+      .disk_critical = std::vector(told_.disk_critical.begin(), told_.disk_critical.end()),
+      .is_log_short_of_space = told_.is_log_short_of_space});
   for (std::uint32_t shard = 1; shard < world_.peers.shards(); ++shard) {
     (void)rpc_.tell({.node = NodeId(0), .shard = shard}, rpc::Verb::usable, words);
   }
@@ -141,11 +151,18 @@ void Pulse::tell_shards() {
 Opinion Pulse::opinion() const {
   Opinion opinion;
   const NodeId self = world_.peers.self().node;
-  if (detector_.is_usable(self)) opinion.alive.insert(self);
+  const auto add_if_usable = [&](NodeId node) {
+    if (!detector_.is_usable(node) || is_excluded(node)) return;
+    opinion.alive.insert(node);
+    if (detector_.disk_of(node).value_or(DiskReport()).spare_after_trim_kib)
+      opinion.is_log_short_of_space = true;
+  };
+  add_if_usable(self);
   for (const auto& [node, life] : others_) {
-    if (detector_.is_usable(node)) opinion.alive.insert(node);
+    add_if_usable(node);
     if (detector_.health(node) == Health::unknown) opinion.awaited.insert(node);
-    if (detector_.is_silent(node)) opinion.silent.insert(node);
+    if (detector_.is_silent(node) || (excluded_are_silent_ && is_excluded(node)))
+      opinion.silent.insert(node);
     const DiskLevel disk = detector_.disk_of(node).value_or(DiskReport()).level;
     if (disk < DiskLevel::full || !opinion.alive.contains(node)) continue;
     opinion.disk_full.insert(node);
@@ -163,7 +180,8 @@ void hear_usable(rpc::Rpc& rpc, Usable& usable, std::function<void()> changed) {
                     .awaited = {words->awaited.begin(), words->awaited.end()},
                     .silent = {words->silent.begin(), words->silent.end()},
                     .disk_full = {words->disk_full.begin(), words->disk_full.end()},
-                    .disk_critical = {words->disk_critical.begin(), words->disk_critical.end()}};
+                    .disk_critical = {words->disk_critical.begin(), words->disk_critical.end()},
+                    .is_log_short_of_space = words->is_log_short_of_space};
     rpc.set_silent(opinion.silent);
     if (usable.tell(std::move(opinion))) changed();
   });

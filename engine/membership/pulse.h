@@ -26,13 +26,14 @@
 
 namespace perdure::membership {
 
-// What a node makes of the others.  Whoever is in neither set is away, or leaves.
+// What a node makes of the others.  Whoever is in neither set is away, leaves, or is sick.
 struct Opinion {
   std::set<NodeId> alive;
   std::set<NodeId> awaited;      // not heard of yet, nor for so long that they are taken for dead
   std::set<NodeId> silent = {};  // see FailureDetector::is_silent
   // The other live nodes whose disks have reached these levels.
   std::set<NodeId> disk_full = {}, disk_critical = {};
+  bool is_log_short_of_space = false;  // on some live node; see DiskReport::spare_after_trim_kib
   friend bool operator==(const Opinion&, const Opinion&) = default;
 };
 
@@ -43,6 +44,7 @@ class Usable {
   // For what must not miss a node that has just started, or that we know of since just now.
   bool may_be(NodeId node) const { return is(node) || told_->awaited.contains(node); }
   bool has_full_disks() const { return told_ && !told_->disk_full.empty(); }
+  bool is_log_short_of_space() const { return told_ && told_->is_log_short_of_space; }
   DiskLevel disk_of(NodeId other) const {  // `ok` also stands for `low`.
     if (!told_ || !told_->disk_full.contains(other)) return DiskLevel::ok;
     return told_->disk_critical.contains(other) ? DiskLevel::critical : DiskLevel::full;
@@ -78,6 +80,10 @@ class Pulse {
   // Says to the others that this node shuts down, and is to be given nothing more.
   void leave();
   void set_disk(const DiskReport& disk) { detector_.set_disk(disk); }
+  void set_report(const HealthReport& report) { detector_.set_report(report); }
+  // Leaves these sick nodes out of Opinion::alive. If they `are_silent` too, RPCs avoid them.
+  void exclude(std::set<NodeId> nodes, bool are_silent);
+  bool is_excluded(NodeId node) const { return excluded_.contains(node); }
 
   const FailureDetector& detector() const { return detector_; }
   Opinion opinion() const;
@@ -94,6 +100,8 @@ class Pulse {
   const std::function<void()> changed_;
   FailureDetector detector_;
   std::map<NodeId, NodeLife> others_;
+  std::set<NodeId> excluded_;
+  bool excluded_are_silent_ = false;
   Opinion told_;
   Instant told_at_;
   const std::uint64_t watching_;  // links, under that number

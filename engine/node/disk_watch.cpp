@@ -66,7 +66,10 @@ void DiskWatch::measure() {
 
 cluster::DiskUse DiskWatch::own_use() const {
   cluster::DiskUse use;
-  for (const auto& [stream, wal] : r_.wals) use.stored_bytes += wal->disk_bytes();
+  for (const auto& [stream, wal] : r_.wals) {
+    use.stored_bytes += wal->disk_bytes();
+    use.log_bytes += wal->live_bytes();
+  }
   for (const ops::PartitionView& replica : ops::partition_views(*r_.replicas)) {
     const tables::Dirt dirt = r_.replicas->all().at(PartitionId(replica.id))->partition()->dirt();
     use.dirty_bytes += dirt.dirty_bytes + dirt.frozen_bytes;
@@ -110,7 +113,11 @@ void DiskWatch::apply(const cluster::DiskSpace& space) {
   Pressure pressure = Pressure::none;
   if (log_bytes * r_.layout.shards > space.bytes_until_full() / 4) pressure = Pressure::trim;
   if (space.report.level >= DiskLevel::low) pressure = Pressure::reclaim;
-  r_.checkpointer->set_pressure(space.is_tight ? pressure : Pressure::none);
+  if (!space.is_tight) pressure = Pressure::none;
+  // Another node may store the log of this shard's partitions, and cannot trim it by itself.
+  if (r_.state->is_log_short_of_space() && !r_.state->is_alone())
+    pressure = std::max(pressure, Pressure::trim);
+  r_.checkpointer->set_pressure(pressure);
   r_.state->set_disk(space);
 }
 

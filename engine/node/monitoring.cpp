@@ -5,6 +5,7 @@
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
 #include "engine/node/disk_watch.h"
+#include "engine/node/health_watch.h"
 #include "engine/node/node_port.h"
 #include "engine/node/rooms.h"
 #include "engine/ops/gauges.h"
@@ -26,6 +27,8 @@ ops::NodeFacts facts_of(Shard::Rooms& r) {
         ->note_write();  // It may have been another program's. A probe must not wait for a disk.
     facts.disk = r.state->disk();
   }
+  const ops::SickNodes sick = sick_nodes(r);
+  if (const auto own = sick.find(r.layout.node); own != sick.end()) facts.sickness = own->second;
   return facts;
 }
 
@@ -78,7 +81,8 @@ std::string metrics_text(Shard::Rooms& r) {
        .loss_reports = r.loss_reports.size(),
        .is_backup_damaged = r.backup_coordinator
                                 ? std::optional(r.backup_coordinator->is_repairing())
-                                : std::nullopt});
+                                : std::nullopt,
+       .sick = sick_nodes(r)});
   if (r.subscriptions) text += r.subscriptions->gauges_text();
   if (r.telemetry) r.telemetry->handlers().declare_all();
   return r.options.metrics ? text + r.options.metrics() : text;

@@ -11,6 +11,7 @@
 #include "engine/io/peers.h"
 #include "engine/node/backups.h"
 #include "engine/node/departure.h"
+#include "engine/node/health_watch.h"
 #include "engine/node/monitoring.h"
 #include "engine/node/opening.h"
 #include "engine/node/rooms.h"
@@ -118,10 +119,12 @@ ops::ShardView view_of(const Shard::Rooms& r) {
   for (const auto& [stream, wal] : r.wals) {
     view.log_disk_bytes += wal->disk_bytes();
     view.log_live_bytes += wal->live_bytes();
-    view.streams.push_back({.id = stream,
-                            .durable = wal->durable().raw(),
-                            .segments = wal->segment_numbers().size(),
-                            .syncing = wal->is_syncing()});
+    view.streams.push_back(
+        {.id = stream,
+         .durable = wal->durable().raw(),
+         .segments = wal->segment_numbers().size(),
+         .syncing = wal->is_syncing(),
+         .write_age = std::chrono::floor<std::chrono::milliseconds>(wal->write_age())});
   }
   if (r.archiver) view.backup_lag = std::chrono::ceil<std::chrono::milliseconds>(r.archiver->lag());
   if (r.replicas) {
@@ -159,7 +162,8 @@ Result<std::string> cluster_text(Shard::Rooms& r) {
                  .ingress = bound_address(r.ingress_server, r.options.advertised_ingress),
                  .admin = bound_address(r.admin_server, {})},
        .backup = r.archiver ? std::optional(ask_about_backups(r, {})) : std::nullopt,
-       .loss_reports = r.loss_reports});
+       .loss_reports = r.loss_reports,
+       .sick = sick_nodes(r)});
 }
 
 Result<std::string> answer_log_verb(Shard::Rooms& r, std::string_view method,

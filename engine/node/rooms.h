@@ -49,6 +49,8 @@
 
 namespace perdure::node {
 
+class HealthWatch;
+
 // Hears of failures that only a new process cures: a WAL whose disk failed, tables that take no
 // checkpoint, a later life of the same node.  The first one counts.
 class FailureWatch final : public wal::Listener {
@@ -115,6 +117,7 @@ struct Shard::Rooms {
   std::unique_ptr<replica::Replicas> replicas;
   std::unique_ptr<scrub::Scrubber> scrubber;
   std::shared_ptr<DiskWatch> disk_watch;  // null on a node that stores no data
+  std::shared_ptr<HealthWatch> health_watch;
   std::unique_ptr<routing::QuerySource> query_source;
   std::unique_ptr<reads::FollowerReads> reads;
   std::unique_ptr<Subscriptions> subscriptions;

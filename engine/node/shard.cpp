@@ -17,6 +17,7 @@
 #include "engine/node/backups.h"
 #include "engine/node/budgets.h"
 #include "engine/node/disk_watch.h"
+#include "engine/node/health_watch.h"
 #include "engine/node/knobs.h"
 #include "engine/node/monitoring.h"
 #include "engine/node/node_port.h"
@@ -198,6 +199,8 @@ Result<void> open_rooms(Shard::Rooms& r) {
   if (r.first()) TRY_VOID(open_node_port(r));
   TRY_VOID(open_storage(r));
   TRY_VOID(open_cluster(r));
+  r.health_watch = std::make_shared<HealthWatch>(r);
+  r.health_watch->start();
   report_features(r);
 
   r.schema = std::make_unique<SchemaView>(r.world, *r.metadata, *r.state);

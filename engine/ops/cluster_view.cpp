@@ -40,22 +40,29 @@ std::string roles_text(std::uint32_t roles) {
 Json node_json(const StatusSources& r, const membership::NodeEntry& node) {
   const StatusSources::Bound bound = node.id == r.layout.node ? r.bound : StatusSources::Bound();
   const std::optional<membership::DiskReport> disk = r.detector.disk_of(node.id);
-  return {{"id", node.id.raw()},
-          {"name", node.name},
-          {"incarnation", node.life.raw()},
-          {"shards", node.shards},
-          {"version", membership::version_of(node)},
-          {"commit", membership::commit_of(node)},
-          {"feature_level", node.features},
-          {"state", membership::name_of(node.state)},
-          {"health", membership::name_of(r.detector.health(node.id))},
-          {"disk", disk ? Json(membership::name_of(disk->level)) : Json()},
-          {"roles", roles_text(node.roles)},
-          {"zone", node.zone},
-          {"node", bound.node.value_or(node.address)},
-          {"ingress",
-           bound.ingress.value_or(node.has(membership::NodeRole::ingress) ? node.ingress : "")},
-          {"admin", bound.admin.value_or(node.has(membership::NodeRole::admin) ? node.admin : "")}};
+  Json json = {
+      {"id", node.id.raw()},
+      {"name", node.name},
+      {"incarnation", node.life.raw()},
+      {"shards", node.shards},
+      {"version", membership::version_of(node)},
+      {"commit", membership::commit_of(node)},
+      {"feature_level", node.features},
+      {"state", membership::name_of(node.state)},
+      {"health", membership::name_of(r.detector.health(node.id))},
+      {"disk", disk ? Json(membership::name_of(disk->level)) : Json()},
+      {"roles", roles_text(node.roles)},
+      {"zone", node.zone},
+      {"node", bound.node.value_or(node.address)},
+      {"ingress",
+       bound.ingress.value_or(node.has(membership::NodeRole::ingress) ? node.ingress : "")},
+      {"admin", bound.admin.value_or(node.has(membership::NodeRole::admin) ? node.admin : "")}};
+  if (const auto sick = r.sick.find(node.id); sick != r.sick.end()) {
+    json["health"] = "sick";
+    json["defect"] = sick->second.defect;
+    json["why"] = sick->second.why;
+  }
+  return json;
 }
 
 Json replica_json(io::ShardAddress at, const PartitionView& view) {
@@ -154,7 +161,7 @@ std::string cluster_text(const StatusSources& r) {
   const membership::Nodes nodes = r.state.nodes();
   std::vector<io::ShardAddress> shards;
   for (const membership::NodeEntry& node : nodes.nodes) {
-    const bool away = node.id != r.layout.node && !r.state.is_usable(node.id);
+    const bool away = node.id != r.layout.node && !r.detector.is_usable(node.id);
     if (node.state == membership::NodeState::gone || away) continue;
     for (std::uint32_t shard = 0; shard < node.shards; ++shard) shards.push_back({node.id, shard});
   }

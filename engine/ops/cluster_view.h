@@ -15,6 +15,7 @@
 //      "metadata": {"leader": 1, "voters": [1, 2, 3], "term": 4, "committed": 118},
 //      "paused": false, "backup": see backup_routes.h, or null}
 //
+// A node whose `health` is "sick" also has a `defect` and `why`.
 // One entry for each replica; those of nodes that do not answer are missing.
 // `mode` is what the partition does, not what it was told to: leader, follower, or broken.
 #pragma once
@@ -65,10 +66,12 @@ struct PartitionView {
 struct StreamView {  // of the write-ahead log
   std::uint64_t id = 0, durable = 0, segments = 0;
   bool syncing = false;
+  std::chrono::milliseconds write_age{0};  // of the write in flight
   static constexpr auto fields = wire::list(wire::field(1, "id", &StreamView::id),
                                             wire::field(2, "durable", &StreamView::durable),
                                             wire::field(3, "segments", &StreamView::segments),
-                                            wire::field(4, "syncing", &StreamView::syncing));
+                                            wire::field(4, "syncing", &StreamView::syncing),
+                                            wire::field(5, "write_age", &StreamView::write_age));
 };
 struct ShardView {
   std::vector<PartitionView> partitions;
@@ -108,6 +111,12 @@ void serve_view(const ViewSources&);  // to other shards and nodes
 ShardViews views_of(const ViewSources&, const std::vector<io::ShardAddress>&);
 ShardViews views_of(const ViewSources&, const std::vector<io::ShardAddress>&, Duration timeout);
 
+struct SickNode {
+  std::string_view defect;  // a name from cluster/node_health.h
+  std::string why;
+};
+using SickNodes = std::map<NodeId, SickNode>;
+
 struct StatusSources {
   // The addresses that this node listens on.  Absent: show the one in the node list.
   struct Bound {
@@ -122,6 +131,7 @@ struct StatusSources {
   Bound bound;
   std::optional<Result<backup::Status>> backup = {};  // absent without backups
   std::vector<std::string> loss_reports = {};
+  SickNodes sick = {};
 };
 std::string cluster_text(const StatusSources&);  // parks, too
 

@@ -84,6 +84,19 @@ void add_partition_gauges(Gauges& gauges, const std::vector<PartitionView>& part
       });
 }
 
+void add_unhealthy_nodes(Gauges& gauges, const ClusterGaugeSources& r) {
+  gauges.begin("node_unhealthy", "1 if that node is suspect, dead or sick, as this node sees it.");
+  if (r.state == nullptr || r.detector == nullptr) return;
+  for (const membership::NodeEntry& node : r.state->nodes().nodes) {
+    if (node.state == membership::NodeState::gone) continue;
+    const membership::Health health = r.detector->health(node.id);
+    const bool is_away =
+        health == membership::Health::suspect || health == membership::Health::dead;
+    gauges.add("node", "N" + std::to_string(node.id.raw()),
+               is_away || r.sick.contains(node.id) ? 1 : 0);
+  }
+}
+
 }  // namespace
 
 std::string gauges_text(const ViewSources& r) {
@@ -157,6 +170,7 @@ std::string cluster_gauges_text(const ClusterGaugeSources& r) {
   for (const membership::Health health : {unknown, alive, suspect, dead}) {
     gauges.add("health", membership::name_of(health), nodes[health]);
   }
+  add_unhealthy_nodes(gauges, r);
   if (r.is_backup_damaged) {
     gauges.only("backup_damaged", "1 while this node repairs the newest restore point.",
                 *r.is_backup_damaged ? 1 : 0);

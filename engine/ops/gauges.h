@@ -27,6 +27,7 @@ struct ClusterGaugeSources {
   const raft::Raft* raft = nullptr;
   std::size_t loss_reports = 0;
   std::optional<bool> is_backup_damaged = {};  // absent unless the node may coordinate backups
+  SickNodes sick = {};
 };
 // The gauges of the probes, and of the cluster as this node sees it.
 std::string cluster_gauges_text(const ClusterGaugeSources&);

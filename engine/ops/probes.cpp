@@ -38,6 +38,14 @@ std::optional<Reason> first_behind(const NodeFacts& node) {
   return std::nullopt;
 }
 
+bool has_stalled_write(const NodeFacts& node) {
+  return std::ranges::any_of(node.shards, [](const std::optional<ShardView>& shard) {
+    return shard && std::ranges::any_of(shard->streams, [](const StreamView& stream) {
+             return stream.write_age >= Probes::write_age_max;
+           });
+  });
+}
+
 }  // namespace
 
 Reasons Probes::liveness(const NodeFacts& node, Instant now) {
@@ -79,6 +87,11 @@ Reasons Probes::readiness(const NodeFacts& node, Instant now) {
   }
   if (node.phase == NodeFacts::Phase::stopping) return {{"stopping", "the node is shutting down"}};
   if (node.draining) reasons.push_back({"draining", "the node is being drained"});
+  if (node.sickness) {
+    reasons.push_back({node.sickness->defect, "the node is sick: " + node.sickness->why});
+  } else if (has_stalled_write(node)) {
+    reasons.push_back({"disk_stalled", "a write to the log has been waiting for seconds"});
+  }
   if (node.disk && node.disk->is_full()) {
     reasons.push_back({"disk_full", "the disk has " + std::to_string(node.disk->free_bytes) +
                                         " bytes free, and the node takes no new work below " +

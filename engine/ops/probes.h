@@ -42,12 +42,14 @@ struct NodeFacts {
   std::vector<std::optional<ShardView>> shards;  // absent: the shard did not answer in time
   std::vector<PlacedPartition> partitions;
   std::optional<cluster::DiskSpace> disk = {};  // absent on a node that stores no data
+  std::optional<SickNode> sickness = {};
 };
 
 class Probes {
  public:
   static constexpr Duration answer_timeout = std::chrono::seconds(2);
   static constexpr Duration stuck_after = std::chrono::seconds(60);
+  static constexpr Duration write_age_max = std::chrono::seconds(4);  // of a node that is ready
   static constexpr std::uint64_t lag_records_max = 1000;
 
   // Progress is measured between calls, so the first call never finds a disk or a partition stuck.

@@ -154,6 +154,7 @@ void Checkpointer::failed(PartitionId partition, const Error& why) {
   world_.trace.event(io::Level::warn, "node.checkpoint.failed",
                      {{"partition", partition.raw()}, {"why", why.detail}});
   if (why.code != Code::cancelled) world_.trace.count("snapshots.failed");
+  ++failed_checkpoints_;
   const bool may_pass = why.code == Code::full || why.code == Code::retry_later;
   if (may_pass || why.code == Code::cancelled) return;
   if (++failures_[partition] == failures_max) {

@@ -68,6 +68,7 @@ class Checkpointer {
   // Parks.  Lays down what is dirty, so that the next start has little to replay.
   void finish();
   void stop() { fibers_.stop(); }
+  std::uint64_t failed_checkpoints() const { return failed_checkpoints_; }  // so far
 
   struct LastSnapshot {
     Instant since;               // when it was taken, or else when the partition was added
@@ -96,6 +97,7 @@ class Checkpointer {
   std::set<PartitionId> asked_;                    // for a copy
   std::map<PartitionId, std::uint32_t> failures_;  // since the last that was done
   std::map<PartitionId, LastSnapshot> last_snapshots_;
+  std::uint64_t failed_checkpoints_ = 0;
   Pressure pressure_ = Pressure::none;
   io::Event looked_, ran_;
   io::Group fibers_;

@@ -19,6 +19,7 @@ namespace {
 constexpr Duration metadata_patience = std::chrono::seconds(30);  // with the metadata store
 constexpr Duration drain_patience = std::chrono::seconds(1);
 constexpr Duration copies_pause = std::chrono::seconds(10);  // between two tries to restore them
+constexpr Duration trim_retry_pause = std::chrono::milliseconds(250);
 
 // A leader that was frozen or cut off may still see itself in an old placement. If it led again, it
 // would seal the log of its successor, which would then have to take over a second time.
@@ -27,6 +28,20 @@ Result<void> catch_up_with_placement(const ReplicaNeeds& needs, io::Event& state
   TRY(placement, needs.metadata.get(cluster::plan_key, deadline));
   while (needs.state.plan_version() < placement.version) TRY_VOID(state_changed.wait(deadline));
   return {};
+}
+
+bool is_short_of_space(const cluster::ClusterState& state) {
+  return state.is_log_short_of_space() && !state.is_alone();
+}
+
+// A trim otherwise follows only the leader's own checkpoints, and a full disk stops those before
+// another replica has caught up or been replaced. A failed trim is simply repeated.
+void trim_while_short_of_space(Replica& replica, const ReplicaNeeds& needs) {
+  io::Fibers& fibers = needs.world.fibers;
+  while (fibers.sleep_until(fibers.now() + trim_retry_pause) && is_short_of_space(needs.state)) {
+    const Lsn unneeded = replica.snapshots()->trim_point().value_or(Lsn(0));
+    if (unneeded > replica.log()->trim_point()) (void)replica.trim(unneeded);
+  }
 }
 
 }  // namespace
@@ -83,6 +98,11 @@ Result<void> Replica::open_log() {
 Result<void> Replica::lead() {
   CHECK(!partition_->leads());
   CHECK(!standing_->log);
+  // A sick node's placement may stay old for ever, and each attempt would seal its successor's log.
+  if (settled_ && !*settled_) {
+    TRY_VOID(catch_up_with_placement(needs_, changed_));
+    if (role() != Role::leader) return {};
+  }
   leads_since_ = needs_.world.clock.steady();
   TRY(epoch, mint_epoch());
   TRY_VOID(open_log());
@@ -111,7 +131,7 @@ Result<void> Replica::lead() {
 // Until the plan says otherwise, the log has ended, or is better opened anew.
 Result<void> Replica::lead_while_planned() {
   io::Clock& clock = needs_.world.clock;
-  bool over = false, restoring = false, trimming = false;
+  bool over = false, restoring = false, trimming = false, freeing = false;
   io::Group watching(needs_.world.fibers);
   watching.start("node.replica.leads", [this, &over] {
     over = partition_->wait_until_it_leads_no_longer().has_value();
@@ -142,6 +162,13 @@ Result<void> Replica::lead_while_planned() {
       watching.start("node.replica.trims", [this, &trimming] {
         trim_for_who_leaves();
         trimming = false;
+      });
+    }
+    if (!freeing && is_short_of_space(needs_.state)) {
+      freeing = true;
+      watching.start("node.replica.frees_space", [this, &freeing] {
+        trim_while_short_of_space(*this, needs_);
+        freeing = false;
       });
     }
     const LogRenewal::Step step = renewal.poll(fitness_of_log(), clock.steady());

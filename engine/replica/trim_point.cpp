@@ -15,7 +15,8 @@ Lsn safe_trim_point(const TrimFacts& facts) {
   // Replicas that are new or slow fetch a snapshot if a full log leaves them behind.
   const std::size_t staying = facts.log_is_full ? facts.checkpoints.size() + 1 : facts.copies;
   Lsn elsewhere = cluster::laid_down_elsewhere(facts.checkpoints, staying);
-  const bool waits_for_all = !facts.log_is_full && facts.log_bytes <= kept_for_all_replicas_bytes;
+  const bool waits_for_all = !facts.log_is_full && !facts.is_short_of_space &&
+                             facts.log_bytes <= kept_for_all_replicas_bytes;
   if (waits_for_all && !facts.checkpoints.empty()) {
     const Lsn slowest = std::ranges::min(facts.checkpoints);
     PROBE_IF(std::max(slowest, facts.in_bucket) < std::min(wanted, elsewhere),

@@ -35,6 +35,7 @@ struct TrimFacts {
   std::optional<Lsn> archived = {};  // absent: the log is not kept for an archive
   Lsn in_bucket = {};                // the newest verified snapshot there
   std::uint64_t log_bytes = 0;       // live in the WAL stream
+  bool is_short_of_space = false;    // The log threatens to fill the disk of some node.
 };
 
 Lsn safe_trim_point(const TrimFacts&);

@@ -8,6 +8,7 @@
 #include "engine/replica/replica.h"
 #include "engine/replica/replicas.h"
 #include "engine/replica/trim_point.h"
+#include "engine/wire/features.h"
 
 namespace perdure::replica {
 namespace {
@@ -27,10 +28,12 @@ Result<void> Replica::trim(Lsn last) {
   if (!log) return {};
   facts.copies = needs_.state.replication().copies;
   facts.log_bytes = needs_.loglets_of(id_).wal().live_bytes();
+  facts.is_short_of_space = needs_.state.is_log_short_of_space();
   const cluster::DiskSpace& disk = needs_.state.disk();
   facts.log_is_full = needs_.loglets_of(id_).wal().is_full() ||
                       (disk.is_full() && facts.log_bytes > disk.floor_bytes);
-  if (needs_.archive != nullptr) {
+  // Backups begin only once every node supports them, which an absent node may put off for ever.
+  if (needs_.archive != nullptr && needs_.state.nodes().features >= wire::release_3) {
     const auto limits = needs_.archive->trim_limits(id_, facts.log_bytes);
     facts.archived = limits.archived;
     facts.in_bucket = limits.snapshot;

@@ -80,7 +80,8 @@ enum class Verb : std::uint8_t {
   read_index = 40,      // the LSN that a replica must apply before it serves a linearizable read
   follower_read = 41,   // run a shared handler against this replica's state
   consumers = 45,       // the status of a shard's Kafka consumers
-  disk_space = 46,  // a shard's use of the disk, to shard 0, which responds with the node's space
+  disk_space = 46,    // a shard's use of the disk, to shard 0, which responds with the node's space
+  shard_health = 47,  // the state of a shard's log and links, to shard 0: told
 };
 
 // Whose question is served.

@@ -80,7 +80,8 @@ std::string why_without_effect(const Option& option, const Settings& settings) {
   if (option.name == "leave-timeout" && !settings.leave_on_stop && settings.stateful_set.empty()) {
     return "neither 'leave-on-stop' nor 'stateful-set' is set";
   }
-  if (option.name == "remove-stateless-after" && !node.has(membership::NodeRole::metadata)) {
+  if ((option.name == "remove-stateless-after" || option.name == "replace-after") &&
+      !node.has(membership::NodeRole::metadata)) {
     return "'roles' does not include metadata";
   }
   const wire::EffectiveOptions& invocations = node.invocation_defaults;

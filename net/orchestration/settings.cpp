@@ -128,6 +128,11 @@ std::vector<Option> orchestration_options() {
           "remove-stateless-after", &node::Options::remove_stateless_after, {}, hours(24 * 365),
           "Remove a node that has only the roles ingress and admin when it has been dead for this "
           "long. Set it on the nodes with the metadata role. 0s: never."),
+      duration_setting(
+          "replace-after", &node::Options::replace_after, {}, hours(24 * 365),
+          "Replace the replicas of a node that has been dead or sick for this long, or sooner if "
+          "the log that is kept for it would fill a disk. Set it on the nodes with the metadata "
+          "role. 0s: never."),
       stateful_set_setting(),
   };
 }

@@ -73,6 +73,8 @@ std::string notices_text(const Json& status) {
   if (status.value("paused", false))
     text = "paused: no handler starts until 'perdure cluster resume'\n";
   for (const Json& node : status.at("nodes")) {
+    if (node.contains("why"))
+      text += "sick: node " + text_of(node, "name") + ": " + text_of(node, "why") + "\n";
     const Json disk = node.value("disk", Json());
     if (disk.is_null() || disk == "ok") continue;
     text += "disk: node " + text_of(node, "name") +

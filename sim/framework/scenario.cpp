@@ -203,9 +203,13 @@ void Experiment::have_fair_weather(bool fair) {
   universe_->weather = weather_;
 }
 
+void Experiment::end_faults() {
+  if (nemesis_) nemesis_->heal();
+}
+
 bool Experiment::heal(Duration within, const std::function<bool()>& done) {
   if (universe_->loop.stopped()) return false;
-  if (nemesis_) nemesis_->heal();
+  end_faults();
   // A clock that was ahead has made timers that are due so much later.
   Duration ahead = {};
   for (const auto& host : universe_->hosts()) ahead = std::max(ahead, host->clocks().most_ahead());

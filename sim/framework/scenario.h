@@ -120,6 +120,8 @@ class Experiment {
   void have_fair_weather(bool fair);
   // Everything that happens to these, in the next `lasts`.  False: something was found.
   bool chaos(const faults::Victims& victims, Duration lasts);
+  // Ends all faults now, as heal() does first. An event may call it while chaos() runs.
+  void end_faults();
   // Fair weather; runs until done(), for `within` and as long again as the most that a clock was
   // ever ahead.  Else a finding: liveness.stuck.
   bool heal(Duration within, const std::function<bool()>& done);

@@ -157,10 +157,24 @@ def all_of_three(binary, folder):
         yield "no write has failed", not any(log_says(node, "No space left") for node in nodes)
 
 
+def one_stays_down(binary, folder):
+    with Site(binary, folder) as site, contextlib.ExitStack() as disks:
+        nodes = three_nodes(site)
+        for node in nodes:
+            node.arguments += ["--journal-retention", "0s", "--idempotency-retention", "0s"]
+            disks.enter_context(small_disk(node, 192))
+        form(site, nodes)
+        nodes[2].kill()
+        for _ in range(150):
+            wait_until(lambda: echo(nodes[0], 1_000_000)[0] == 200, PATIENT, "the log outgrows the disks")
+        yield "the absent node is replaced before its time", log_says(nodes[0], "node.overdue", "name=n3")
+        wait_until(lambda: serves_all_keys(nodes[1]), PATIENT, "every key is served")
+
+
 if __name__ == "__main__":
     if "--in-namespace" not in sys.argv:
         unshare = ["unshare", "--map-root-user", "--mount"]
         if subprocess.run([*unshare, "mount", "-t", "tmpfs", "tmpfs", "/tmp"], check=False).returncode != 0:
             sys.exit(77)
         os.execvp("unshare", [*unshare, sys.executable, *sys.argv, "--in-namespace"])
-    sys.exit(run(purged_payloads, expired_payloads, cleared_state, one_of_three, all_of_three))
+    sys.exit(run(purged_payloads, expired_payloads, cleared_state, one_of_three, all_of_three, one_stays_down))

@@ -47,16 +47,13 @@ Result<void> PeerLinks::send(Shard& from, io::ShardAddress to, std::string frame
     ring(from, to, std::move(frame));
     return {};
   }
-  End& end = ends_[{from.host().number(), from.index(), to}];
-  if (end.at.host == nullptr) {  // the first frame to there
-    end.at = {.host = &from.host(), .life = from.life(), .shard = from.index(), .self = self};
-    if (host_of(from, to.node) == nullptr) {
-      ends_.erase({from.host().number(), from.index(), to});
-      return fail(Code::not_found, "no way to node " + std::to_string(to.node.raw()));
-    }
-    end.at.self = self;
-    open(end, to);
+  const EndName name = {from.host().number(), from.index(), to};
+  auto found = ends_.find(name);
+  if (found == ends_.end()) {
+    TRY_VOID(open_link(from, to));
+    found = ends_.find(name);
   }
+  End& end = found->second;
   if (end.state == State::pausing) return fail(Code::retry_later, "no connection to that node");
   if (end.state == State::up) return transmit(end, to, std::move(frame));
   if (!end.waiting.empty() && end.waiting_bytes + frame.size() > queue_bytes_max) {
@@ -86,6 +83,20 @@ void PeerLinks::ring(Shard& from, io::ShardAddress to, std::string frame) {
 }
 
 // --- opening -------------------------------------------------------------------------------
+
+Result<void> PeerLinks::open_link(Shard& from, io::ShardAddress to) {
+  const EndName name = {from.host().number(), from.index(), to};
+  if (ends_.contains(name)) return {};
+  if (host_of(from, to.node) == nullptr)
+    return fail(Code::not_found, "no way to node " + std::to_string(to.node.raw()));
+  End& end = ends_[name];
+  end.at = {.host = &from.host(),
+            .life = from.life(),
+            .shard = from.index(),
+            .self = peers_of(from).self()};
+  open(end, to);
+  return {};
+}
 
 // As it was told; else by number, where nobody told anything.
 Host* PeerLinks::host_of(Shard& from, NodeId node) {

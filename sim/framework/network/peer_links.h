@@ -48,6 +48,7 @@ class PeerLinks {
   Result<void> send(Shard& from, io::ShardAddress to, std::string frame);
   void forget(Shard& at, NodeId node);
   void try_again(Shard& at, NodeId node);
+  Result<void> open_link(Shard& from, io::ShardAddress to);  // to another node, unless it exists
   void redial(Shard& at, NodeId node);
 
   // --- for the network ---

@@ -46,6 +46,10 @@ void SimPeers::set_address(NodeId node, std::string address) {
   shard_.universe().network().peer_links().try_again(shard_, node);
 }
 
+void SimPeers::open_link(io::ShardAddress to) {
+  if (!shard_.dead()) (void)shard_.universe().network().peer_links().open_link(shard_, to);
+}
+
 void SimPeers::redial(NodeId node) {
   if (!shard_.dead()) shard_.universe().network().peer_links().redial(shard_, node);
 }

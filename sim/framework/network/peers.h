@@ -23,6 +23,7 @@ class SimPeers final : public io::Peers {
   void on_link(Hear hear) override;
   void identify(io::Identity identity) override;
   void set_address(NodeId node, std::string address) override;
+  void open_link(io::ShardAddress to) override;
   void redial(NodeId node) override;
   // The port is for HTTP; peers come in without one.
   Result<std::unique_ptr<io::HttpServer>> listen(std::string_view address, io::HttpLimits limits,

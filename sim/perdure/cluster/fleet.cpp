@@ -17,23 +17,17 @@ namespace {
 
 std::string port_of_nodes(const std::string& host) { return host + ":5122"; }
 
-std::uint32_t roles_of(const FleetShape& shape, std::uint32_t index) {
-  using enum membership::NodeRole;
-  if (!shape.splits_roles || index == 0) return membership::every_role;
-  const membership::NodeRole missing = index == 1 ? worker : index == 2 ? log : metadata;
-  return membership::every_role & ~static_cast<std::uint32_t>(missing);
-}
-
 // What an operator has pinned or frozen is his business.
-std::string unbalanced(const cluster::Plan& plan) {
+// With one copy, a partition can move to any of the `workers`.
+std::string unbalanced(const cluster::Plan& plan, const std::vector<NodeId>& workers) {
   std::map<NodeId, std::uint64_t> led;
   for (const cluster::PlanLine& line : plan.lines) ++led[*line.leader];
   for (const cluster::PlanLine& line : plan.lines) {
     if (line.frozen || line.pinned) continue;
-    for (const NodeId replica : line.replicas) {
+    for (const NodeId replica : line.replicas.size() > 1 ? line.replicas : workers) {
       if (led[*line.leader] < led[replica] + 2) continue;
       return fmt::format(
-          "leaders are unbalanced: n{} leads {} partitions, while n{}, also a replica of partition "
+          "leaders are unbalanced: n{} leads {} partitions, while n{}, which could lead partition "
           "{}, leads {}",
           line.leader->raw(), led[*line.leader], replica.raw(), line.partition.raw(), led[replica]);
     }
@@ -58,6 +52,17 @@ std::uint32_t draw_upgraded_from(Experiment& experiment) {
 }
 
 }  // namespace
+
+std::uint32_t FleetShape::roles_of(std::uint32_t index) const {
+  using enum membership::NodeRole;
+  if (!splits_roles || index == 0) return membership::every_role;
+  const membership::NodeRole missing = index == 1 ? worker : index == 2 ? log : metadata;
+  return membership::every_role & ~static_cast<std::uint32_t>(missing);
+}
+
+std::string FleetShape::zone_of(std::uint32_t index) const {
+  return fmt::format("z{}", index % std::max(zones, 2U));
+}
 
 FleetShape draw_fleet(Experiment& experiment) {
   Dice dice = experiment.dice("cluster.shape");
@@ -107,8 +112,8 @@ Fleet::Fleet(Experiment& experiment, const FleetShape& shape, const node::Option
     own.advertised_node = port_of_nodes(host.name());
     own.advertised_ingress = "http://" + host.name() + ":8080/";
     own.replication = {.copies = shape.copies, .zones = shape.zones};
-    own.zone = fmt::format("z{}", i % std::max(shape.zones, 2u));
-    own.roles = roles_of(shape, i);
+    own.zone = shape.zone_of(i);
+    own.roles = shape.roles_of(i);
     own.witness = &replicas.witness(host);
     for (const std::string& name : names_) {
       if (name != host.name()) own.join.push_back(port_of_nodes(name));
@@ -243,7 +248,11 @@ std::string Fleet::unformed() const {
 
 std::string Fleet::unrest() const {
   if (std::string why = unformed(); !why.empty()) return why;
-  if (std::string why = unbalanced(Seen::latest_plan(look())); !why.empty()) return why;
+  std::vector<NodeId> workers;
+  for (const Seen& server : look()) {
+    if (server.first().is(membership::NodeRole::worker)) workers.push_back(server.node());
+  }
+  if (std::string why = unbalanced(Seen::latest_plan(look()), workers); !why.empty()) return why;
   for (const Seen& server : look()) {
     const cluster::ClusterState& state = *server.first().state;
     if (state.disk().is_full()) return server.host->name() + " counts its disk as full";

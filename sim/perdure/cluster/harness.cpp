@@ -11,6 +11,7 @@
 #include "sim/perdure/check/failover_probe.h"
 #include "sim/perdure/check/idle_cluster.h"
 #include "sim/perdure/check/latent_corruption.h"
+#include "sim/perdure/check/liveness.h"
 #include "sim/perdure/check/replicas.h"
 #include "sim/perdure/check/trims.h"
 #include "sim/perdure/cluster/checked_cluster.h"
@@ -38,6 +39,8 @@ constexpr Duration copied_at_most = seconds(12);
 constexpr Duration marked_at_most = seconds(5);  // until the cluster knows of a node's last writes
 constexpr Duration between_moves_at_most = milliseconds(2500);
 constexpr Duration look_again = milliseconds(100);
+// A disk's reserve grows with the segments, and a run with a lasting fault writes more than that.
+constexpr std::uint64_t lasting_segment_bytes_max = 128 << 10;
 
 // Where a crash is worth more than at any other moment.
 const std::vector<std::string> crash_marks = {"node.joined",
@@ -255,6 +258,7 @@ class ClusterRun {
                                  original_.shape().nodes, original_.shape().copies,
                                  original_.metadata_group().elections(), original_.epochs().moves(),
                                  restored_ ? "; restored" : "");
+    if (lasting_) verdict.drawn += "; " + lasting_->describe(fleet());
     // A check that never looked proves nothing.
     verdict.marks["check.replicas.compared"] = original_.replicas().compared();
     verdict.marks["check.replicas.openings"] = original_.replicas().openings();
@@ -309,6 +313,7 @@ class ClusterRun {
     heal_ = experiment.setting_ms("time.heal_ms", workload_.heal_timeout());
     options_ = draw_node_options(experiment);
     options_.remove_stateless_after = seconds(1);  // All nodes have data, so none may be removed.
+    if (!feature_) draw_lasting_settings();
     workload_.configure(experiment, original_.shape(), options_);
     Dice dice = experiment.dice("cluster.backups");
     if (!feature_ && experiment.extra("limit.backups", dice.below(3) == 0) != 0) {
@@ -322,8 +327,22 @@ class ClusterRun {
       return !original_.is_abandoned();
     });
     disks_go_ = !feature_ && may_lose_disks(experiment, plan_);
-    if (disks_go_) set_budget(experiment, fleet(), original_.shape());
+    if (disks_go_ && !lasting_) set_budget(experiment, fleet(), original_.shape());
     workload_.deploy(view_of(original_));
+  }
+
+  // The sick node is the one loss that the cluster must survive. So no data is lost before that
+  // node has recovered, and no operator freezes or drains the core.
+  void draw_lasting_settings() {
+    Experiment& experiment = *experiment_;
+    Dice dice = experiment.dice("cluster.replace_after");
+    const std::uint64_t soon_ms =
+        experiment.extra("limit.replace_after_ms", dice.below(2) * dice.between(1000, 20'000));
+    if (soon_ms > 0) options_.replace_after = milliseconds(soon_ms);
+    lasting_ = draw_lasting_fault(experiment, original_.shape());
+    if (!lasting_) return;
+    options_.segment_bytes = experiment.setting(
+        "limit.segment_bytes", std::min(options_.segment_bytes, lasting_segment_bytes_max));
   }
 
   void draw_events() {
@@ -331,17 +350,19 @@ class ClusterRun {
     probe_within_ = milliseconds(
         experiment.extra("limit.failover_within_ms", failover_at_most / milliseconds(1)));
     // A disk that is lost before the others know what was on it is lost for good.
-    const bool forms_first = experiment.dice("cluster.forms_first").below(3) != 0 || disks_go_;
+    const bool forms_first =
+        experiment.dice("cluster.forms_first").below(3) != 0 || disks_go_ || lasting_;
     forms_first_ = experiment.setting("limit.forms_first", forms_first) != 0;
 
     // The swarm alone seldom wipes a disk.  One may go during the faults, or else after them.
     Dice loss = experiment.dice("cluster.loss");
     loses_disk_at_ = milliseconds(experiment.extra(
-        "limit.lose_disk_at_ms", disks_go_ && loss.below(3) == 0 ? loss.between(1, 20'000) : 0));
+        "limit.lose_disk_at_ms",
+        disks_go_ && !lasting_ && loss.below(3) == 0 ? loss.between(1, 20'000) : 0));
     loses_disk_at_rest_ = experiment.extra("limit.lose_disk_at_rest", disks_go_) != 0;
 
     const bool operated =
-        experiment.dice("cluster.operated").below(experiment.explores() ? 2 : 3) == 0;
+        experiment.dice("cluster.operated").below(experiment.explores() ? 2 : 3) == 0 && !lasting_;
     operated_ = experiment.setting("limit.operated", operated) != 0 && forms_first_;
     operator_.emplace(experiment, OperatorOptions{.nodes = fleet().names(),
                                                   .copies = original_.shape().copies,
@@ -354,7 +375,7 @@ class ClusterRun {
     Dice dice = experiment.dice("cluster.accidents");
     small_disks_ = std::min<std::uint64_t>(
         experiment.extra("limit.small_disks",
-                         dice.below(4) == 0 ? dice.between(1, shape.nodes) : 0),
+                         dice.below(4) == 0 && !lasting_ ? dice.between(1, shape.nodes) : 0),
         shape.nodes);
     // The others must be able to take all replicas, which an operator may have frozen.
     const bool can_move = !operated_ && shape.nodes > shape.copies + (shape.splits_roles ? 1 : 0);
@@ -377,7 +398,7 @@ class ClusterRun {
     Experiment& experiment = *experiment_;
     experiment.have_fair_weather(false);
     // Beside a disk that is lost this would be one loss too many.
-    const bool no_disk_goes = !operated_ && plan_.misfortunes.empty() && !disks_go_;
+    const bool no_disk_goes = !operated_ && plan_.misfortunes.empty() && !disks_go_ && !lasting_;
     let_tables_rot(experiment, fleet().hosts(), no_disk_goes);
     // Other damage to a disk may be beyond repair, and would then block that of the log.
     const bool may_corrupt = options_.scrub_every > Duration::zero() &&
@@ -398,13 +419,24 @@ class ClusterRun {
     for (Host* host : small) shrink_disk(experiment, *host, options_.segment_bytes);
     const faults::Victims victims = {
         .nodes = fleet().names(), .helpers = workload_.helpers(), .marks = crash_marks};
-    const bool survived = experiment.chaos(victims, chaos_of_servers(experiment));
+    const Nanos sick_until = lasting_ ? check_liveness(experiment, fleet(), original_.shape(),
+                                                       *lasting_, options_.replace_after)
+                                      : 0;
+    const bool survived = experiment.chaos(victims, chaos_of_servers(experiment)) &&
+                          (!lasting_ || outlasts(sick_until));
     for (Host* host : small) {
       check_disk_reserve(experiment, *host);
       enlarge_disk(experiment, *host);
     }
     operator_->finish();
     return survived;
+  }
+
+  bool outlasts(Nanos sick_until) {
+    if (universe_.loop.now() < sick_until)
+      (void)universe_.run_until(sick_until, [] { return false; });
+    if (disks_go_) set_budget(*experiment_, fleet(), original_.shape());
+    return !universe_.loop.stopped();
   }
 
   bool original_recovers() {
@@ -518,6 +550,7 @@ class ClusterRun {
   bool fills_disk_at_rest_ = false, damages_bucket_ = false;
   Duration snapshot_at_ = {};
   std::optional<VolumeSnapshot> snapshot_;
+  std::optional<LastingFault> lasting_;
 };
 
 }  // namespace

@@ -3,6 +3,7 @@
 //     form ─► faults, lost disks, an operator ─► heal ─► one failover ─► repairs ─► final checks
 //                                            └─► all nodes are lost ─► restore ─► heal ─► ...
 //
+// In some seeds the faults end early, but for one that lasts (check/liveness.h).
 // The harness checks what holds for any workload: the log, the replicas, the model, the leaders.
 #pragma once
 

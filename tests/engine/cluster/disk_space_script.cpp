@@ -1,6 +1,6 @@
 // Drives the decisions of disk_space.h from text. Sizes are in MiB; segments have 4 and 64.
 //
-//   shards count=2 [dirty=10] [stored=100] [largest=25]    what each shard has
+//   shards count=2 [dirty=10] [stored=100] [largest=25] [log=5]    what each shard has
 //   free mib=90                                            a measurement
 //   needed levels=0,2,3 copies=2
 #include "engine/cluster/disk_space.h"
@@ -17,7 +17,8 @@ class DiskDriver {
     if (c.verb == "shards") {
       shards_.assign(tests::number(c, "count"), {.dirty_bytes = mib("dirty"),
                                                  .stored_bytes = mib("stored"),
-                                                 .largest_replica_bytes = mib("largest")});
+                                                 .largest_replica_bytes = mib("largest"),
+                                                 .log_bytes = mib("log")});
       level_ = DiskLevel::ok;
       return "";
     }
@@ -34,9 +35,11 @@ class DiskDriver {
                                          .whole_segment_bytes = 64 << 20,
                                          .level = level_});
     level_ = space.report.level;
+    const std::optional<std::uint64_t> after_trim = space.report.spare_after_trim_kib;
     return std::string(name_of(level_)) + (space.is_tight ? ", tight" : "") + ", reserve " +
            std::to_string(space.reserve_bytes >> 20) + ", spare " +
-           std::to_string(space.report.spare_kib >> 10) + "\n";
+           std::to_string(space.report.spare_kib >> 10) +
+           (after_trim ? ", after a trim " + std::to_string(*after_trim >> 10) : "") + "\n";
   }
 
  private:

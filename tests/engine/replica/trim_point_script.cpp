@@ -1,7 +1,7 @@
 // Drives the decisions of trim_point.h from text.
 //
 //   safe unneeded=50 copies=2 [others=40,10] [full] [archived=30] [in_bucket=20] [log_bytes=9]
-//                                                        prints the trim point
+//        [short_of_space]                                prints the trim point
 //   loglet base=1 nodes=1,2                              appends a loglet to the chain
 //   node n=2 active|draining|gone
 //   needed safe=10 current=5                             whether a trim changes anything
@@ -31,7 +31,8 @@ class Driver {
                                            ? std::optional(Lsn(tests::number(c, "archived")))
                                            : std::nullopt,
                            .in_bucket = Lsn(tests::number(c, "in_bucket")),
-                           .log_bytes = tests::number(c, "log_bytes")}));
+                           .log_bytes = tests::number(c, "log_bytes"),
+                           .is_short_of_space = tests::has_word(c, "short_of_space")}));
     }
     if (c.verb == "needed") {
       return tests::yes_or_no(

@@ -5,7 +5,7 @@ import { Tag, type Tone, When } from "../components/values.tsx";
 import { type Cluster, clusterProblems, type Partition, partitionsOf } from "../model/cluster.ts";
 import { formatCount, plural } from "../model/format.ts";
 
-const HEALTH_TONES: Record<string, Tone | undefined> = { alive: "green", suspect: "amber", dead: "red" };
+const HEALTH_TONES: Record<string, Tone | undefined> = { alive: "green", suspect: "amber", sick: "red", dead: "red" };
 
 function Tile({ label, value, note }: { label: string; value: ReactNode; note?: ReactNode }) {
   return (

@@ -56,7 +56,7 @@ app.kubernetes.io/component: {{ .pool.component | quote }}
   {{- if or (hasKey $own $name) (has $name (list "node-name" "advertised-node" "join" "zone")) -}}
     {{- fail (printf "settings.%s cannot be set, because the chart derives it from other values" $name) -}}
   {{- end -}}
-  {{- $applies := or (ne $name "remove-stateless-after") (has "metadata" $pool.roles) -}}
+  {{- $applies := or (not (has $name (list "remove-stateless-after" "replace-after"))) (has "metadata" $pool.roles) -}}
   {{- if and $applies (not (kindIs "invalid" $value)) -}}
     {{- $_ := set $defaults $name $value -}}
   {{- end -}}

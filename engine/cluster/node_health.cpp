@@ -1,0 +1,214 @@
+#include "engine/cluster/node_health.h"
+
+#include <algorithm>
+#include <functional>
+#include <tuple>
+
+#include "engine/base/check.h"
+#include "engine/base/probe.h"
+
+namespace perdure::cluster {
+namespace {
+
+using membership::HealthReport;
+using membership::NodeEntry;
+using membership::NodeRole;
+using membership::NodeState;
+
+// The upper median of the other nodes' worst write latencies.
+Duration usual_latency(const HealthFacts& facts, NodeId without) {
+  std::vector<Duration> latencies;
+  for (const auto& [node, report] : facts.alive) {
+    if (node != without && !facts.nodes.find(node)->is_stateless())
+      latencies.emplace_back(std::max(report.stalled, report.slowest));
+  }
+  std::ranges::sort(latencies);
+  return latencies.empty() ? Duration() : latencies[latencies.size() / 2];
+}
+
+// Whether the live nodes without `absent` can change the metadata and write to the logs.
+bool others_suffice(const HealthFacts& facts, const std::set<NodeId>& absent) {
+  std::size_t voters = 0, present_voters = 0;
+  std::vector<log::Member> log_servers;
+  log::Nodes present_servers;
+  for (const NodeEntry& node : facts.nodes.nodes) {
+    if (node.state == NodeState::gone) continue;
+    const bool is_present = facts.alive.contains(node.id) && !absent.contains(node.id);
+    if (node.has(NodeRole::metadata)) {
+      ++voters;
+      present_voters += is_present ? 1 : 0;
+    }
+    if (!node.has(NodeRole::log) || node.state != NodeState::active) continue;
+    log_servers.push_back({.node = node.id, .zone = node.zone, .region = node.region});
+    if (is_present) present_servers.push_back(node.id);
+  }
+  return 2 * present_voters > voters &&
+         log::is_write_quorum(log_servers, facts.replication, present_servers);
+}
+
+bool accuses(const HealthFacts& facts, NodeId reporter, NodeId peer) {
+  return std::ranges::count(facts.alive.at(reporter).unreachable, peer) > 0;
+}
+
+}  // namespace
+
+std::string_view name_of(Defect defect) {
+  switch (defect) {
+    case Defect::disk_stalled: return "disk_stalled";
+    case Defect::disk_slow: return "disk_slow";
+    case Defect::disk_failing: return "disk_failing";
+    case Defect::unreachable: return "unreachable";
+  }
+  UNREACHABLE();
+}
+
+std::string describe(const NodeVerdict& verdict) {
+  switch (verdict.defect.value()) {
+    case Defect::disk_stalled: return "its disk has not completed a write for seconds";
+    case Defect::disk_slow: return "its disk is much slower than those of the other nodes";
+    case Defect::disk_failing: return "its disk refuses operations although it shows free space";
+    case Defect::unreachable: break;
+  }
+  std::string text = "it cannot exchange messages with";
+  for (const NodeId peer : verdict.peers) text.append(" N").append(std::to_string(peer.raw()));
+  return text;
+}
+
+NodeVerdicts HealthTracker::observe(const HealthFacts& facts, Instant now) {
+  std::erase_if(nodes_, [&](const auto& each) { return facts.nodes.was_removed(each.first); });
+  for (const NodeEntry& node : facts.nodes.nodes) {
+    if (node.state != NodeState::gone) nodes_.try_emplace(node.id);
+  }
+  NodeVerdicts evidence;
+  for (const auto& [node, report] : facts.alive) {
+    CHECK(nodes_.contains(node));
+    if (const std::optional<Defect> defect = disk_defect(facts, node))
+      evidence[node].defect = defect;
+  }
+  blame_links(facts, now, evidence);
+  for (auto& [node, history] : nodes_) {
+    const auto found = evidence.find(node);
+    update_defect(history, found == evidence.end() ? nullptr : &found->second, now);
+    if (!facts.alive.contains(node)) history.verdict.defect.reset();
+  }
+  exclude_sick(facts);
+  NodeVerdicts verdicts;
+  for (auto& [node, history] : nodes_) {
+    const bool is_usable = facts.alive.contains(node) && !history.verdict.is_excluded;
+    // A node that is cut off from all others cannot tell how long they have been away.
+    update_overdue(history, is_usable || facts.alive.empty(), facts.is_log_short_of_space, now);
+    IMPLIES(history.verdict.is_excluded, history.verdict.defect.has_value());
+    IMPLIES(history.verdict.is_overdue, !is_usable);
+    verdicts[node] = history.verdict;
+  }
+  return verdicts;
+}
+
+std::optional<Defect> HealthTracker::disk_defect(const HealthFacts& facts, NodeId node) const {
+  const HealthReport& report = facts.alive.at(node);
+  if (report.is_failing) return Defect::disk_failing;
+  if (std::max(report.stalled, report.slowest) < slow_limit) return std::nullopt;
+  const Duration usual = usual_latency(facts, node);
+  // Once a disk is sick, a single slow write is enough to keep it so.
+  const std::optional<Defect> before = nodes_.at(node).verdict.defect;
+  if (before == Defect::disk_stalled || before == Defect::disk_slow) {
+    const bool is_still_slow = std::max(report.stalled, report.slowest) >= 2 * usual;
+    if (is_still_slow) return report.typical >= slow_limit ? Defect::disk_slow : before;
+  }
+  if (report.stalled >= std::max(stall_limit, slower_than_others * usual))
+    return Defect::disk_stalled;
+  if (report.typical >= std::max(slow_limit, slower_than_others * usual)) return Defect::disk_slow;
+  return std::nullopt;
+}
+
+// A greedy vertex cover of the broken links. It depends only on the reports, so all nodes agree.
+void HealthTracker::blame_links(const HealthFacts& facts, Instant now, NodeVerdicts& evidence) {
+  std::map<Link, Instant> down;
+  for (const auto& [node, report] : facts.alive) {
+    for (const NodeId peer : report.unreachable) {
+      if (peer == node || !facts.alive.contains(peer)) continue;
+      const Link link = std::minmax(node, peer);
+      const auto before = down_since_.find(link);
+      down[link] = before == down_since_.end() ? now : before->second;
+    }
+  }
+  down_since_ = std::move(down);
+  while (true) {
+    std::map<NodeId, std::set<NodeId>> broken;
+    for (const auto& [link, since] : down_since_) {
+      const bool is_explained = evidence.contains(link.first) || evidence.contains(link.second);
+      if (is_explained || now - since < link_down_limit) continue;
+      broken[link.first].insert(link.second);
+      broken[link.second].insert(link.first);
+    }
+    if (broken.empty()) return;
+    const auto& [blamed, peers] = *std::ranges::max_element(broken, {}, [&](const auto& each) {
+      const NodeId node = each.first;
+      std::set<NodeId> absent = {node};
+      for (const auto& [sick, verdict] : evidence) absent.insert(sick);
+      const auto accusers = std::ranges::count_if(
+          each.second, [&](NodeId peer) { return accuses(facts, peer, node); });
+      return std::tuple(each.second.size(), others_suffice(facts, absent),
+                        facts.nodes.find(node)->is_stateless(), accusers, node);
+    });
+    evidence[blamed] = {.defect = Defect::unreachable, .peers = peers};
+  }
+}
+
+void HealthTracker::update_defect(History& history, const NodeVerdict* evidence, Instant now) {
+  NodeVerdict& verdict = history.verdict;
+  if (evidence == nullptr) {
+    if (verdict.defect && now - history.last_evidence.value() >= history.probation)
+      verdict.defect.reset();
+    return;
+  }
+  if (!verdict.defect) {
+    const bool is_relapse = history.last_evidence && now - *history.last_evidence < relapse_within;
+    PROBE_IF(is_relapse, "cluster.sick_again");
+    history.probation = is_relapse ? std::min(2 * history.probation, probation_max) : probation_min;
+  }
+  history.last_evidence = now;
+  verdict.defect = evidence->defect;
+  verdict.peers = evidence->peers;
+}
+
+// A slow node is better than no quorum. The nodes with the latest evidence are excluded first,
+// because those on probation may have recovered.
+void HealthTracker::exclude_sick(const HealthFacts& facts) {
+  std::vector<NodeId> sick;
+  for (auto& [node, history] : nodes_) {
+    if (history.verdict.defect) sick.push_back(node);
+  }
+  std::ranges::stable_sort(sick, std::greater(), [this](NodeId node) {
+    const History& history = nodes_.at(node);
+    return std::pair(history.last_evidence, history.verdict.is_excluded);
+  });
+  // An exclusion must not leave the work to nodes that are just as sick.
+  std::set<NodeId> excluded;
+  for (const NodeId node : sick) {
+    std::set<NodeId> absent = excluded;
+    for (const NodeId other : sick) {
+      if (nodes_.at(other).last_evidence == nodes_.at(node).last_evidence) absent.insert(other);
+    }
+    if (others_suffice(facts, absent)) excluded.insert(node);
+  }
+  IMPLIES(!excluded.empty(), others_suffice(facts, excluded));
+  for (auto& [node, history] : nodes_) history.verdict.is_excluded = excluded.contains(node);
+}
+
+void HealthTracker::update_overdue(History& history, bool is_usable, bool is_short_of_space,
+                                   Instant now) const {
+  if (is_usable || replace_after_ == Duration::zero()) {
+    history.unusable_since.reset();
+    history.verdict.is_overdue = false;
+    return;
+  }
+  if (!history.unusable_since) history.unusable_since = now;
+  const Duration absence = now - *history.unusable_since;
+  if (history.verdict.is_overdue) return;
+  const bool is_early = is_short_of_space && absence >= overdue_when_short_of_space;
+  PROBE_IF(is_early, "cluster.overdue_for_lack_of_space");
+  history.verdict.is_overdue = is_early || absence >= replace_after_;
+}
+
+}  // namespace perdure::cluster

@@ -1,0 +1,94 @@
+// Decides which nodes are sick, whether the cluster does without them, and when it replaces their
+// replicas. There is no I/O here: engine/node/health_watch.h measures, and acts on the verdicts.
+//
+//     gossip ─► defect ─ the other nodes suffice ─► excluded: it leads nothing, and RPCs avoid it
+//                 │                                     │
+//                 └─► status, metric, readiness         └─ or dead, for too long ─► overdue
+//
+// Every node decides for itself, from the same reports. The controller's verdicts move leaders and
+// replicas, and a node's verdict on itself ends its readiness. A wrong verdict costs a failover,
+// never data.
+//
+// A disk is judged against those of the other nodes, so equally slow disks are no defect. A broken
+// link between two live nodes is blamed on as few of its ends as possible.
+//
+// Fixtures: tests/engine/cluster/node_health.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "engine/base/time.h"
+#include "engine/log/quorum.h"
+#include "engine/membership/health_report.h"
+#include "engine/membership/nodes.h"
+
+namespace perdure::cluster {
+
+enum class Defect : std::uint8_t { disk_stalled, disk_slow, disk_failing, unreachable };
+std::string_view name_of(Defect defect);
+
+struct NodeVerdict {
+  std::optional<Defect> defect;  // only of a live node
+  std::set<NodeId> peers;        // with `unreachable`: the other ends of its broken links
+  bool is_excluded = false;
+  bool is_overdue = false;
+  friend bool operator==(const NodeVerdict&, const NodeVerdict&) = default;
+};
+using NodeVerdicts = std::map<NodeId, NodeVerdict>;
+
+// Such as "its disk has not completed a write for seconds". Precondition: there is a defect.
+std::string describe(const NodeVerdict& verdict);
+
+struct HealthFacts {
+  const membership::Nodes& nodes;
+  log::Replication replication;
+  std::map<NodeId, membership::HealthReport> alive;  // by gossip, and not shutting down
+  bool is_log_short_of_space = false;
+};
+
+class HealthTracker {
+ public:
+  static constexpr Duration stall_limit = std::chrono::milliseconds(2500);
+  static constexpr Duration slow_limit = std::chrono::milliseconds(500);
+  static constexpr int slower_than_others = 4;
+  static constexpr Duration link_down_limit = std::chrono::milliseconds(1500);
+  // A verdict outlasts its evidence by this much, doubled with each relapse.
+  static constexpr Duration probation_min = std::chrono::seconds(5);
+  static constexpr Duration probation_max = std::chrono::seconds(30);
+  static constexpr Duration relapse_within = std::chrono::minutes(10);
+  static constexpr Duration overdue_when_short_of_space = std::chrono::seconds(1);
+
+  // With a `replace_after` of zero, no node is ever overdue.
+  explicit HealthTracker(Duration replace_after) : replace_after_(replace_after) {}
+
+  // Returns a verdict for each node that has not been removed.
+  NodeVerdicts observe(const HealthFacts& facts, Instant now);
+
+ private:
+  using Link = std::pair<NodeId, NodeId>;  // the lower id first
+  struct History {
+    NodeVerdict verdict;
+    std::optional<Instant> last_evidence, unusable_since;
+    Duration probation = probation_min;
+  };
+
+  std::optional<Defect> disk_defect(const HealthFacts& facts, NodeId node) const;
+  void blame_links(const HealthFacts& facts, Instant now, NodeVerdicts& evidence);
+  static void update_defect(History& history, const NodeVerdict* evidence, Instant now);
+  void exclude_sick(const HealthFacts& facts);
+  void update_overdue(History& history, bool is_usable, bool is_short_of_space, Instant now) const;
+
+  const Duration replace_after_;
+  std::map<NodeId, History> nodes_;
+  std::map<Link, Instant> down_since_;
+};
+
+}  // namespace perdure::cluster

@@ -1,0 +1,27 @@
+// What a node gossips about its own disk writes and links. engine/cluster/node_health.h judges it.
+#pragma once
+
+#include <chrono>
+#include <vector>
+
+#include "engine/base/ids.h"
+#include "engine/wire/codec.h"
+
+namespace perdure::membership {
+
+struct HealthReport {
+  std::chrono::milliseconds stalled{0};  // the age of the oldest write in flight
+  // The median and the maximum of the latest probes of the disk.
+  std::chrono::milliseconds typical{0}, slowest{0};
+  bool is_failing = false;          // The disk keeps refusing an operation, and is not full.
+  std::vector<NodeId> unreachable;  // live nodes to which one of its links is down
+  friend bool operator==(const HealthReport&, const HealthReport&) = default;
+  static constexpr auto fields =
+      wire::list(wire::field(1, "stalled", &HealthReport::stalled),
+                 wire::field(2, "typical", &HealthReport::typical),
+                 wire::field(3, "slowest", &HealthReport::slowest),
+                 wire::field(4, "is_failing", &HealthReport::is_failing),
+                 wire::field(5, "unreachable", &HealthReport::unreachable));
+};
+
+}  // namespace perdure::membership

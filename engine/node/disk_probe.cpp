@@ -1,0 +1,100 @@
+#include "engine/node/disk_probe.h"
+
+#include <algorithm>
+#include <array>
+#include <span>
+#include <vector>
+
+#include "engine/io/fibers.h"
+#include "engine/io/trace.h"
+#include "engine/wal/frame.h"
+
+namespace perdure::node {
+namespace {
+
+constexpr Duration disk_probe_interval = std::chrono::seconds(1);
+constexpr std::uint64_t probes_per_thorough_probe = 20;
+constexpr std::size_t probe_latencies_kept = 5;
+constexpr std::uint32_t probe_failures_max = 3;
+constexpr std::string_view probe_file = "disk-probe", new_probe_file = "disk-probe.new";
+constexpr std::array<wal::Sector, wal::usual_physical_sector_bytes / wal::sector_bytes>
+    probe_bytes = {};
+
+}  // namespace
+
+void DiskProbe::run() {
+  for (std::uint64_t count = 1;; ++count) {
+    while (state_.is_alone()) {
+      failures_ = 0;
+      if (!state_.wait_for_nodes(state_.nodes_version() + 1)) return;
+    }
+    const Instant next = world_.fibers.now() + disk_probe_interval;
+    if (count % probes_per_thorough_probe == 0) is_thorough_due_ = true;
+    probe();
+    if (!world_.fibers.sleep_until(next)) return;
+  }
+}
+
+void DiskProbe::probe() {
+  Result<void> done;
+  if (std::exchange(is_thorough_due_, false) || failures_ > 0 || !file_)
+    done = try_every_operation();
+  if (done) {
+    const Instant begun = world_.fibers.now();
+    done = overwrite(*file_);
+    latencies_.push_back(world_.fibers.now() - begun);
+    if (latencies_.size() > probe_latencies_kept) latencies_.pop_front();
+  }
+  // A disk that shows no free space is full, which has remedies of its own (cluster/disk_space.h).
+  if (done || (done.error().code == Code::full && state_.disk().is_full())) {
+    failures_ = 0;
+  } else if (++failures_ == probe_failures_max) {
+    world_.trace.event(io::Level::warn, "node.disk.failing", {{"why", done.error().detail}});
+  }
+}
+
+Result<void> DiskProbe::try_every_operation() {
+  io::Disk& disk = world_.disk;
+  // Each step has its own age, so that the number of steps does not make a slow disk look stalled.
+  const auto timed = [this](auto step) {
+    begun_ = world_.fibers.now();
+    auto result = step();
+    begun_.reset();
+    return result;
+  };
+  std::array<std::byte, 1> read_back = {};
+  TRY(file, timed([&] { return disk.open(new_probe_file, io::Open::create); }));
+  TRY_VOID(timed([&] { return file->truncate(sizeof probe_bytes); }));
+  TRY_VOID(timed([&] { return file->read(0, read_back); }));
+  TRY_VOID(timed([&] { return disk.list(""); }));
+  const Result<void> removed = timed([&] { return disk.remove(probe_file); });
+  if (!removed && removed.error().code != Code::not_found) return removed;
+  TRY_VOID(timed([&] { return disk.rename(new_probe_file, probe_file); }));
+  file_ = std::move(file);
+  return timed([&] { return disk.sync_folder(""); });
+}
+
+Result<void> DiskProbe::overwrite(io::File& file) {
+  begun_ = world_.fibers.now();
+  Result<void> written = file.write_and_sync(0, std::as_bytes(std::span(probe_bytes)));
+  begun_.reset();
+  return written;
+}
+
+Duration DiskProbe::age() const { return begun_ ? world_.fibers.now() - *begun_ : Duration(); }
+
+// Probes that have not happened yet count as fast.
+Duration DiskProbe::typical() const {
+  std::vector<Duration> sorted(latencies_.begin(), latencies_.end());
+  sorted.resize(probe_latencies_kept);
+  std::ranges::sort(sorted);
+  return sorted[sorted.size() / 2];
+}
+
+Duration DiskProbe::slowest() const {
+  return latencies_.empty() ? Duration() : std::ranges::max(latencies_);
+}
+
+bool DiskProbe::is_failing() const { return failures_ >= probe_failures_max; }
+
+}  // namespace perdure::node

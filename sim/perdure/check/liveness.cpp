@@ -1,0 +1,267 @@
+#include "sim/perdure/check/liveness.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <utility>
+
+#include "engine/io/fibers.h"
+#include "engine/node/rooms.h"
+#include "sim/framework/network/network.h"
+#include "sim/framework/world/guests.h"
+#include "sim/perdure/cluster/disk_accidents.h"
+#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/workloads/requests.h"
+
+namespace perdure::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+// The bound of docs/user/cluster.md, for a request and for the core's readiness.
+constexpr Duration served_within = seconds(10);
+// Calls that earlier faults have delayed may take 20 s.
+constexpr Duration settles_after_other_faults = seconds(20);
+constexpr Duration filling_time = seconds(20), replacing_time = seconds(20);
+constexpr Duration quiet_time = seconds(35);  // longer than any probation of a sick node
+constexpr Duration wrap_up_time = seconds(15);
+constexpr Duration request_interval = seconds(1), request_retry_pause = milliseconds(200);
+constexpr Duration status_timeout = seconds(4);
+constexpr std::size_t filler_bytes = 16 << 10;
+// Repeated keys add records to the logs, but no rows.
+constexpr std::uint64_t liveness_keys = 24;
+
+Asked send_to(const std::string& node, std::uint64_t number, std::string body = "x") {
+  return {.authority = node + ":8080",
+          .method = "POST",
+          .target = "/Echo/echo/send",
+          .headers = {{"content-type", "text/plain"},
+                      {"idempotency-key", fmt::format("liveness{}", number % liveness_keys)}},
+          .body = std::move(body)};
+}
+
+std::string incompressible_text(Dice dice) {
+  std::string text(filler_bytes, ' ');
+  for (char& letter : text) letter = static_cast<char>(dice.between('!', '~'));
+  return text;
+}
+
+Asked admin_request(const std::string& node, bool is_query) {
+  return {.authority = node + ":9070",
+          .method = is_query ? "POST" : "PATCH",
+          .target = is_query ? "/query" : "/services/Echo",
+          .headers = {{"content-type", "application/json"}, {"accept", "application/json"}},
+          .body = is_query ? R"({"query":"SELECT count(*) FROM sys_invocation_status"})"
+                           : R"({"public":true})"};
+}
+
+class LivenessClient {
+ public:
+  LivenessClient(io::World& world, Experiment& experiment, const Fleet& fleet,
+                 const FleetShape& shape, const LastingFault& fault)
+      : world_(world), experiment_(experiment), fleet_(fleet), shape_(shape), fault_(fault) {}
+
+  void run(Duration settle, bool expects_replacement) {
+    if (!sleep(settle)) return;
+    // The first request with a key is the one whose body is stored.
+    for (std::uint64_t key = 0; key < liveness_keys; ++key)
+      require_served(core_node(), send_to(core_node(), key));
+    io::Group clients(world_.fibers);
+    for (std::size_t node = 0; node < fleet_.hosts().size(); ++node)
+      clients.start("liveness.client", [this, node] { keep_asking(node); }, io::Stack::large);
+    clients.start("liveness.filler", [this] { fill_disks(); }, io::Stack::large);
+    if (!sleep(filling_time + replacing_time)) return;
+    const std::uint64_t changes = leader_changes();
+    if (!sleep(quiet_time)) return;
+    if (const std::uint64_t more = leader_changes() - changes; more > 0)
+      report("liveness.stable", fmt::format("leaders still change, {} times lately", more));
+    clients.stop();
+    check_status(expects_replacement);
+    experiment_.universe().recorder.count("check.liveness_finished", 1);
+  }
+
+ private:
+  bool sleep(Duration time) {
+    return world_.fibers.sleep_until(world_.fibers.now() + time).has_value();
+  }
+
+  void report(std::string check, const std::string& detail) {
+    experiment_.report({.check = std::move(check),
+                        .subject = "cluster",
+                        .detail = fmt::format("{}, and {}", fault_.describe(fleet_), detail)});
+  }
+
+  const std::string& core_node() const {
+    std::size_t index = 0;
+    while (fault_.affects(index)) ++index;
+    return fleet_.names()[index];
+  }
+
+  Result<Answered> get(const std::string& node, std::string target) {
+    return ask(world_, {.authority = node + ":5122", .method = "GET", .target = std::move(target)},
+               world_.fibers.now() + status_timeout);
+  }
+
+  static std::string text_of(const Result<Answered>& response) {
+    return response ? fmt::format("{} {}", response->status, response->body.substr(0, 300))
+                    : response.error().detail;
+  }
+
+  // Empty if it is ready.
+  std::string why_unready(const std::string& node) {
+    const Result<Answered> response = get(node, "/health/ready");
+    return response && response->status == 200 ? "" : text_of(response);
+  }
+
+  // A node that has stopped reporting ready is excused.
+  void require_served(const std::string& node, const Asked& request) {
+    const Instant deadline = world_.fibers.now() + served_within;
+    Result<Answered> response;
+    do {
+      response = ask(world_, request, deadline);
+      if (response && response->status / 100 == 2) return;
+      if (!why_unready(node).empty() || !sleep(request_retry_pause)) return;
+    } while (world_.fibers.now() < deadline);
+    report("liveness.served", fmt::format("{} reports ready but has not served {} {} within {}: {}",
+                                          node, request.method, request.target,
+                                          faults::show(served_within), text_of(response)));
+  }
+
+  void keep_asking(std::size_t index) {
+    const std::string& node = fleet_.names()[index];
+    for (std::uint64_t round = 0; sleep(request_interval); ++round) {
+      if (const std::string why = why_unready(node); !why.empty()) {
+        check_core_is_ready(index, why);
+        continue;
+      }
+      unready_since_.erase(index);
+      require_served(node, send_to(node, round + index));
+      if (round % 4 == 0) require_served(node, admin_request(node, round % 8 == 0));
+    }
+  }
+
+  void check_core_is_ready(std::size_t index, const std::string& why) {
+    const Instant now = world_.fibers.now();
+    unready_since_.try_emplace(index, now);
+    const auto stays_unready = [&](std::size_t node) {
+      const auto since = unready_since_.find(node);
+      return since != unready_since_.end() && now - since->second >= served_within;
+    };
+    // Either end of a broken link may be the one that is not ready.
+    const bool is_excused =
+        index == fault_.node || (fault_.affects(index) && !stays_unready(fault_.node));
+    if (stays_unready(index) && !is_excused)
+      report("liveness.ready", fmt::format("{} is not ready: {}", fleet_.names()[index], why));
+  }
+
+  // Leaves each disk a little more than twice its reserve, and appends more than that to each log.
+  void fill_disks() {
+    std::uint64_t free_max = 0;
+    for (Host* host : fleet_.hosts()) {
+      const std::vector<const node::Shard::Rooms*> shards = rooms_on(*host);
+      if (host == fleet_.hosts()[fault_.node] || shards.empty() || !shards.front()->state) continue;
+      const std::uint64_t free = shards.front()->state->disk().reserve_bytes * 5 / 2;
+      host->disk().leave_free(free);
+      free_max = std::max(free_max, free);
+    }
+    const std::uint64_t sends = free_max * (shape_.nodes - 1) / shape_.copies / filler_bytes + 1;
+    const std::string filler = incompressible_text(experiment_.dice("liveness.filler"));
+    const Instant begun = world_.fibers.now();
+    for (std::uint64_t sent = 0; sent < sends && world_.fibers.now() < begun + filling_time;
+         ++sent) {
+      require_served(core_node(), send_to(core_node(), sent, filler));
+      experiment_.universe().recorder.count("check.liveness_filler_bytes", filler_bytes);
+      const auto due = static_cast<std::int64_t>(sent), all = static_cast<std::int64_t>(sends);
+      if (!world_.fibers.sleep_until(begun + filling_time * 3 / 4 * due / all)) return;
+    }
+    // A disk that has filled up stays so, which the clients must get the time to notice.
+    if (!sleep(served_within + 2 * request_interval)) return;
+    for (Host* host : fleet_.hosts()) enlarge_disk(experiment_, *host);
+  }
+
+  std::uint64_t leader_changes() const {
+    const Recorder& recorder = experiment_.universe().recorder;
+    return recorder.hits("processor.leader.announced") + recorder.hits("raft.leads");
+  }
+
+  void check_status(bool expects_replacement) {
+    const Result<Answered> status = get(core_node(), "/cluster/status");
+    const Result<Answered> metrics = get(core_node(), "/metrics");
+    for (const Result<Answered>* response : {&status, &metrics}) {
+      if (!*response || (*response)->status != 200)
+        return report("liveness.served", "there is no status: " + text_of(*response));
+    }
+    const nlohmann::json cluster = nlohmann::json::parse(status->body);
+    std::set<NodeId> named;
+    std::uint32_t healthy_workers = 0;
+    for (const nlohmann::json& node : cluster.at("nodes")) {
+      const auto name = node.at("name").get<std::string>();
+      const auto id = node.at("id").get<std::uint64_t>();
+      const auto index = std::ranges::find(fleet_.names(), name) - fleet_.names().begin();
+      const bool is_named = node.at("health") != "alive";
+      if (is_named) named.insert(NodeId(id));
+      if (!is_named && node.at("roles").get<std::string>().contains("worker")) ++healthy_workers;
+      if (is_named && !fault_.affects(static_cast<std::size_t>(index)))
+        report("liveness.named", "status names a healthy node: " + node.dump());
+      if (!metrics->body.contains(
+              fmt::format("perdure_node_unhealthy{{node=\"N{}\"}} {:d}", id, is_named)))
+        report("liveness.named", "the metrics disagree with the status of " + name);
+    }
+    // In a large cluster, two nodes may have no use for their link.
+    const bool may_go_unnoticed = fault_.cuts_link() && shape_.nodes > 4;
+    if (named.size() > 1 || (named.empty() && !may_go_unnoticed))
+      return report("liveness.named", fmt::format("status names {} nodes", named.size()));
+    if (expects_replacement && healthy_workers >= shape_.copies) check_copies(cluster, named);
+  }
+
+  void check_copies(const nlohmann::json& cluster, const std::set<NodeId>& sick) {
+    std::map<std::uint64_t, std::uint32_t> copies;
+    for (const nlohmann::json& replica : cluster.at("partitions")) {
+      const bool counts = !sick.contains(NodeId(replica.at("node").get<std::uint64_t>()));
+      copies[replica.at("id").get<std::uint64_t>()] += counts ? 1 : 0;
+    }
+    for (const auto& [partition, count] : copies) {
+      if (count < shape_.copies)
+        report("liveness.copies",
+               fmt::format("partition {} still has {} healthy replicas", partition, count));
+    }
+  }
+
+  io::World& world_;
+  Experiment& experiment_;
+  const Fleet& fleet_;
+  const FleetShape& shape_;
+  const LastingFault fault_;
+  std::map<std::size_t, Instant> unready_since_;
+};
+
+}  // namespace
+
+Nanos check_liveness(Experiment& experiment, const Fleet& fleet, const FleetShape& shape,
+                     const LastingFault& fault, Duration replace_after) {
+  Universe& universe = experiment.universe();
+  const bool follows_faults = fault.from > Duration();
+  const Duration settle =
+      served_within + (follows_faults ? settles_after_other_faults : Duration());
+  const Nanos end = universe.loop.now() + nanos(fault.from + settle + filling_time +
+                                                replacing_time + quiet_time + wrap_up_time);
+  const bool expects_replacement = replace_after > Duration() && replace_after <= replacing_time;
+  const auto client = [=, &experiment, &fleet, &shape](io::World& world) {
+    LivenessClient(world, experiment, fleet, shape, fault).run(settle, expects_replacement);
+  };
+  universe.loop.after(
+      nanos(fault.from), Life(), Kind::nemesis, 0, [=, &experiment, &universe, &fleet] {
+        experiment.end_faults();
+        // A cut that has healed would otherwise hold back frames until its planned end.
+        if (follows_faults) universe.network().reset_connections_among(universe.hosts());
+        inflict(fault, universe, fleet, end);
+        universe.add_host({.name = "liveness", .helper = true}).start(on_shard_0(client));
+      });
+  return end;
+}
+
+}  // namespace perdure::sim
