@@ -29,6 +29,12 @@ Options in_whole_sectors(Options options) {
   if (options.first_segment_bytes <
       physical_sectors_per_segment_min * options.physical_sector_bytes)
     options.physical_sector_bytes = sector_bytes;
+  if (options.physical_sector_bytes > sector_bytes) {
+    // Moving live frames ends a batch at each read. It frees nothing if that is mostly padding.
+    options.read_window_bytes =
+        std::max(options.read_window_bytes, 8 * options.physical_sector_bytes);
+    options.batch_bytes_max = std::max(options.batch_bytes_max, 4 * options.physical_sector_bytes);
+  }
   // Memory is allocated and evicted in blocks of one batch.
   options.batch_bytes_max = static_cast<std::uint32_t>(std::min<std::uint64_t>(
       options.batch_bytes_max, std::max<std::uint64_t>(options.memory_bytes / 4, 1 << 20)));
@@ -109,6 +115,10 @@ void Wal::stop() {
   stopping_ = true;
   work_.notify_all();
   group_.stop();
+  // The housekeeper may have returned from a disk call and appended after the flusher had ended.
+  while (!batches_.empty() && !failure_) {
+    if (const Result<void> flushed = flush_one(); !flushed) fail_safe(flushed.error());
+  }
 }
 
 // --- what comes in ---

@@ -109,5 +109,23 @@ TEST_F(OldestSegment, StaysUntilTheRecordsThatReplaceItsOwnAreDurable) {
   }));
 }
 
+TEST(StoppingTheLog, AStopDuringAMoveLeavesNothingUnwritten) {
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+    WalNode node(seed);
+    node.start();
+    ASSERT_TRUE(node.run([&] {
+      ASSERT_TRUE(node.write(1, 1, "survivor"));
+      for (std::uint64_t offset = 1; offset <= 100; ++offset) {
+        while (!node.write(2, offset, std::string(1500, 'x')))
+          (void)node.loop->fibers.sleep_until(node.loop->in(std::chrono::milliseconds(1)));
+      }
+      ASSERT_TRUE(node.wal->trim(LogletId(2), Offset(100)));
+      (void)node.loop->fibers.sleep_until(node.loop->in(std::chrono::microseconds(seed)));
+      node.wal->stop();
+    }));
+    ASSERT_FALSE(node.wal->is_syncing()) << "seed " << seed;
+  }
+}
+
 }  // namespace
 }  // namespace perdure::wal
