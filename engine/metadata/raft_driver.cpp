@@ -127,6 +127,7 @@ Result<wal::Position> RaftMetadata::with_patience(Put put) {
     const bool passes =
         !done && (done.error().code == Code::retry_later || done.error().code == Code::full);
     if (!passes) return done;
+    if (done.error().code == Code::full) changed_.notify_all();  // Watches now ask the leader.
     TRY_VOID(needs_.fibers.sleep_until(needs_.fibers.now() + disk_pause));
   }
 }

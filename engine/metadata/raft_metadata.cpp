@@ -10,6 +10,9 @@
 namespace perdure::metadata {
 namespace {
 
+constexpr Duration remote_watch = std::chrono::seconds(1);
+constexpr Duration remote_pause = std::chrono::milliseconds(10);
+
 raft::Options raft_options(const RaftMetadataOptions& options, io::Random& random) {
   raft::Options raft = options.raft;
   raft.self = options.self;
@@ -123,7 +126,21 @@ Result<void> RaftMetadata::compare_and_set(Proposal proposal, Instant deadline) 
 
 Result<Versioned> RaftMetadata::wait_newer(std::string_view key, std::uint64_t seen,
                                            Instant deadline) {
-  return watch(key, seen, deadline);
+  for (;;) {
+    if (Versioned local = state_.get(key); local.version > seen) return local;
+    if (failure_) return std::unexpected(*failure_);
+    if (leads() || !needs_.wal.is_full()) {
+      TRY_VOID(changed_.wait(deadline));
+      continue;
+    }
+    // Our copy stops at the first entry that does not fit. The node must still learn that its
+    // replicas have moved, because only then does it delete them.
+    Result<Versioned> newer =
+        client().wait_newer(key, seen, std::min(deadline, needs_.fibers.now() + remote_watch));
+    if (newer || newer.error().code != Code::timed_out) return newer;
+    TRY_VOID(needs_.fibers.sleep_until(std::min(deadline, needs_.fibers.now() + remote_pause)));
+    if (needs_.fibers.now() >= deadline) return newer;
+  }
 }
 
 Result<void> RaftMetadata::act(GroupAct act, NodeId node, Instant deadline) {

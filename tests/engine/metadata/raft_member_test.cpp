@@ -75,6 +75,7 @@ class MemberTest : public testing::Test, private Members {
   std::unique_ptr<RaftMetadata> member_;
   const raft::Configuration members_{.voters = {self, other, NodeId(3)}, .learners = {}};
   std::optional<std::uint64_t> syncs_at_vote_;
+  std::optional<Versioned> value_on_leader_;
 
  private:
   void receive(Term term, decltype(raft::Envelope::message) message) {
@@ -102,7 +103,8 @@ class MemberTest : public testing::Test, private Members {
                   .agrees = true, .matched = last, .durable = last, .round = append->round});
     }
   }
-  Result<std::string> ask(NodeId, std::string_view, Instant) override {
+  Result<std::string> ask(NodeId to, std::string_view, Instant) override {
+    if (to == other && value_on_leader_) return answer_of(*value_on_leader_);
     return fail(Code::not_found, "nobody answers questions");
   }
 
@@ -131,6 +133,24 @@ TEST_F(MemberTest, MoreEntriesThanASegmentHoldsAreKept) {
   hear(Term(1), append);
   node_.loop->run_for(std::chrono::seconds(1));
   EXPECT_EQ(member_->state().get("a").version, 40u);
+}
+
+TEST_F(MemberTest, WithAFullLogItWatchesTheLeader) {
+  value_on_leader_ = Versioned{.version = 7, .value = "newer"};
+  raft::Append append;
+  for (std::uint64_t n = 1; n <= 400; ++n) {
+    append.entries.push_back(
+        {.term = Term(1),
+         .index = Index(n),
+         .bytes = MetadataState::entry_of(put_a(n, n - 1, std::string(3000, 'x')))});
+  }
+  Result<Versioned> seen;
+  hear(Term(1), append);
+  EXPECT_TRUE(node_.run(
+      [&] { seen = member_->wait_newer("a", 0, node_.loop->in(std::chrono::seconds(60))); }));
+  EXPECT_TRUE(node_.wal->is_full());
+  ASSERT_TRUE(seen) << seen.error().detail;
+  EXPECT_EQ(*seen, *value_on_leader_);
 }
 
 // §7: what it had is none of the group's history any more.
