@@ -97,7 +97,7 @@ Result<std::vector<Member>> choose_nodeset(const NodesetWish& wish,
   std::ranges::copy_if(candidates, std::back_inserter(members),
                        [](const Candidate& c) { return c.state == StorageState::read_write; });
   std::ranges::copy_if(members, std::back_inserter(here_now), writable);
-  std::vector<Member> chosen, away;
+  std::vector<Member> chosen;
   for (const Candidate& candidate : in_order(wish, std::move(here_now))) {
     // One of each region in turn may come to too few zones: then more are taken.
     const bool is_needed = !has_one_beside(chosen, candidate.member) &&
@@ -114,17 +114,19 @@ Result<std::vector<Member>> choose_nodeset(const NodesetWish& wish,
     if (indispensable(with, wish.replication) < before) chosen = std::move(with);
   }
   const std::vector<Candidate> in_all = in_order(wish, std::move(members));
-  for (std::size_t i = 0; i < std::min(wanted, in_all.size()); ++i) {
-    if (!in_all[i].alive) away.push_back(in_all[i].member);
-  }
   if (auto fits = check_nodeset(chosen, wish.replication); !fits) {
     return fail(Code::retry_later, "too few writable log nodes: " + fits.error().detail);
   }
   const Nodes here = nodes_of(chosen);
-  for (const Member& member : away) {
+  for (std::size_t i = 0; i < in_all.size(); ++i) {
+    if (in_all[i].alive) continue;
     std::vector<Member> with = chosen;
-    with.push_back(member);
-    if (is_f_majority(with, wish.replication, here)) chosen = std::move(with);
+    with.push_back(in_all[i].member);
+    // If the only member in a zone died, the loglet could not be sealed without this node.
+    const bool is_useful =
+        i < wanted || (copies > 1 && indispensable(with, wish.replication) <
+                                         indispensable(chosen, wish.replication));
+    if (is_useful && is_f_majority(with, wish.replication, here)) chosen = std::move(with);
   }
   return chosen;
 }
