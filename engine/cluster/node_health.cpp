@@ -46,10 +46,6 @@ bool others_suffice(const HealthFacts& facts, const std::set<NodeId>& absent) {
          log::is_write_quorum(log_servers, facts.replication, present_servers);
 }
 
-bool accuses(const HealthFacts& facts, NodeId reporter, NodeId peer) {
-  return std::ranges::count(facts.alive.at(reporter).unreachable, peer) > 0;
-}
-
 }  // namespace
 
 std::string_view name_of(Defect defect) {
@@ -122,6 +118,7 @@ std::optional<Defect> HealthTracker::disk_defect(const HealthFacts& facts, NodeI
 }
 
 // A greedy vertex cover of the broken links. It depends only on the reports, so all nodes agree.
+// Which end reports a link plays no part, because the other may notice it much later.
 void HealthTracker::blame_links(const HealthFacts& facts, Instant now, NodeVerdicts& evidence) {
   std::map<Link, Instant> down;
   for (const auto& [node, report] : facts.alive) {
@@ -146,10 +143,8 @@ void HealthTracker::blame_links(const HealthFacts& facts, Instant now, NodeVerdi
       const NodeId node = each.first;
       std::set<NodeId> absent = {node};
       for (const auto& [sick, verdict] : evidence) absent.insert(sick);
-      const auto accusers = std::ranges::count_if(
-          each.second, [&](NodeId peer) { return accuses(facts, peer, node); });
       return std::tuple(each.second.size(), others_suffice(facts, absent),
-                        facts.nodes.find(node)->is_stateless(), accusers, node);
+                        facts.nodes.find(node)->is_stateless(), node);
     });
     evidence[blamed] = {.defect = Defect::unreachable, .peers = peers};
   }
