@@ -88,7 +88,7 @@ class Broker::Client final : public io::KafkaConsumer {
 
   Result<io::KafkaTopic> describe(Instant /*deadline*/) override {
     TRY_VOID(travel());
-    return io::KafkaTopic{.id = std::to_string(broker_.topic_id_),
+    return io::KafkaTopic{.id = broker_.has_topic_id_ ? std::to_string(broker_.topic_id_) : "",
                           .partitions = static_cast<std::int32_t>(broker_.partitions_.size())};
   }
 

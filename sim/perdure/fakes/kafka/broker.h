@@ -39,6 +39,7 @@ class Broker final : public io::Kafka {
   void append_gap(std::int32_t partition);
   void delete_records(std::int32_t partition);  // as retention would
   void delete_topic();                          // It is created again, without records or commits.
+  void hide_topic_id() { has_topic_id_ = false; }  // as brokers before Kafka 2.8 do
 
   // --- faults ---
   void set_flaky(bool is_flaky) { is_flaky_ = is_flaky; }  // requests and responses get lost
@@ -65,6 +66,7 @@ class Broker final : public io::Kafka {
   std::map<std::string, Group> groups_;
   std::uint64_t members_ = 0;  // that ever joined
   std::uint64_t topic_id_ = 1;
+  bool has_topic_id_ = true;
   Nanos down_until_ = 0;
   Nanos rebalance_delay_max_ = 0;
   bool is_flaky_ = false;

@@ -320,6 +320,8 @@ class TopicWorkload::Operator {
     if (is_longer && dice.below(2) == 0 &&
         (!restart_consumers() || !wait(std::chrono::seconds(10))))
       return false;
+    // Without an id, only the offsets show that a topic is new.
+    if (!is_longer && dice.below(2) == 0) broker_.hide_topic_id();
     broker_.delete_topic();
     for (std::int64_t i = 0; i < (is_longer ? old_end + 5 : old_end - 1); ++i) {
       broker_.append(0, {.key = "k0-0", .value = "new"});
