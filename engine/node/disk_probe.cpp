@@ -67,7 +67,7 @@ Result<void> DiskProbe::try_every_operation() {
   TRY_VOID(timed([&] { return file->truncate(sizeof probe_bytes); }));
   TRY_VOID(timed([&] { return file->read(0, read_back); }));
   TRY_VOID(timed([&] { return disk.list(""); }));
-  const Result<void> removed = timed([&] { return disk.remove(probe_file); });
+  Result<void> removed = timed([&] { return disk.remove(probe_file); });
   if (!removed && removed.error().code != Code::not_found) return removed;
   TRY_VOID(timed([&] { return disk.rename(new_probe_file, probe_file); }));
   file_ = std::move(file);

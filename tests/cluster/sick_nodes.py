@@ -159,8 +159,11 @@ def one_copy(binary, folder):
         register(first, service.url)
         counts = [add(first, f"k{key}") for key in range(24)]
         second.start()
-        yield "with one copy, a new node gets its share", in_time(lambda: sorted(
-            line["replicas"] for line in get(first, "/cluster/partitions").json()["partitions"]) == [[1], [1], [2], [2]])
+
+        def replicas():
+            return sorted(line["replicas"] for line in get(first, "/cluster/partitions").json()["partitions"])
+
+        yield "with one copy, a new node gets its share", in_time(lambda: replicas() == [[1], [1], [2], [2]])
         yield "the state has moved with it", [add(second, f"k{key}") - 1 for key in range(24)] == counts
     finally:
         first.kill()

@@ -15,6 +15,8 @@ namespace {
 
 constexpr int trim_rounds_max = 120;
 constexpr Nanos trim_round = 500 * millisecond;
+constexpr int invocation_rounds_max = 20;
+constexpr Nanos invocation_round = 600 * millisecond;
 
 class IdleCluster {
  public:
@@ -71,11 +73,31 @@ class IdleCluster {
   std::map<PartitionId, Lsn> goals_;  // what was committed at the first poll
 };
 
+bool has_invocations(const std::vector<Host*>& nodes) {
+  return std::ranges::any_of(nodes, [](Host* node) {
+    return std::ranges::any_of(rooms_on(*node), [](const node::Shard::Rooms* rooms) {
+      return rooms->invoker && rooms->invoker->backlog() > 0;
+    });
+  });
+}
+
+// The failover probe does not wait for its invocations, and their handler fails at random. A new
+// leader may resume them one by one, with pauses.
+void wait_for_invocations(Universe& universe, const std::vector<Host*>& nodes) {
+  const auto attempts = [&universe] { return universe.recorder.hits("invoker.attempt.started"); };
+  for (int round = 0; round < invocation_rounds_max; ++round) {
+    const std::uint64_t before = attempts();
+    (void)universe.run_until(universe.loop.now() + invocation_round, [] { return false; });
+    if (attempts() == before && !has_invocations(nodes)) return;
+  }
+}
+
 }  // namespace
 
 void check_idle_cluster(Experiment& experiment, const std::vector<Host*>& nodes,
                         const Host* corrupted) {
   Universe& universe = experiment.universe();
+  wait_for_invocations(universe, nodes);
   universe.recorder.observe([&universe, corrupted](const TraceEvent& event) {
     Host& host = universe.host(event.host);
     if (event.level < io::Level::warn || host.helper()) return;

@@ -30,7 +30,7 @@ constexpr Duration filling_time = seconds(20), replacing_time = seconds(20);
 constexpr Duration quiet_time = seconds(35);  // longer than any probation of a sick node
 constexpr Duration wrap_up_time = seconds(15);
 constexpr Duration request_interval = seconds(1), request_retry_pause = milliseconds(200);
-constexpr Duration status_timeout = seconds(4);
+constexpr Duration status_timeout = seconds(4), resize_interval = milliseconds(100);
 constexpr std::size_t filler_bytes = 16 << 10;
 // Repeated keys add records to the logs, but no rows.
 constexpr std::uint64_t liveness_keys = 24;
@@ -158,16 +158,37 @@ class LivenessClient {
       report("liveness.ready", fmt::format("{} is not ready: {}", fleet_.names()[index], why));
   }
 
-  // Leaves each disk a little more than twice its reserve, and appends more than that to each log.
-  void fill_disks() {
+  // Leaves each disk a little more than twice its reserve, less what its logs have grown since the
+  // first call. Tables and the reserve grow with the workload, and do not count. Returns the most.
+  std::uint64_t limit_log_growth() {
     std::uint64_t free_max = 0;
     for (Host* host : fleet_.hosts()) {
       const std::vector<const node::Shard::Rooms*> shards = rooms_on(*host);
       if (host == fleet_.hosts()[fault_.node] || shards.empty() || !shards.front()->state) continue;
-      const std::uint64_t free = shards.front()->state->disk().reserve_bytes * 5 / 2;
+      std::uint64_t log_bytes = 0;
+      for (const node::Shard::Rooms* shard : shards) {
+        for (const auto& [stream, wal] : shard->wals) log_bytes += wal->disk_bytes();
+      }
+      const cluster::DiskSpace& disk = shards.front()->state->disk();
+      const std::uint64_t first = first_log_bytes_.try_emplace(host, log_bytes).first->second;
+      // A full disk has a larger reserve, which must not earn it more space.
+      if (disk.is_full()) continue;
+      std::uint64_t& limit = log_bytes_max_[host];
+      limit = std::max(limit, first + disk.reserve_bytes * 5 / 2);
+      const std::uint64_t free = limit - std::min(limit, log_bytes);
       host->disk().leave_free(free);
       free_max = std::max(free_max, free);
     }
+    return free_max;
+  }
+
+  // Appends more to each log than its disk has space for.
+  void fill_disks() {
+    const std::uint64_t free_max = limit_log_growth();
+    io::Group resizing(world_.fibers);
+    resizing.start("liveness.disks", [this] {
+      while (sleep(resize_interval)) limit_log_growth();
+    });
     const std::uint64_t sends = free_max * (shape_.nodes - 1) / shape_.copies / filler_bytes + 1;
     const std::string filler = incompressible_text(experiment_.dice("liveness.filler"));
     const Instant begun = world_.fibers.now();
@@ -180,6 +201,7 @@ class LivenessClient {
     }
     // A disk that has filled up stays so, which the clients must get the time to notice.
     if (!sleep(served_within + 2 * request_interval)) return;
+    resizing.stop();
     for (Host* host : fleet_.hosts()) enlarge_disk(experiment_, *host);
   }
 
@@ -237,6 +259,7 @@ class LivenessClient {
   const FleetShape& shape_;
   const LastingFault fault_;
   std::map<std::size_t, Instant> unready_since_;
+  std::map<const Host*, std::uint64_t> first_log_bytes_, log_bytes_max_;
 };
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "engine/node/rooms.h"
 #include "faults/catalogue.h"
 #include "sim/framework/network/network.h"
 #include "sim/perdure/check/at_rest.h"
@@ -177,6 +178,12 @@ bool restores_copies(Experiment& experiment, const Fleet& fleet) {
   return !lose_a_disk(experiment, fleet) || has_all_copies(experiment, fleet);
 }
 
+bool counts_disk_as_full(Host& host) {
+  return std::ranges::any_of(rooms_on(host), [](const node::Shard::Rooms* rooms) {
+    return rooms->state && rooms->state->disk().is_full();
+  });
+}
+
 // Another program takes all the space of one node's disk, and gives it back only after the other
 // nodes have taken over.
 bool goes_on_beside_full_disk(Experiment& experiment, const Fleet& fleet) {
@@ -186,6 +193,8 @@ bool goes_on_beside_full_disk(Experiment& experiment, const Fleet& fleet) {
   experiment.universe().recorder.count("check.full_disks", 1);
   full.disk().leave_free(0);
   if (!comes_to_be(experiment, rest_at_most, "liveness.full-disk", [&] {
+        // The node may free space by deleting replicas that moved earlier.
+        if (!counts_disk_as_full(full)) full.disk().leave_free(0);
         return replicated_on(full).empty() ? fleet.unled() : full.name() + " keeps its partitions";
       }))
     return false;

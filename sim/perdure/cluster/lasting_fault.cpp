@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/check.h"
 #include "engine/log/quorum.h"
 #include "sim/framework/network/network.h"
 
@@ -95,6 +96,7 @@ std::optional<LastingFault> draw_lasting_fault(Experiment& experiment, const Fle
                                kinds, refusable_operations.size() - 1)});
     return std::nullopt;
   }
+  CHECK(shape.nodes > 1);
   const std::uint32_t victim = dispensable[node % dispensable.size()];
   return LastingFault{
       .kind = static_cast<LastingKind>(kind),
