@@ -84,7 +84,11 @@ class Placing {
     // Full: one that is not wanted goes when those that stay are enough.
     // The gone first: who drains may have to wait until others know what it does.
     auto unwanted = find_used(line, NodeUse::gone);
-    if (unwanted == line.replicas.end()) unwanted = find_used(line, NodeUse::draining);
+    const bool has_overdue = find_used(line, NodeUse::overdue) != line.replicas.end();
+    // Those that stay must confirm their checkpoints, which an overdue node does not.
+    const bool overdue_goes_first = has_overdue && line.replicas.size() > wish_.copies;
+    if (unwanted == line.replicas.end() && !overdue_goes_first)
+      unwanted = find_used(line, NodeUse::draining);
     if (unwanted != line.replicas.end()) {
       const bool is_gone = use(*unwanted) == NodeUse::gone;
       if (line.replicas.size() > wish_.copies) return remove(line, *unwanted);
@@ -92,7 +96,7 @@ class Placing {
       if (usable_of(line) > 0) remove(line, *unwanted);
       return;
     }
-    if (find_used(line, NodeUse::overdue) != line.replicas.end()) return replace_overdue(line);
+    if (has_overdue) return replace_overdue(line);
     // A leader first: the one too many may be the only heir.
     const bool is_led = !heirs_.contains(line.partition);
     if (!is_led) return;
