@@ -26,7 +26,7 @@
 
 namespace perdure::membership {
 
-// What a node makes of the others.  Whoever is in neither set is away, leaves, or is sick.
+// A node's view of its peers. One that is neither alive nor awaited is down, stopping or sick.
 struct Opinion {
   std::set<NodeId> alive;
   std::set<NodeId> awaited;      // not heard of yet, nor for so long that they are taken for dead
