@@ -1,6 +1,9 @@
 #include "engine/log/find_tail.h"
 
 #include <algorithm>
+#include <ranges>
+
+#include "engine/base/check.h"
 
 namespace perdure::log {
 namespace {
@@ -60,6 +63,13 @@ Offset highest_in_doubt(const std::vector<Member>& nodeset, Replication replicat
   return highest;
 }
 
+// Precondition: an f-majority is sealed.
+Offset last_to_keep(const std::vector<Member>& nodeset, Replication replication,
+                    const std::vector<TailAnswer>& answers, const Seen& seen, Doubtful doubtful) {
+  if (doubtful == Doubtful::kept) return seen.highest_sealed;
+  return std::max(seen.committed, highest_in_doubt(nodeset, replication, answers));
+}
+
 }  // namespace
 
 TailDecision find_tail(const std::vector<Member>& nodeset, Replication replication,
@@ -75,10 +85,7 @@ TailDecision find_tail(const std::vector<Member>& nodeset, Replication replicati
 
   if (f_majority(seen.believed_and_sealed)) {
     if (seen.highest_sealed < seen.committed) return AskMore();  // another's repair overtook them
-    const Offset last =
-        doubtful == Doubtful::kept
-            ? seen.highest_sealed
-            : std::max(seen.committed, highest_in_doubt(nodeset, replication, answers));
+    const Offset last = last_to_keep(nodeset, replication, answers, seen, doubtful);
     if (last == seen.committed || write_quorum(holders_of(answers, last))) {
       return SealedAt{last};
     }
@@ -90,6 +97,36 @@ TailDecision find_tail(const std::vector<Member>& nodeset, Replication replicati
   if (write_quorum(holders_of(answers, seen.highest))) return OpenAt{seen.highest};
   if (seen.committed >= seen.highest) return OpenAt{seen.committed};
   return AskMore();
+}
+
+std::optional<Relocation> plan_relocation(const std::vector<Member>& nodeset,
+                                          Replication replication,
+                                          const std::vector<TailAnswer>& answers,
+                                          const std::vector<Member>& spares, Doubtful doubtful) {
+  const Seen seen = look(nodeset, answers);
+  if (!is_f_majority(nodeset, replication, seen.believed_and_sealed) ||
+      is_write_quorum(nodeset, replication, seen.all))
+    return std::nullopt;
+  const Offset last = last_to_keep(nodeset, replication, answers, seen, doubtful);
+  if (seen.highest_sealed < seen.committed || last == seen.committed) return std::nullopt;
+  std::vector<Member> widened = nodeset;
+  Nodes usable = seen.all;
+  for (const Member& spare : spares) {
+    if (is_member(widened, spare.node)) continue;
+    widened.push_back(spare);
+    usable.push_back(spare.node);
+  }
+  Relocation relocation{.first = seen.committed.next(),
+                        .last = last,
+                        .from = seen.all,
+                        .to = choose_copyset(widened, replication, usable)};
+  if (relocation.to.empty()) return std::nullopt;
+  for (const Member& member : widened | std::views::drop(nodeset.size())) {
+    if (std::ranges::count(relocation.to, member.node) > 0) relocation.added.push_back(member);
+  }
+  CHECK(!relocation.added.empty());
+  CHECK(is_write_quorum(widened, replication, relocation.to));
+  return relocation;
 }
 
 }  // namespace perdure::log

@@ -39,6 +39,7 @@
 // On a nodeset of one with one copy this is: sealed at what the node holds.
 #pragma once
 
+#include <optional>
 #include <variant>
 #include <vector>
 
@@ -87,5 +88,20 @@ inline TailDecision find_tail(const std::vector<Member>& nodeset, Replication re
                               Doubtful doubtful = Doubtful::kept) {
   return find_tail(nodeset, replication, answers, {nodeset, replication}, doubtful);
 }
+
+// A repair for members that know where the loglet ends, but are no write quorum. Nodes from outside
+// the nodeset take the missing copies, and the chain adds them to it when it records the tail.
+// Each of `to` receives all of the records, so that no copy gets a hole above the committed offset.
+struct Relocation {
+  Offset first, last;
+  Nodes from, to;
+  std::vector<Member> added;
+};
+// Empty if there is no such repair, or if find_tail() needs none. `spares` are in order of
+// preference, and members of the nodeset among them are ignored.
+std::optional<Relocation> plan_relocation(const std::vector<Member>& nodeset,
+                                          Replication replication,
+                                          const std::vector<TailAnswer>& answers,
+                                          const std::vector<Member>& spares, Doubtful doubtful);
 
 }  // namespace perdure::log

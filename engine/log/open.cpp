@@ -110,7 +110,7 @@ class Opening {
 
   // --- sealing: tails_ gets the tail of every chain that is to be extended ---
 
-  Result<void> seal_all(const std::vector<VersionedChain>& found) {
+  Result<void> seal_all(std::vector<VersionedChain>& found) {
     tails_.assign(found.size(), Lsn(0));
     TRY_VOID(seal_those_here(found));
     return seal_those_elsewhere(found);
@@ -144,14 +144,14 @@ class Opening {
     }
   }
 
-  // Side by side: the slowest decides.
-  Result<void> seal_those_elsewhere(const std::vector<VersionedChain>& found) {
+  // Side by side: the slowest decides. A loglet's nodeset grows if its tail was relocated.
+  Result<void> seal_those_elsewhere(std::vector<VersionedChain>& found) {
     std::optional<Error> failure;
     std::size_t left = 0;
     io::Event ended(fibers_);
     io::Group sealing(fibers_);
     for (std::size_t i = 0; i < found.size(); ++i) {
-      const Chain& chain = found[i].chain;
+      Chain& chain = found[i].chain;
       if (chain.loglets.empty() || is_ours(chain) || only_here(chain.loglets.back())) continue;
       if (chain.sealed_tail != Lsn(0)) {
         tails_[i] = chain.sealed_tail;
@@ -159,10 +159,11 @@ class Opening {
       }
       ++left;
       sealing.start("log.seal", [this, i, &chain, &failure, &left, &ended] {
-        const Loglet& last = chain.loglets.back();
-        const auto end = seal_loglet(reach_to(last.id), trace_, last, deadline_);
+        Loglet& last = chain.loglets.back();
+        const auto end = seal_with_spares(reach_to(last.id), trace_, last, deadline_);
         if (end) {
-          tails_[i] = last.base + (*end - Offset(0));
+          tails_[i] = last.base + (end->last - Offset(0));
+          last.nodeset.insert(last.nodeset.end(), end->added.begin(), end->added.end());
         } else {
           failure = end.error();
         }

@@ -12,6 +12,7 @@ namespace {
 constexpr Duration one_question = std::chrono::seconds(2);     // before it is asked again
 constexpr Duration ask_anew = std::chrono::milliseconds(200);  // answers that do not decide
 constexpr Duration repair_pause = std::chrono::milliseconds(50);
+constexpr Duration spares_after = std::chrono::seconds(1);        // of waiting for members
 constexpr std::uint64_t copy_bytes = 256 << 10;                   // in one question, about
 constexpr std::uint64_t window_offsets = std::uint64_t{1} << 16;  // of one digest
 // Records that are not committed are in some writer's window, which is smaller.
@@ -50,22 +51,16 @@ class Journey {
   Journey(const Reach& reach, io::Trace& trace, const Loglet& loglet, Instant deadline)
       : reach_(reach), trace_(trace), loglet_(loglet), deadline_(deadline) {}
 
-  Result<Offset> seal() {
+  Result<SealedLoglet> seal(Instant uses_spares_from) {
+    uses_spares_from_ = uses_spares_from;
     while (true) {
       TRY(decision,
           ask_tails([this](NodeId node) { return reach_.seal(node, loglet_.id, soon()); }));
-      if (const auto* at = std::get_if<SealedAt>(&decision)) return at->last;
-      if (const auto* repair = std::get_if<Repair>(&decision)) {
-        trace_.event(io::Level::info, "log.repair.started",
-                     {{"loglet", loglet_.id.raw()},
-                      {"first", repair->first.raw()},
-                      {"last", repair->last.raw()}});
-        const auto repaired = repair_tail(*repair);
+      if (const auto* at = std::get_if<SealedAt>(&decision)) return SealedLoglet{.last = at->last};
+      if (relocation_ || std::holds_alternative<Repair>(decision)) {
+        auto repaired = relocation_ ? relocate(*relocation_) : repair(std::get<Repair>(decision));
         // A write quorum holds it now.  Asked again, another few might not say so.
-        if (repaired) return repair->last;
-        if (repaired.error().code == Code::cancelled) {
-          return std::unexpected(repaired.error());
-        }
+        if (repaired || repaired.error().code == Code::cancelled) return repaired;
         // Nothing is trimmed before the loglet has ended, so waiting would not make room; nor
         // does it make a record smaller that is too large for the others.
         const Code why = repaired.error().code;
@@ -127,7 +122,8 @@ class Journey {
       if (!decision) return std::unexpected(decision.error());
       const bool decided = !std::holds_alternative<AskMore>(*decision) &&
                            !std::holds_alternative<SealFirst>(*decision);
-      if (decided) return *decision;
+      relocation_ = decided ? std::nullopt : find_relocation(survey, place);
+      if (decided || relocation_) return *decision;
       TRY_VOID(pause(ask_anew));
     }
   }
@@ -160,7 +156,32 @@ class Journey {
 
   // --- repairing ---
 
-  Result<void> repair_tail(const Repair& repair) {
+  std::optional<Relocation> find_relocation(const Survey<TailReply>& survey,
+                                            const Placement& place) const {
+    if (reach_.fibers.now() < uses_spares_from_ || reach_.servers == nullptr) return std::nullopt;
+    std::vector<Member> spares;
+    for (const Candidate& candidate : reach_.servers->members()) {
+      if (candidate.alive && candidate.state == StorageState::read_write)
+        spares.push_back(candidate.member);
+    }
+    return plan_relocation(place.nodeset, place.replication,
+                           as_answers(survey.answers(), reach_.states()), spares, doubtful_);
+  }
+
+  Result<SealedLoglet> relocate(const Relocation& relocation) {
+    PROBE("log.tail_relocated");
+    TRY_VOID(carry_out({.first = relocation.first,
+                        .last = relocation.last,
+                        .from = relocation.from,
+                        .to = relocation.to},
+                       relocation.first.prev()));
+    return SealedLoglet{.last = relocation.last, .added = relocation.added};
+  }
+
+  Result<SealedLoglet> repair(const Repair& repair) {
+    trace_.event(
+        io::Level::info, "log.repair.started",
+        {{"loglet", loglet_.id.raw()}, {"first", repair.first.raw()}, {"last", repair.last.raw()}});
     Offset first = repair.first;
     if (repair.last - Offset(0) > uncommitted_max && first < repair.last) {
       first = std::max(first, Offset(repair.last.raw() - uncommitted_max));
@@ -171,7 +192,7 @@ class Journey {
       TRY_VOID(carry_out(order, std::max(committed, order.first.prev())));
       committed = order.last;
     }
-    return {};
+    return SealedLoglet{.last = repair.last};
   }
 
   Result<RepairPlan> plan_of(RepairRange range) {
@@ -270,14 +291,22 @@ class Journey {
   const Loglet& loglet_;
   const Instant deadline_;
   Doubtful doubtful_ = Doubtful::kept;
-  Duration digest_patience_ = ask_anew;  // with who may hold what no other does; grows
+  Instant uses_spares_from_ = io::never;
+  std::optional<Relocation> relocation_;  // if the latest answers need one
+  Duration digest_patience_ = ask_anew;   // with who may hold what no other does; grows
 };
 
 }  // namespace
 
 Result<Offset> seal_loglet(const Reach& reach, io::Trace& trace, const Loglet& loglet,
                            Instant deadline) {
-  return Journey(reach, trace, loglet, deadline).seal();
+  TRY(sealed, Journey(reach, trace, loglet, deadline).seal(io::never));
+  return sealed.last;
+}
+
+Result<SealedLoglet> seal_with_spares(const Reach& reach, io::Trace& trace, const Loglet& loglet,
+                                      Instant deadline) {
+  return Journey(reach, trace, loglet, deadline).seal(reach.fibers.now() + spares_after);
 }
 
 Result<TailDecision> look_for_tail(const Reach& reach, const Loglet& loglet, Instant deadline) {

@@ -24,6 +24,15 @@ namespace perdure::log {
 Result<Offset> seal_loglet(const Reach& reach, io::Trace& trace, const Loglet& loglet,
                            Instant deadline);
 
+// Like seal_loglet(), but it also succeeds while the members that respond are no write quorum. The
+// change of the chain that records `last` must then append `added` to the loglet's nodeset.
+struct SealedLoglet {
+  Offset last;
+  std::vector<Member> added;
+};
+Result<SealedLoglet> seal_with_spares(const Reach& reach, io::Trace& trace, const Loglet& loglet,
+                                      Instant deadline);
+
 // What is known of the end of a loglet without touching it: a tail at least that high.
 // Errors: timed_out, cancelled.
 Result<TailDecision> look_for_tail(const Reach& reach, const Loglet& loglet, Instant deadline);

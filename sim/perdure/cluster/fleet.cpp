@@ -317,18 +317,7 @@ bool Fleet::can_do_without(const Seen& missing, const std::vector<Seen>& servers
     all.push_back({.node = entry->id, .zone = entry->zone, .region = entry->region});
     if (&server != &missing) others.push_back(entry->id);
   }
-  const log::Replication wished = {.copies = shape_.copies, .zones = shape_.zones};
-  if (!log::is_write_quorum(all, wished, others)) return false;
-  for (const Seen& server : servers) {
-    for (const cluster::PlanLine& line : Seen::latest_plan(servers).lines) {
-      if (!server.leads(line.partition)) continue;
-      const std::shared_ptr<log::Log> log = server.replica(line.partition)->log();
-      if (!log) return false;
-      const log::Loglet& open = log->chain().loglets.back();
-      if (!log::is_write_quorum(open.nodeset, open.replication, others)) return false;
-    }
-  }
-  return true;
+  return log::is_write_quorum(all, {.copies = shape_.copies, .zones = shape_.zones}, others);
 }
 
 }  // namespace perdure::sim

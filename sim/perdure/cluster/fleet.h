@@ -70,7 +70,7 @@ class Fleet {
   std::string unled() const;  // whoever it is that leads, and whatever else is wrong
 
   // Of a fleet at rest: who leads something, and is not missed.  The others are enough to choose
-  // new leaders, and to write to every log, today's loglet and the next.
+  // new leaders, and to write to new loglets.
   std::vector<Host*> leaders_to_spare() const;
 
  private:
