@@ -8,6 +8,7 @@ namespace {
 // From one who names the leader to the next, without a pause: more would be a circle of
 // members that are all behind.
 constexpr std::uint32_t hops_max = 2;
+constexpr Duration relay_kept_for = std::chrono::seconds(10);
 
 // Whatever says that this member could not or would not answer; another may.
 bool goes_on(Code code) {
@@ -45,16 +46,35 @@ std::optional<NodeId> MetadataClient::whom() {
   return candidates[turn_++ % candidates.size()];
 }
 
-Result<std::string> MetadataClient::ask(const std::string& question, Instant deadline) {
+// Empty if there is no relay, or if it has failed.
+std::optional<Result<std::string>> MetadataClient::ask_relay(MetadataQuestion& question,
+                                                             Instant deadline) {
+  if (!relay_ || fibers_.now() >= relay_->until) return std::nullopt;
+  question.may_relay = true;
+  Result<std::string> answer = members_.ask(relay_->member, wire::encode(question),
+                                            std::min(deadline, fibers_.now() + options_.patience));
+  if (answer || !goes_on(answer.error().code)) return answer;
+  if (!std::holds_alternative<WatchWords>(question.is)) relay_.reset();
+  return std::nullopt;
+}
+
+Result<std::string> MetadataClient::ask(MetadataQuestion question, Instant deadline) {
+  if (auto relayed = ask_relay(question, deadline)) return *std::move(relayed);
   if (leader_ && members_.is_silent(*leader_)) leader_.reset();
+  // Any member serves a watch, and it is normal for one to take long.
+  const Instant relays_from = std::holds_alternative<WatchWords>(question.is)
+                                  ? io::never
+                                  : fibers_.now() + options_.patience;
   std::uint32_t hops = 0;  // since the last pause
   for (;;) {
     const std::optional<NodeId> to = whom();
     if (to) {
       const Instant until = std::min(deadline, fibers_.now() + options_.patience);
-      Result<std::string> answer = members_.ask(*to, question, until);
+      question.may_relay = fibers_.now() >= relays_from;
+      Result<std::string> answer = members_.ask(*to, wire::encode(question), until);
       if (answer) {
         leader_ = to;
+        if (question.may_relay) relay_ = {.member = *to, .until = fibers_.now() + relay_kept_for};
         return answer;
       }
       if (!goes_on(answer.error().code)) return answer;
@@ -74,27 +94,24 @@ Result<std::string> MetadataClient::ask(const std::string& question, Instant dea
 }
 
 Result<Versioned> MetadataClient::get(std::string_view key, Instant deadline) {
-  TRY(answer,
-      ask(wire::encode(MetadataQuestion{.is = GetWords{.key = std::string(key)}}), deadline));
+  TRY(answer, ask({.is = GetWords{.key = std::string(key)}}, deadline));
   return versioned_of(answer);
 }
 
 Result<void> MetadataClient::compare_and_set(Proposal proposal, Instant deadline) {
-  TRY_VOID(ask(question_of(std::move(proposal)), deadline));
+  TRY_VOID(ask({.is = swap_of(std::move(proposal))}, deadline));
   return {};
 }
 
 // A member waits shorter than we may want to; then it says timed_out, and is asked again.
 Result<Versioned> MetadataClient::wait_newer(std::string_view key, std::uint64_t seen,
                                              Instant deadline) {
-  TRY(answer,
-      ask(wire::encode(MetadataQuestion{.is = WatchWords{.key = std::string(key), .seen = seen}}),
-          deadline));
+  TRY(answer, ask({.is = WatchWords{.key = std::string(key), .seen = seen}}, deadline));
   return versioned_of(answer);
 }
 
 Result<void> MetadataClient::act(GroupAct act, NodeId node, Instant deadline) {
-  TRY_VOID(ask(wire::encode(MetadataQuestion{.is = ActWords{.act = act, .node = node}}), deadline));
+  TRY_VOID(ask({.is = ActWords{.act = act, .node = node}}, deadline));
   return {};
 }
 

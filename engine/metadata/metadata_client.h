@@ -9,6 +9,9 @@
 // A member that gossip reports as silent is asked only if another names it as the leader, or if all
 // are silent. Such a request times out early (engine/rpc/rpc.h).
 //
+// The link to the leader may be broken. A request that has had no response for a while therefore
+// lets any member relay it, and later requests go straight to that member for some seconds.
+//
 // Asking again is harmless: reads change nothing, and a proposal carries its id, which is
 // why a lost answer is never mistaken for somebody else's write (metadata.h).
 #pragma once
@@ -56,10 +59,19 @@ class MetadataClient final : public Metadata {
   Result<void> act(GroupAct, NodeId, Instant deadline);
 
   // A guess to begin with.
-  void leader_may_be(NodeId node) { leader_ = node; }
+  void leader_may_be(NodeId node) {
+    leader_ = node;
+    relay_.reset();
+  }
 
  private:
-  Result<std::string> ask(const std::string& question, Instant deadline);
+  struct Relay {
+    NodeId member;
+    Instant until;
+  };
+
+  Result<std::string> ask(MetadataQuestion question, Instant deadline);
+  std::optional<Result<std::string>> ask_relay(MetadataQuestion& question, Instant deadline);
   std::optional<NodeId> whom();
 
   io::Fibers& fibers_;
@@ -67,6 +79,7 @@ class MetadataClient final : public Metadata {
   const Candidates candidates_;
   const Options options_;
   std::optional<NodeId> leader_;
+  std::optional<Relay> relay_;
   std::size_t turn_ = 0;
 };
 

@@ -7,13 +7,17 @@ namespace {
 constexpr std::string_view leader_is = "the leader is n";
 }
 
-std::string question_of(Proposal proposal) {
+SwapWords swap_of(Proposal proposal) {
   SwapWords swap{.high = proposal.id.high, .low = proposal.id.low};
   for (Write& write : proposal.writes) {
     swap.writes.push_back(
         {.key = std::move(write.key), .expected = write.expected, .value = std::move(write.value)});
   }
-  return wire::encode(MetadataQuestion{.is = std::move(swap)});
+  return swap;
+}
+
+std::string question_of(Proposal proposal) {
+  return wire::encode(MetadataQuestion{.is = swap_of(std::move(proposal))});
 }
 
 Proposal proposal_of(SwapWords swap) {

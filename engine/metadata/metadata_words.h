@@ -61,7 +61,10 @@ struct ActWords {
 };
 struct MetadataQuestion {
   std::variant<std::monostate, GetWords, WatchWords, SwapWords, ActWords> is;
-  static constexpr auto fields = wire::list(wire::one_of("is", &MetadataQuestion::is, 1, 2, 3, 4));
+  bool may_relay = false;  // A follower passes it on to the leader, from release 0.3.0 on.
+  static constexpr auto fields =
+      wire::list(wire::one_of("is", &MetadataQuestion::is, 1, 2, 3, 4),
+                 wire::field(5, "may_relay", &MetadataQuestion::may_relay));
 };
 struct FoundObject {
   std::uint64_t version = 0;
@@ -70,6 +73,7 @@ struct FoundObject {
                                             wire::field(2, "value", &FoundObject::value));
 };
 
+SwapWords swap_of(Proposal);
 std::string question_of(Proposal);
 Proposal proposal_of(SwapWords);
 std::string answer_of(Versioned);

@@ -73,6 +73,7 @@ void RaftMetadata::drive() {
   while (!failure_ && !group_.cancelled()) {
     raft_.tick(needs_.fibers.now());
     raft::Effects effects = raft_.take_effects();
+    if (raft_.leader()) leader_known_at_ = needs_.fibers.now();
     tell_role();
     if (is_nothing(effects)) {
       const Result<void> woken = work_.wait(effects.wake);

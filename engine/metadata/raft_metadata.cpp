@@ -5,12 +5,14 @@
 
 #include "engine/base/knob.h"
 #include "engine/base/match.h"
+#include "engine/base/probe.h"
 #include "engine/io/delay_point.h"
 
 namespace perdure::metadata {
 namespace {
 
 constexpr Duration remote_watch = std::chrono::seconds(1);
+constexpr Duration stale_without_leader = std::chrono::seconds(3);  // longer than an election
 constexpr Duration remote_pause = std::chrono::milliseconds(10);
 
 raft::Options raft_options(const RaftMetadataOptions& options, io::Random& random) {
@@ -77,6 +79,7 @@ RaftMetadata::RaftMetadata(const Needs& needs, RaftMetadataOptions options, raft
       client_(needs.fibers, everybody_, [this] { return raft_.configuration().voters; }),
       work_(needs.fibers),
       changed_(needs.fibers),
+      leader_known_at_(needs.fibers.now()),
       group_(needs.fibers) {
   for (const LogletId loglet :
        {storage_.loglets().entries, storage_.loglets().ballots, storage_.loglets().snapshots}) {
@@ -129,18 +132,24 @@ Result<Versioned> RaftMetadata::wait_newer(std::string_view key, std::uint64_t s
   for (;;) {
     if (Versioned local = state_.get(key); local.version > seen) return local;
     if (failure_) return std::unexpected(*failure_);
-    if (leads() || !needs_.wal.is_full()) {
+    if (!is_copy_stale()) {
       TRY_VOID(changed_.wait(deadline));
       continue;
     }
-    // Our copy stops at the first entry that does not fit. The node must still learn that its
-    // replicas have moved, because only then does it delete them.
     Result<Versioned> newer =
         client().wait_newer(key, seen, std::min(deadline, needs_.fibers.now() + remote_watch));
     if (newer || newer.error().code != Code::timed_out) return newer;
     TRY_VOID(needs_.fibers.sleep_until(std::min(deadline, needs_.fibers.now() + remote_pause)));
     if (needs_.fibers.now() >= deadline) return newer;
   }
+}
+
+// The copy stops at the first entry that does not fit on the disk, and when the link to the leader
+// breaks. The node must still learn that its replicas have moved, so that it gives them up.
+bool RaftMetadata::is_copy_stale() const {
+  if (leads()) return false;
+  return needs_.wal.is_full() ||
+         (!raft_.leader() && needs_.fibers.now() - leader_known_at_ >= stale_without_leader);
 }
 
 Result<void> RaftMetadata::act(GroupAct act, NodeId node, Instant deadline) {
@@ -157,7 +166,13 @@ void RaftMetadata::lost(NodeId member) {
 
 Result<std::string> RaftMetadata::serve(std::string_view bytes) {
   TRY(question, wire::decode<MetadataQuestion>(bytes));
-  return answer(question, needs_.fibers.now() + options_.serve_patience);
+  const Instant deadline = needs_.fibers.now() + options_.serve_patience;
+  const std::optional<NodeId> leader = raft_.leader();
+  const bool relays = std::exchange(question.may_relay, false) && leader && !leads() &&
+                      !std::holds_alternative<WatchWords>(question.is);
+  PROBE_IF(relays, "metadata.request_relayed");
+  return relays ? needs_.members.ask(*leader, wire::encode(question), deadline)
+                : answer(question, deadline);
 }
 
 Result<std::string> RaftMetadata::answer(const MetadataQuestion& question, Instant deadline) {

@@ -119,6 +119,7 @@ class RaftMetadata final : public Metadata, private wal::Listener {
   Result<Versioned> watch(std::string_view key, std::uint64_t seen, Instant deadline);
   Result<std::string> answer(const MetadataQuestion&, Instant deadline);
   Result<void> wait_applied(Index, Term, Instant deadline);
+  bool is_copy_stale() const;
 
   // --- as leader, of the group (raft_group.cpp) ---
   Result<void> lead_act(const ActWords&, Instant deadline);
@@ -182,6 +183,7 @@ class RaftMetadata final : public Metadata, private wal::Listener {
   std::function<void()> role_changed_;
   raft::Role told_role_ = raft::Role::follower;
   Term told_term_;
+  Instant leader_known_at_;
   io::Group group_;
 };
 

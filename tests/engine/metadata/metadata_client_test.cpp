@@ -104,6 +104,23 @@ TEST(metadata_client, asks_silent_members_if_there_are_no_others) {
   EXPECT_TRUE(c.get());
 }
 
+TEST(metadata_client, lets_a_follower_relay_while_the_leader_is_unreachable) {
+  Client c;
+  c.members.answers[NodeId(3)] = says(Code::retry_later, "the link is down");
+  c.members.answers[NodeId(1)] = [](std::string_view question) {
+    const bool relays = wire::decode<MetadataQuestion>(question).value().may_relay;
+    return (relays ? has(7, "x") : names(NodeId(3)))(question);
+  };
+  ASSERT_TRUE(c.get());
+  c.members.asked.clear();
+  ASSERT_TRUE(c.get());
+  EXPECT_EQ(c.members.asked, Asked{1});
+
+  c.members.answers[NodeId(3)] = has(8, "y");
+  c.loop.run_for(std::chrono::seconds(11));
+  EXPECT_EQ(c.get().value().version, 8U);
+}
+
 TEST(metadata_client, forgets_a_leader_that_leads_no_more) {
   Client c;
   ASSERT_TRUE(c.get());

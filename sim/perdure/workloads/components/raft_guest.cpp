@@ -163,7 +163,9 @@ class RaftGuest final : public Guest {
     const auto decoded = wire::decode<metadata::MetadataQuestion>(question);
     const auto* const get = decoded ? std::get_if<metadata::GetWords>(&decoded->is) : nullptr;
     const auto* const swap = decoded ? std::get_if<metadata::SwapWords>(&decoded->is) : nullptr;
-    const std::uint64_t applied_most = witnesses_.group.applied_most();
+    // A follower that relays a read need not have applied anything. The leader is checked for that.
+    const bool relays = decoded && decoded->may_relay && !store_->leads();
+    const std::uint64_t applied_most = relays ? 0 : witnesses_.group.applied_most();
     const std::uint64_t newest = get != nullptr ? witnesses_.newest(get->key) : 0;
     Result<std::string> answer = store_->serve(question);
     if (!answer || host_.dying()) return answer;
