@@ -45,6 +45,10 @@ struct StreamMarks {
   std::uint32_t stream = 0;
   std::uint32_t first_stream = 0, streams = 0;  // of the directory
   WriteMarks held;
+  static constexpr auto fields = wire::list(
+      wire::field(1, "stream", &StreamMarks::stream),
+      wire::field(2, "first_stream", &StreamMarks::first_stream),
+      wire::field(3, "streams", &StreamMarks::streams), wire::field(4, "held", &StreamMarks::held));
 
   // The first stream also answers for the streams that the directory does not have.
   bool answers_for(std::uint32_t other) const;

@@ -32,7 +32,8 @@ namespace {
 using Rooms = Shard::Rooms;
 
 constexpr io::ShardAddress first_shard{.node = NodeId(0), .shard = 0};
-// A hello with this request is answered as soon as the layout's streams are known.
+// A hello with this request is answered as soon as the layout's streams are known. Any other has the
+// write marks of its shard.
 constexpr std::string_view streams_only = "streams";
 constexpr Duration hello_pause = std::chrono::milliseconds(5);
 // A leader that dies is found out by its connections, sooner than by this (raft.h, lost()).
@@ -190,11 +191,27 @@ Result<void> open_metadata(Rooms& r) {
   return {};
 }
 
+Result<void> register_process(Rooms& r, const cluster::ClusterConfig& config) {
+  const Result<void> registered =
+      cluster::register_life(r.world, *r.metadata, entry_of(r), r.known);
+  if (!registered && registered.error().code == Code::fenced) {
+    r.removed = r.known.was_removed(r.layout.node);
+    if (!r.removed)
+      return std::unexpected(cluster::refuse_directory(r.world.disk, registered.error().detail));
+    return fail(Code::invalid, registered.error().detail);
+  }
+  TRY_VOID(registered);
+  return cluster::apply_start_paused(r.world, *r.metadata, r.layout.node, r.known, config,
+                                     r.options.start_paused);
+}
+
 Result<void> open_first(Rooms& r) {
   TRY_VOID(find_identity(r));
   TRY_VOID(give_each_shard_a_stream(r));
-  r.rpc.serve(rpc::Verb::hello, [&r](std::string_view request) -> Result<std::string> {
+  const auto marks = std::make_shared<MarksAtStart>(r.world.fibers);
+  r.rpc.serve(rpc::Verb::hello, [&r, marks](std::string_view request) -> Result<std::string> {
     if (request == streams_only) return wire::encode(r.layout);
+    marks->receive(request);
     return fail(Code::retry_later, "shard 0 is still starting");
   });
   TRY_VOID(open_wals(r));
@@ -218,18 +235,9 @@ Result<void> open_first(Rooms& r) {
                     r.options.cluster_name + "'");
   }
   r.layout.partitions = config.partitions;
-  TRY_VOID(check_write_marks(r));
-  const Result<void> registered =
-      cluster::register_life(r.world, *r.metadata, entry_of(r), r.known);
-  if (!registered && registered.error().code == Code::fenced) {
-    r.removed = r.known.was_removed(r.layout.node);
-    if (!r.removed)
-      return std::unexpected(cluster::refuse_directory(r.world.disk, registered.error().detail));
-    return fail(Code::invalid, registered.error().detail);
-  }
-  TRY_VOID(registered);
-  TRY_VOID(cluster::apply_start_paused(r.world, *r.metadata, r.layout.node, r.known, config,
-                                       r.options.start_paused));
+  TRY_VOID(marks->check(r));
+  // Such a node goes on only to report the records that the cluster has lost.
+  if (!r.is_ahead_of_metadata) TRY_VOID(register_process(r, config));
   metadata::serve_metadata(r.world, r.rpc, *r.metadata);
   r.rpc.serve(rpc::Verb::hello,
               [&r](std::string_view) -> Result<std::string> { return wire::encode(r.layout); });
@@ -272,7 +280,7 @@ Result<void> fetch_layout(Rooms& r, std::string_view request) {
 Result<void> open_other(Rooms& r) {
   TRY_VOID(fetch_layout(r, streams_only));
   TRY_VOID(open_wals(r));
-  TRY_VOID(fetch_layout(r, {}));
+  TRY_VOID(fetch_layout(r, MarksAtStart::report_of(r)));
   r.remote_metadata = std::make_unique<metadata::RemoteMetadata>(r.world, r.rpc, first_shard);
   r.metadata = r.remote_metadata.get();
   TRY_VOID(check_write_marks(r));

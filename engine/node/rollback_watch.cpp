@@ -47,6 +47,38 @@ std::string describe(const cluster::WriteMark& missing, const cluster::StreamMar
 constexpr std::string_view metadata_went_back =
     "the metadata store has lost changes that it had acknowledged to ";
 
+struct ShardMarks {
+  std::vector<cluster::StreamMarks> streams;
+  static constexpr auto fields = wire::list(wire::field(1, "streams", &ShardMarks::streams));
+};
+
+ShardMarks marks_of_shard(const Shard::Rooms& r) {
+  ShardMarks marks;
+  for (const auto& [stream, wal] : r.wals) marks.streams.push_back(marks_in(r, stream, *wal));
+  return marks;
+}
+
+Result<void> compare_with_published(Shard::Rooms& r,
+                                    const std::vector<cluster::StreamMarks>& streams) {
+  TRY(stored, r.metadata->get(cluster::write_marks_key(r.layout.node),
+                              cluster::patience_of(r.world, r.known)));
+  TRY(published, wire::decode<WriteMarks>(stored.value));
+  for (const cluster::StreamMarks& held : streams) {
+    if (const std::optional<cluster::WriteMark> missing = cluster::missing_mark(held, published)) {
+      PROBE("node.log_older_than_cluster");
+      return std::unexpected(cluster::refuse_directory(
+          r.world.disk, "the data directory is an outdated copy: " + describe(*missing, held)));
+    }
+    if (!cluster::has_lost_marks(published, held)) continue;
+    r.is_ahead_of_metadata = true;
+    TRY_VOID(
+        cluster::report_loss(r.world, *r.metadata,
+                             std::string(metadata_went_back) + "node " + r.options.node_name +
+                                 ": the data directory of a metadata node must be an old copy"));
+  }
+  return {};
+}
+
 // Stops the node if the metadata store has lost earlier marks, which this one would hide.
 Result<void> publish_mark(Shard::Rooms& r, std::uint32_t stream, std::uint64_t count) {
   const cluster::WriteMark mark{.stream = r.first_stream + stream, .count = count};
@@ -230,25 +262,27 @@ Result<std::unique_ptr<wal::Wal>> open_whole_stream(Shard::Rooms& r, std::uint32
                                  ": one of its files is old, missing, cut short or damaged");
 }
 
+std::string MarksAtStart::report_of(const Shard::Rooms& r) {
+  return wire::encode(marks_of_shard(r));
+}
+
+void MarksAtStart::receive(std::string_view report) {
+  const ShardMarks shard = wire::decode<ShardMarks>(report).value_or(ShardMarks());
+  for (const cluster::StreamMarks& marks : shard.streams) streams_[marks.stream] = marks;
+  received_.notify_all();
+}
+
+Result<void> MarksAtStart::check(Shard::Rooms& r) {
+  receive(report_of(r));
+  while (streams_.size() < r.layout.streams) TRY_VOID(received_.wait());
+  std::vector<cluster::StreamMarks> all;
+  all.reserve(streams_.size());
+  for (const auto& [stream, marks] : streams_) all.push_back(marks);
+  return compare_with_published(r, all);
+}
+
 Result<void> check_write_marks(Shard::Rooms& r) {
-  TRY(stored, r.metadata->get(cluster::write_marks_key(r.layout.node),
-                              cluster::patience_of(r.world, r.known)));
-  TRY(published, wire::decode<WriteMarks>(stored.value));
-  for (const auto& [stream, wal] : r.wals) {
-    const cluster::StreamMarks held = marks_in(r, stream, *wal);
-    if (const std::optional<cluster::WriteMark> missing = cluster::missing_mark(held, published)) {
-      PROBE("node.log_older_than_cluster");
-      return std::unexpected(cluster::refuse_directory(
-          r.world.disk, "the data directory is an outdated copy: " + describe(*missing, held)));
-    }
-    if (!cluster::has_lost_marks(published, held)) continue;
-    r.is_ahead_of_metadata = true;
-    TRY_VOID(
-        cluster::report_loss(r.world, *r.metadata,
-                             std::string(metadata_went_back) + "node " + r.options.node_name +
-                                 ": the data directory of a metadata node must be an old copy"));
-  }
-  return {};
+  return compare_with_published(r, marks_of_shard(r).streams);
 }
 
 Result<void> check_for_lost_records(Shard::Rooms& r) {

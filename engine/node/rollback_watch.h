@@ -3,6 +3,12 @@
 // all but the last park.
 #pragma once
 
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "engine/cluster/write_marks.h"
+#include "engine/io/fibers.h"
 #include "engine/node/shard.h"
 #include "engine/wal/wal.h"
 
@@ -11,6 +17,22 @@ namespace perdure::node {
 // Opens a stream of the WAL. Error: corrupt, if it is older than the rest of the directory.
 Result<std::unique_ptr<wal::Wal>> open_whole_stream(Shard::Rooms& r, std::uint32_t stream,
                                                     const wal::Options& options);
+
+// The write marks of all streams of a starting node, which its shards report to shard 0. The node
+// registers only after they have passed, so that a refused start leaves the cluster as it was.
+class MarksAtStart {
+ public:
+  explicit MarksAtStart(io::Fibers& fibers) : received_(fibers) {}
+
+  static std::string report_of(const Shard::Rooms& r);
+  void receive(std::string_view report);
+  // Waits for all streams. Errors: as check_write_marks().
+  Result<void> check(Shard::Rooms& r);
+
+ private:
+  std::map<std::uint32_t, cluster::StreamMarks> streams_;
+  io::Event received_;
+};
 
 // Error: invalid, if the cluster has seen later writes of this shard's streams.
 Result<void> check_write_marks(Shard::Rooms& r);

@@ -138,6 +138,29 @@ def copy_of_running_node(binary, folder):
         yield "nothing is lost", keys_of(a) == keys
 
 
+def old_log_of_second_shard(binary, folder):
+    with Site(binary, folder) as site:
+        a, _, c = three_nodes(site)
+        c.stop()
+        c.shards = 2
+        c.start()
+        keys = write_past_marks(a, c, "shared")
+        c.stop()
+        old = snapshot(c)
+        c.start()
+        keys |= write_past_marks(a, c, "k")
+        c.stop()
+        current = snapshot(c, "current")
+        stream = max(path.relative_to(old) for path in old.glob("wal/*") if path.is_dir())
+        copy_folder(old / stream, c.folder / stream)
+        pathlib.Path(c.folder, "write-marks").unlink()
+        version = site.ask(a, "cluster", "metadata", "get", "nodes")
+        yield "an old log of the second shard is refused", is_refused(c, "outdated copy")
+        yield "the node list is unchanged", site.ask(a, "cluster", "metadata", "get", "nodes") == version
+        copy_folder(current, c.folder)
+        yield f"the current directory is accepted\n{c.log_end(3)}", starts(c) and keys_of(c) == keys
+
+
 def raft_term(node):
     return insist(node, "node", "GET", "/cluster/status")["metadata"]["term"]
 
@@ -289,6 +312,6 @@ def one_partition_without_tables(binary, folder):
 
 
 if __name__ == "__main__":
-    sys.exit(run(single_server_with_backup, copy_of_stopped_node, copy_of_running_node,
+    sys.exit(run(single_server_with_backup, copy_of_stopped_node, copy_of_running_node, old_log_of_second_shard,
                  loss_that_only_an_absent_node_knows, copy_of_only_metadata_node, snapshots_of_all_nodes,
                  single_files, one_partition_without_tables))

@@ -73,6 +73,11 @@ VolumeSnapshot::VolumeSnapshot(Host& host)
   if (is_serving(host)) loglets_ = loglets_on(host);
 }
 
+VolumeSnapshot VolumeSnapshot::take_out(Host& host) {
+  if (host.up()) host.crash(Death::power_loss);
+  return VolumeSnapshot(host);
+}
+
 bool VolumeSnapshot::is_outdated_on(Host& host) const {
   if (!loglets_ || host.wipes() != wipes_ || host.disk().damaged()) return false;
   return std::ranges::any_of(loglets_on(host), [&then = *loglets_](const wal::LogletState& now) {

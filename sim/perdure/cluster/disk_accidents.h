@@ -25,6 +25,8 @@ void enlarge_disk(Experiment& experiment, Host& host);
 class VolumeSnapshot {
  public:
   explicit VolumeSnapshot(Host& host);
+  // The volume with all that the node has acknowledged. It takes the host down.
+  static VolumeSnapshot take_out(Host& host);
 
   // Whether `host` still has that volume, and has stored log records since.
   bool is_outdated_on(Host& host) const;

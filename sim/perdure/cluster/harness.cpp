@@ -209,7 +209,7 @@ bool goes_on_beside_full_disk(Experiment& experiment, const Fleet& fleet) {
   return stops_moving_replicas(experiment, fleet);
 }
 
-// The node refuses the whole snapshot. It may refuse a single file, or do without it.
+// The node refuses the whole snapshot, and still accepts its current volume. It may refuse a single file, or do without it.
 bool survives_old_files(Experiment& experiment, const Fleet& fleet,
                         const VolumeSnapshot& snapshot) {
   Host& host = host_that_loses_data(experiment, fleet);
@@ -220,8 +220,14 @@ bool survives_old_files(Experiment& experiment, const Fleet& fleet,
   (void)universe.run_until(universe.loop.now() + nanos(marked_at_most), [] { return false; });
   Dice dice = experiment.dice("cluster.old_files");
   if (is_outdated && dice.below(2) == 0) {
+    const VolumeSnapshot current = VolumeSnapshot::take_out(host);
     snapshot.put_back(host);
-    return stays_refused(experiment, host) && restores_copies(experiment, fleet);
+    if (!stays_refused(experiment, host)) return false;
+    if (dice.below(2) == 0) return restores_copies(experiment, fleet);
+    universe.recorder.count("check.volumes_returned", 1);
+    current.put_back(host);
+    host.restart_after(0);
+    return comes_to_rest(experiment, fleet);
   }
   universe.recorder.count("check.spoiled_files", 1);
   snapshot.spoil_one_file(host, dice);
