@@ -34,6 +34,19 @@ void stop_if_over(const FencingNeeds& r, const membership::Nodes& nodes) {
   }
 }
 
+bool has_joined(const membership::Nodes& nodes, NodeId node) {
+  return nodes.find(node) != nullptr || nodes.was_removed(node);
+}
+
+Result<void> check_has_joined(metadata::Metadata& store, NodeId peer) {
+  TRY(stored, store.get(membership::nodes_key, io::never));
+  TRY(nodes, wire::decode<membership::Nodes>(stored.value));
+  if (has_joined(nodes, peer)) return {};
+  return fail(Code::fenced, "the data directory is an outdated copy, from before node N" +
+                                std::to_string(peer.raw()) +
+                                " joined this cluster; that node has connected");
+}
+
 void ask_when_lonely(const FencingNeeds& r) {
   while (true) {
     if (r.state.is_alone()) {  // and nobody could have removed us

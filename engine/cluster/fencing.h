@@ -28,6 +28,13 @@ struct FencingNeeds {
 // Calls `stop` if `nodes` or gossip says that this process must end.
 void stop_if_over(const FencingNeeds&, const membership::Nodes& nodes);
 
+// Whether the node is in the list, or has been.
+bool has_joined(const membership::Nodes& nodes, NodeId node);
+// For a node of this cluster that has connected. It got its id only after the metadata store had
+// committed its entry, so a store without that entry has gone back in time. Parks until the store
+// responds. Errors: fenced, in that case; those of the store.
+Result<void> check_has_joined(metadata::Metadata& store, NodeId peer);
+
 // A member that was removed from the metadata group gets no more entries, so it never sees its own
 // removal.  While the node is isolated, this reads the node list from the group's leader.  It also
 // asks for the vote back after an unfinished removal.  Returns when it is cancelled.

@@ -17,12 +17,21 @@ LogServers::~LogServers() {
 }
 
 void LogServers::serve(log::Server& server) {
-  rpc_.serve(rpc::Verb::log_ask, [&server](std::string_view question) -> Result<std::string> {
-    return server.answer(question);
-  });
-  rpc_.hear(rpc::Verb::log_frame, [&server](const io::Origin& from, std::string_view frame) {
-    server.hear(from.shard.node, frame);
-  });
+  // If this node is an old copy from before the caller joined, it has other records under the same
+  // loglet ids. Otherwise it soon learns of the caller, which retries.
+  const auto is_known = [this](NodeId node) {
+    return node == NodeId(0) || needs_.address_of(node, PartitionId(0)).has_value();
+  };
+  rpc_.serve_long(rpc::Verb::log_ask,
+                  [&server, is_known](std::string_view question,
+                                      const rpc::Asker& caller) -> Result<std::string> {
+                    if (is_known(caller.shard.node)) return server.answer(question);
+                    return fail(Code::retry_later, "the caller is not in this node's node list");
+                  });
+  rpc_.hear(rpc::Verb::log_frame,
+            [&server, is_known](const io::Origin& from, std::string_view frame) {
+              if (is_known(from.shard.node)) server.hear(from.shard.node, frame);
+            });
   watching_ = rpc_.watch([&server](const io::Link& link) {
     if (link.now == io::Link::Now::down) {
       server.lost(link.peer.node);

@@ -37,6 +37,13 @@ void RaftMetadata::receive(NodeId from, std::string_view message) {
     needs_.trace.count("raft.messages_malformed");
     return;
   }
+  // A sole voter makes every later configuration itself, so it needs nothing from a stranger. If it
+  // is an old copy of the first node, its replies would mislead the real leader.
+  const raft::Configuration& members = raft_.configuration();
+  if (members.voters.size() == 1 && members.is_voter(options_.self) && !members.is_member(from)) {
+    needs_.trace.count("raft.messages_of_strangers");
+    return;
+  }
   raft_.tick(needs_.fibers.now());
   raft_.step(*envelope);
   touch();

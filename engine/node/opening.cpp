@@ -191,6 +191,29 @@ Result<void> open_metadata(Rooms& r) {
   return {};
 }
 
+// Each start raises the incarnation, so an old copy that is not marked would pass in the end.
+void stop_fenced(Rooms& r, const Error& why) {
+  if (r.removed) return r.failure_watch.failed(why);
+  if (std::exchange(r.is_superseded, true)) return;
+  r.errands.start("node.refuse", [&r, why] {
+    r.failure_watch.failed({why.code, cluster::refuse_directory(r.world.disk, why.detail).detail});
+  });
+}
+
+// A copy of the first node from before the others joined has a quorum by itself.
+void stop_when_a_later_node_connects(Rooms& r) {
+  r.rpc.watch([&r](const io::Link& link) {
+    const NodeId peer = link.peer.node;
+    if (link.now != io::Link::Now::up || link.peer.shard != 0 || r.stopped ||
+        cluster::has_joined(nodes_now(r), peer))
+      return;
+    r.errands.start("node.unknown_peer", [&r, peer] {
+      const Result<void> known = cluster::check_has_joined(*r.metadata, peer);
+      if (!known && known.error().code == Code::fenced) stop_fenced(r, known.error());
+    });
+  });
+}
+
 Result<void> register_process(Rooms& r, const cluster::ClusterConfig& config) {
   const Result<void> registered =
       cluster::register_life(r.world, *r.metadata, entry_of(r), r.known);
@@ -218,6 +241,7 @@ Result<void> open_first(Rooms& r) {
   identify(r);
   cluster::tell_addresses(r.world.peers, r.known);
   TRY_VOID(open_metadata(r));
+  stop_when_a_later_node_connects(r);
   if (r.known.nodes.size() > 1) {
     r.errands.start(
         "node.look_around",
@@ -289,15 +313,6 @@ Result<void> open_other(Rooms& r) {
 }
 
 // --- cluster -----------------------------------------------------------------------------
-
-// Each start raises the incarnation, so an old copy that is not marked would pass in the end.
-void stop_fenced(Rooms& r, const Error& why) {
-  if (r.removed) return r.failure_watch.failed(why);
-  if (std::exchange(r.is_superseded, true)) return;
-  r.errands.start("node.refuse", [&r, why] {
-    r.failure_watch.failed({why.code, cluster::refuse_directory(r.world.disk, why.detail).detail});
-  });
-}
 
 cluster::FencingNeeds fencing_needs(Rooms& r) {
   return {.world = r.world,

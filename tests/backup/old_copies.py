@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import sys
 
-from bank import PATIENT, Site, insist, log_says, metric, request, run, sql, wait_until
+from bank import PATIENT, Site, insist, is_formed, log_says, metric, request, run, sql, wait_until
 from processes import start_all
 
 
@@ -159,6 +159,28 @@ def old_log_of_second_shard(binary, folder):
         yield "the node list is unchanged", site.ask(a, "cluster", "metadata", "get", "nodes") == version
         copy_folder(current, c.folder)
         yield f"the current directory is accepted\n{c.log_end(3)}", starts(c) and keys_of(c) == keys
+
+
+def copy_from_before_others_joined(binary, folder):
+    with Site(binary, folder) as site:
+        a = site.node("--replication", "2")
+        a.start()
+        old = snapshot(a)
+        b, c = (site.node("--join", f"127.0.0.1:{a.ports['node']}") for _ in range(2))
+        start_all([b, c])
+        wait_until(lambda: is_formed([a, b, c]), PATIENT, "the cluster forms")
+        site.register(a)
+        keys = write(a, "k", 20)
+        a.kill()
+        current = snapshot(a, "current")
+        copy_folder(old, a.folder)
+        a.launch()
+        wait_until(lambda: not a.running(), PATIENT, "the copy stops")
+        yield f"it says why\n{a.log_end(3)}", "from before node N" in a.log_end(3)
+        yield "it stays out", is_refused(a, "an earlier start")
+        keys |= write(b, "later", 20)
+        copy_folder(current, a.folder)
+        yield "the current directory is accepted", starts(a) and keys_of(a) == keys
 
 
 def raft_term(node):
@@ -313,5 +335,5 @@ def one_partition_without_tables(binary, folder):
 
 if __name__ == "__main__":
     sys.exit(run(single_server_with_backup, copy_of_stopped_node, copy_of_running_node, old_log_of_second_shard,
-                 loss_that_only_an_absent_node_knows, copy_of_only_metadata_node, snapshots_of_all_nodes,
-                 single_files, one_partition_without_tables))
+                 copy_from_before_others_joined, loss_that_only_an_absent_node_knows, copy_of_only_metadata_node,
+                 snapshots_of_all_nodes, single_files, one_partition_without_tables))
