@@ -129,6 +129,17 @@ Result<JoinAnswer> ask_all(io::World& world, const JoinOptions& options, const F
   return fail(Code::not_found, "there is no cluster to join yet");
 }
 
+Error refusal_to_replace(const membership::NodeEntry& node, const Error& why) {
+  if (why.code != Code::conflict) return why;
+  PROBE("cluster.last_copy_not_replaced");
+  return {Code::retry_later,
+          "node N" + std::to_string(node.id.raw()) + " has the name '" + node.name +
+              "' and may hold " + why.detail +
+              "; start it with its data directory, or start the other nodes that are down; if "
+              "that directory is lost for good, 'perdure cluster remove " +
+              node.name + " --lost' accepts the loss"};
+}
+
 }  // namespace
 
 Result<JoinAnswer> join(io::World& world, const JoinOptions& options,
@@ -189,6 +200,15 @@ Result<std::string> admit_newcomer(io::World& world, metadata::Metadata& metadat
                                    const JoinOptions& options, const Layout& layout,
                                    std::string_view bytes,
                                    const std::function<bool(NodeId)>& is_dead) {
+  return admit_newcomer(world, metadata, options, layout, bytes, is_dead,
+                        [](NodeId) { return Result<void>(); });
+}
+
+Result<std::string> admit_newcomer(io::World& world, metadata::Metadata& metadata,
+                                   const JoinOptions& options, const Layout& layout,
+                                   std::string_view bytes,
+                                   const std::function<bool(NodeId)>& is_dead,
+                                   const std::function<Result<void>(NodeId)>& check_dispensable) {
   TRY(question, wire::decode<JoinQuestion>(bytes));
   if (question.cluster != options.cluster_name) {
     return fail(Code::invalid,
@@ -204,6 +224,8 @@ Result<std::string> admit_newcomer(io::World& world, metadata::Metadata& metadat
                    const membership::NodeEntry* const known = nodes.find(process.name);
                    const bool other = known != nullptr && known->storage != process.storage;
                    if (other && is_dead(known->id)) {
+                     if (const Result<void> spared = check_dispensable(known->id); !spared)
+                       return std::unexpected(refusal_to_replace(*known, spared.error()));
                      TRY(left, membership::without(std::move(nodes), known->id));
                      nodes = std::move(left);
                    }

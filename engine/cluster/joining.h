@@ -67,5 +67,11 @@ Result<NodeId> who_is_at(io::World&, const std::string& address);
 Result<std::string> admit_newcomer(io::World&, metadata::Metadata&, const JoinOptions&,
                                    const Layout&, std::string_view question,
                                    const std::function<bool(NodeId)>& is_dead);
+// The same, but the dead node is removed only if `check_dispensable` passes (redundancy.h). Until
+// then the error is retry_later.
+Result<std::string> admit_newcomer(io::World&, metadata::Metadata&, const JoinOptions&,
+                                   const Layout&, std::string_view question,
+                                   const std::function<bool(NodeId)>& is_dead,
+                                   const std::function<Result<void>(NodeId)>& check_dispensable);
 
 }  // namespace perdure::cluster

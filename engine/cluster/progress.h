@@ -13,9 +13,11 @@ namespace perdure::cluster {
 struct ProgressRequest {
   PartitionId partition;
   Lsn checkpoint_wanted;  // A replica that has applied this LSN soon checkpoints it.
+  bool wants_trim = false;  // A leader soon trims the records that are on leaving nodes.
   static constexpr auto fields =
       wire::list(wire::field(1, "partition", &ProgressRequest::partition),
-                 wire::field(2, "checkpoint_wanted", &ProgressRequest::checkpoint_wanted));
+                 wire::field(2, "checkpoint_wanted", &ProgressRequest::checkpoint_wanted),
+                 wire::field(3, "wants_trim", &ProgressRequest::wants_trim));
 };
 
 // How far a replica is.
@@ -35,5 +37,7 @@ struct ReplicaProgress {
 // Parks.  Errors: not_found (there is none), those of Rpc::ask.
 Result<ReplicaProgress> ask_progress(rpc::Rpc&, io::ShardAddress, PartitionId, Instant deadline,
                                      Lsn checkpoint_wanted = {});
+Result<ReplicaProgress> ask_progress(rpc::Rpc&, io::ShardAddress, const ProgressRequest&,
+                                     Instant deadline);
 
 }  // namespace perdure::cluster

@@ -65,9 +65,10 @@ Result<NodeLife> next_life(io::Disk& disk, NodeLife registered) {
     }
   }
   if (!last && found == std::size(life_files) && registered == NodeLife(0)) {
-    return fail(Code::corrupt,
-                "cannot determine this node's incarnation: neither life.0 nor life.1 is readable; "
-                "start with an empty data directory to join as a new node");
+    return fail(
+        Code::corrupt,
+        "cannot determine this node's incarnation: neither life.0 nor life.1 is readable; "
+        "keep this data directory, and start with another, empty one to join as a new node");
   }
   // Whoever wrote the newest may have died of a sync that failed: it can be read, and would not
   // outlive the power.  It must, before the other one is overwritten.

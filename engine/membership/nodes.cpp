@@ -104,21 +104,23 @@ Result<Nodes> started(Nodes nodes, const NodeEntry& process) {
   const NodeEntry* const known = nodes.find(process.id);
   const std::string name = "node N" + std::to_string(process.id.raw());
   if (known == nullptr || known->state == NodeState::gone) {
-    return fail(Code::fenced, name +
-                                  " is no longer a member of this cluster; start it with an empty "
-                                  "data directory to join as a new node");
+    return fail(Code::fenced,
+                name +
+                    " is no longer a member of this cluster; keep this data directory "
+                    "until all partitions are served, and start with another, empty "
+                    "data directory to join as a new node");
   }
   if (known->storage != process.storage) {
     return fail(Code::fenced, name +
                                   " is registered with a different data directory; check "
-                                  "--data-dir, or start with an empty one");
+                                  "--data-dir");
   }
   if (known->life >= process.life) {
     return fail(Code::fenced,
                 name + " has already run as incarnation " + std::to_string(known->life.raw()) +
                     ", but this start would be incarnation " + std::to_string(process.life.raw()) +
-                    ": the data directory is an outdated copy; use the current one, or start with "
-                    "an empty one");
+                    ": the data directory is an outdated copy; use the current one, or keep "
+                    "this one and start with another, empty one");
   }
   if (const NodeEntry* const other = nodes.find(process.name); other && other != known) {
     return fail(Code::conflict, "the name '" + process.name + "' is already used by node N" +

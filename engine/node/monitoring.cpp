@@ -7,6 +7,7 @@
 #include "engine/node/disk_watch.h"
 #include "engine/node/health_watch.h"
 #include "engine/node/node_port.h"
+#include "engine/node/redundancy_checks.h"
 #include "engine/node/rooms.h"
 #include "engine/ops/gauges.h"
 #include "engine/ops/node_facts.h"
@@ -36,7 +37,8 @@ ops::Reasons readiness_of(Shard::Rooms& r, ops::NodeFacts& facts) {
   if (facts.phase == ops::NodeFacts::Phase::serving && !r.probes.has_caught_up()) {
     ops::add_leader_progress(view_sources(r), *r.state, facts);
   }
-  return r.probes.readiness(facts, r.world.clock.steady());
+  ops::Reasons reasons = r.probes.readiness(facts, r.world.clock.steady());
+  return reasons.empty() ? why_still_restoring(r) : reasons;
 }
 
 }  // namespace

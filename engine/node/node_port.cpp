@@ -14,6 +14,7 @@
 #include "engine/node/health_watch.h"
 #include "engine/node/monitoring.h"
 #include "engine/node/opening.h"
+#include "engine/node/redundancy_checks.h"
 #include "engine/node/rooms.h"
 #include "engine/ops/gauges.h"
 #include "engine/ops/health.h"
@@ -72,9 +73,11 @@ Result<void> open_node_port(Shard::Rooms& r) {
             // Its disk may still have to say that it is in one.
             if (r.layout.partitions == 0) return fail(Code::retry_later, "this node is starting");
             return cluster::admit_newcomer(
-                r.world, *r.metadata, r.options, r.layout, question, [&r](NodeId node) {
+                r.world, *r.metadata, r.options, r.layout, question,
+                [&r](NodeId node) {
                   return r.pulse && r.pulse->detector().health(node) == membership::Health::dead;
-                });
+                },
+                [&r](NodeId node) { return check_dispensable(r, node); });
           },
           .provision =
               [&r] {
@@ -90,7 +93,9 @@ Result<void> open_node_port(Shard::Rooms& r) {
           .backup =
               [&r](const backup::CreateRequest& request) { return ask_about_backups(r, request); },
           .liveness = [&r] { return probe_liveness(r); },
-          .readiness = [&r] { return probe_readiness(r); }});
+          .readiness = [&r] { return probe_readiness(r); },
+          .safety = [&r] { return probe_safety(r); },
+          .check_dispensable = [&r](NodeId node) { return check_dispensable(r, node); }});
   TRY(server, open_port(r, Port::node, r.options.node_address,
                         [&r](io::Exchange& e) { r.operations->serve(e); }));
   r.node_server = std::move(server);

@@ -148,7 +148,7 @@ Result<void> open_metadata(Rooms& r) {
     if (r.known.nodes.empty()) {
       return fail(Code::corrupt,
                   "cannot find the metadata nodes: neither 'nodes' nor 'nodes.copy' in the data "
-                  "directory is readable; start with an empty one to join as a new node");
+                  "directory is readable; keep it, and start with another, empty one to join as a new node");
     }
     r.metadata_client = std::make_unique<metadata::MetadataClient>(
         r.world.fibers, r.group_members,

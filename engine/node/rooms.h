@@ -147,6 +147,7 @@ struct Shard::Rooms {
   bool stop_announced = false;
   // The metadata store has lost write marks of this shard.
   bool is_ahead_of_metadata = false;
+  bool has_restored_copies = false;  // of the lost disk that this node replaces
   bool is_superseded = false;  // by a later incarnation of this node
   bool removed = false;        // The metadata store has said that this node is no longer a member.
 

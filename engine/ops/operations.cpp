@@ -1,5 +1,6 @@
 #include "engine/ops/operations.h"
 
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -98,6 +99,8 @@ void Operations::serve(io::Exchange& exchange) {
     return exchange.respond(head(200, "text/plain; version=0.0.4"), sources_.metrics());
   }
   if (path == "/cluster/status") return answer(exchange, sources_.cluster());
+  if (path == "/cluster/safe" && sources_.safety)
+    return answer_probe(exchange, sources_.safety(), "safe", "unsafe");
   if (path == backup_path && sources_.backup)
     return answer(exchange, backup_status(sources_.backup));
   if (path == "/cluster/partitions") return serve_view(exchange, plan_text);
@@ -105,7 +108,7 @@ void Operations::serve(io::Exchange& exchange) {
   exchange.respond(
       head(404, "text/plain"),
       "not found; the node port serves /health, /health/live, /health/ready, /metrics, "
-      "/cluster/status, /cluster/partitions, /cluster/logs, /cluster/backup, "
+      "/cluster/status, /cluster/safe, /cluster/partitions, /cluster/logs, /cluster/backup, "
       "/cluster/metadata/KEY, /log, and POST requests under "
       "/cluster/\n");
 }
@@ -222,6 +225,15 @@ Result<void> Operations::see_enough(metadata::Metadata& store, const membership:
   return cluster::check_enough(nodes, config.replication);
 }
 
+// Empty if other nodes have all of the node's data.
+std::string Operations::warning_about_loss(NodeId node) {
+  const Result<void> spared =
+      sources_.check_dispensable ? sources_.check_dispensable(node) : Result<void>();
+  if (spared || spared.error().code != Code::conflict) return {};
+  return "node N" + std::to_string(node.raw()) + " may have held " + spared.error().detail +
+         "; keep its data directory if it exists, for 'perdure cluster recover'";
+}
+
 Result<std::string> Operations::change_node(std::uint64_t id, std::string_view state_text) {
   TRY(store, metadata());
   std::optional<membership::NodeState> state;
@@ -234,6 +246,7 @@ Result<std::string> Operations::change_node(std::uint64_t id, std::string_view s
     return fail(Code::invalid, "the new state must be active, draining, gone or lost, not '" +
                                    std::string(state_text) + "'");
   }
+  const std::string warning = lost && id != 0 ? warning_about_loss(NodeId(id)) : "";
   const Instant deadline = world_.clock.steady() + operation_patience;
   const auto change = [&](membership::Nodes before) -> Result<membership::Nodes> {
     TRY(after, lost ? membership::without(std::move(before), NodeId(id))
@@ -252,8 +265,12 @@ Result<std::string> Operations::change_node(std::uint64_t id, std::string_view s
   const membership::NodeState now = nodes.find(NodeId(id))->state;
   world_.trace.event(io::Level::warn, "node.state.changed",
                      {{"node", id}, {"state", membership::name_of(now)}});
-  return "{\"id\":" + std::to_string(id) + ",\"state\":\"" + std::string(membership::name_of(now)) +
-         "\"}\n";
+  Json changed = {{"id", id}, {"state", membership::name_of(now)}};
+  if (!warning.empty()) {
+    world_.trace.event(io::Level::error, "node.last_copy_removed", {{"why", warning}});
+    changed["warning"] = warning;
+  }
+  return json_line(changed);
 }
 
 void Operations::serve_log(io::Exchange& exchange) {

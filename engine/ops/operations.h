@@ -7,6 +7,7 @@
 //     GET  /health/live, /ready      200 or 503, with the reasons as JSON (probes.h)
 //     GET  /metrics                  Prometheus text, from the host (Options::metrics)
 //     GET  /cluster/status           JSON: nodes, and every partition of this one
+//     GET  /cluster/safe             200 if any one node may be lost, else 503 with the reasons
 //     GET  /cluster/partitions       JSON: where partitions are to be (plan_view.h)
 //     GET  /cluster/logs             JSON: the loglets of each log (plan_view.h)
 //     POST /cluster/join             a process with an empty disk (joining.h)
@@ -60,7 +61,9 @@ class Operations {
     // last.
     std::function<Result<void>(NodeId, Instant deadline)> demote;
     std::function<Result<backup::Status>(const backup::CreateRequest&)> backup = {};
-    std::function<Reasons()> liveness = {}, readiness = {};
+    std::function<Reasons()> liveness = {}, readiness = {}, safety = {};
+    // Error: conflict, naming what the node may hold the last copy of.
+    std::function<Result<void>(NodeId)> check_dispensable = {};
   };
   Operations(io::World& world, Sources sources) : world_(world), sources_(std::move(sources)) {}
 
@@ -77,6 +80,7 @@ class Operations {
   void serve_change(io::Exchange&, const std::string& path);
   Result<std::string> change(const std::string& path, std::string_view body);
   Result<void> see_drained(metadata::Metadata&, const membership::Nodes&, NodeId, Instant deadline);
+  std::string warning_about_loss(NodeId);
   Result<void> see_enough(metadata::Metadata&, const membership::Nodes&, Instant deadline);
   Result<std::string> change_partition(std::uint64_t id, std::string_view words);
   Result<std::string> change_replication(std::string_view text);

@@ -28,6 +28,7 @@ Replica::Replica(const ReplicaNeeds& needs, PartitionId id)
       id_(id),
       changed_(needs.world.fibers),
       settled_event_(needs.world.fibers),
+      trim_requested_(needs.world.fibers),
       group_(needs.world.fibers) {}
 
 Replica::~Replica() = default;

@@ -82,6 +82,7 @@ class Replica {
   // Nothing happens while it does not lead.
   Result<void> trim(Lsn last);
   void checkpoint_soon() const;
+  void trim_soon() { trim_requested_.notify_all(); }  // the records on nodes that leave
   void check_invariants() const;
 
  private:
@@ -127,6 +128,7 @@ class Replica {
   std::optional<Result<void>> settled_;
   io::Event changed_;
   io::Event settled_event_;
+  io::Event trim_requested_;
   io::Group group_;
 };
 

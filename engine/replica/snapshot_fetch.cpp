@@ -130,7 +130,7 @@ Result<std::string> read_piece(io::World& world, const std::string& path, std::u
 }  // namespace
 
 void serve_replicas(rpc::Rpc& rpc, io::World& world, Replicas& replicas, std::size_t piece_bytes) {
-  const auto find = [&replicas](PartitionId partition) -> Result<const Replica*> {
+  const auto find = [&replicas](PartitionId partition) -> Result<Replica*> {
     const auto found = replicas.all().find(partition);
     if (found == replicas.all().end() || found->second->partition() == nullptr) {
       return fail(Code::not_found, "this node has no replica of the partition");
@@ -160,6 +160,7 @@ void serve_replicas(rpc::Rpc& rpc, io::World& world, Replicas& replicas, std::si
     const processor::Partition& partition = *replica->partition();
     const Lsn wanted = question.checkpoint_wanted;
     if (partition.laid_down() < wanted && wanted <= partition.applied()) replica->checkpoint_soon();
+    if (question.wants_trim) replica->trim_soon();
     const auto log = replica->log();
     return wire::encode(cluster::ReplicaProgress{
         .applied = partition.applied(),

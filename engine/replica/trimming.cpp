@@ -76,7 +76,9 @@ Lsn Replica::kept_by_who_leaves() const {
 void Replica::trim_for_who_leaves() {
   io::Fibers& fibers = needs_.world.fibers;
   const Duration pause = std::min(needs_.options.checkpoint_every, trim_pause);
-  while (fibers.sleep_until(fibers.now() + pause)) {
+  while (true) {
+    const Result<void> requested = trim_requested_.wait(fibers.now() + pause);
+    if (!requested && requested.error().code == Code::cancelled) return;
     const Lsn kept = kept_by_who_leaves();
     if (kept == Lsn(0)) return;
     const Lsn unneeded = standing_->snapshots.trim_point().value_or(Lsn(0));

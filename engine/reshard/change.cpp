@@ -75,8 +75,8 @@ Step Change::inspected(Streams named, const std::vector<std::uint32_t>& folders)
     if (std::ranges::find(folders, number) != folders.end()) continue;
     return next(Refuse{
         {Code::corrupt, "the storage marker names the log stream " + wal::stream_folder(number) +
-                            ", which is missing: restore the data directory as a whole, or start "
-                            "with an empty one"}});
+                            ", which is missing: restore the data directory as a whole, or keep "
+                            "it and start with another, empty one"}});
   }
   if (!garbage.empty()) return next(Remove{std::move(garbage)});
   return attempt_or_serve();

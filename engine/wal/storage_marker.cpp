@@ -40,8 +40,8 @@ std::optional<std::string_view> take_line(std::string_view& text, std::string_vi
 
 std::unexpected<Error> damaged() {
   return fail(Code::corrupt,
-              "the storage marker is corrupt: restore the data directory from a backup, or start "
-              "with an empty one");
+              "the storage marker is corrupt: keep this data directory, and restore a backup into "
+              "another one, or start with another, empty one");
 }
 
 Result<std::string> read_all(io::File& file) {
@@ -155,7 +155,7 @@ Result<OpenedMarker> open_marker(io::Disk& disk, const StorageMarker& ours) {
   if (log_is_there) {
     return fail(Code::corrupt,
                 "the data directory has a log but no storage marker: restore "
-                "the marker, or start with an empty directory");
+                "the marker, or keep this directory and start with another, empty one");
   }
   TRY_VOID(replace_marker(disk, ours));
   return OpenedMarker{.marker = ours, .fresh = true};

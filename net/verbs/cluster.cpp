@@ -112,6 +112,7 @@ void add_cluster(CLI::App& app, const Chosen& chosen) {
   cluster->require_subcommand(1);
   const auto told = std::make_shared<ToldOfCluster>();
   add_cluster_looks(cluster, told, chosen);
+  add_cluster_wait(cluster, told, chosen);
   add_cluster_changes(cluster, told, chosen);
   add_metadata(cluster, told, chosen);
   add_recover(*cluster, chosen);

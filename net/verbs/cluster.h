@@ -40,6 +40,7 @@ CLI::App* cluster_verb(CLI::App* noun, const char* name, const char* doc, const 
 int show_plan(const ToldOfCluster& told, const std::string& json);
 
 void add_cluster_looks(CLI::App* cluster, const ToldHere& told, const Chosen& chosen);
+void add_cluster_wait(CLI::App* cluster, const ToldHere& told, const Chosen& chosen);
 void add_cluster_changes(CLI::App* cluster, const ToldHere& told, const Chosen& chosen);
 
 }  // namespace perdure::net

@@ -68,6 +68,7 @@ int change_node(const ToldOfCluster& told, const std::string& state) {
   const Result<Json> now = wire::json_from_text<Json>(answer->body);
   std::printf("node N%s is now %s\n", number->c_str(),
               now ? text_of(*now, "state").c_str() : "changed");
+  if (now && now->contains("warning")) complain("warning: " + text_of(*now, "warning"), 0);
   return 0;
 }
 

@@ -5,11 +5,9 @@
 #include <chrono>
 #include <cstdio>
 #include <memory>
-#include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
 
-#include "engine/wire/json.h"
 #include "net/config/sources.h"
 #include "net/verbs/help.h"
 #include "net/verbs/talk.h"
@@ -32,17 +30,6 @@ std::string address_to_check(const std::string& listen_address) {
   if (host.empty() || host == "0.0.0.0") return "127.0.0.1" + listen_address.substr(colon);
   if (host == "[::]") return "[::1]" + listen_address.substr(colon);
   return listen_address;
-}
-
-// Returns the reasons in the body of a failed probe, separated by semicolons.
-std::string reasons_of_probe(const Answer& answer) {
-  const Result<nlohmann::json> body = wire::json_from_text<nlohmann::json>(answer.body);
-  if (!body || !body->contains("reasons")) return reason(answer);
-  std::string reasons;
-  for (const nlohmann::json& entry : body->at("reasons")) {
-    reasons += (reasons.empty() ? "" : "; ") + text_of(entry, "message");
-  }
-  return reasons;
 }
 
 int check_health(const HealthCheck& check) {

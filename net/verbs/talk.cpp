@@ -46,6 +46,13 @@ void take_secret(CLI::App* verb, std::string& into) {
 }
 
 std::expected<Answer, int> ask(Question question) {
+  const std::string node = question.node;
+  auto answer = ask_probe(std::move(question));
+  if (!answer || answer->status == 200) return answer;
+  return std::unexpected(complain(node + ": " + reason(*answer), refused));
+}
+
+std::expected<Answer, int> ask_probe(Question question) {
   const char* const variable = std::getenv("PERDURE_SECRET_FILE");
   if (question.secret_file.empty() && variable != nullptr) question.secret_file = variable;
   if (!question.secret_file.empty()) {
@@ -80,7 +87,7 @@ std::expected<Answer, int> ask(Question question) {
                      "; check that the server is running and that --node is its node address",
                  unreachable));
   }
-  if (answer->status != 200) {
+  if (answer->status != 200 && answer->status != 503) {
     return std::unexpected(complain(question.node + ": " + reason(*answer), refused));
   }
   return *std::move(answer);
@@ -95,6 +102,16 @@ std::string text_of(const Json& object, const char* name) {
     return text.empty() ? "-" : text;
   }
   return found->dump();
+}
+
+std::string reasons_of_probe(const Answer& answer) {
+  const Result<Json> body = wire::json_from_text<Json>(answer.body);
+  if (!body || !body->contains("reasons")) return reason(answer);
+  std::string reasons;
+  for (const Json& entry : body->at("reasons")) {
+    reasons += (reasons.empty() ? "" : "; ") + text_of(entry, "message");
+  }
+  return reasons;
 }
 
 }  // namespace perdure::net

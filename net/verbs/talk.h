@@ -38,6 +38,11 @@ void take_secret(CLI::App* verb, std::string& into);
 // An answer of status 200.  Else it has complained already; the error is the exit code.
 std::expected<Answer, int> ask(Question question);
 
+// The same for a probe, whose status 503 is an answer too.
+std::expected<Answer, int> ask_probe(Question question);
+// The reasons in the body of a failed probe, separated by semicolons.
+std::string reasons_of_probe(const Answer& answer);
+
 // A member of a JSON object as people read it; "-" when it is absent or empty.
 // A template so that this header names no library; there is one Json, nlohmann's.
 template <class Json>

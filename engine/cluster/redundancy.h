@@ -1,0 +1,60 @@
+// Decides whether the cluster can do without a node's disk. There is no I/O here: copy_survey.h
+// gathers the facts. Only nodes that have responded count, because a silent one may be lost too.
+//
+// Fixtures: tests/engine/cluster/redundancy.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "engine/cluster/plan.h"
+#include "engine/cluster/progress.h"
+#include "engine/log/chain.h"
+#include "engine/log/repair.h"
+#include "engine/membership/nodes.h"
+
+namespace perdure::cluster {
+
+struct PartitionCopies {
+  PlanLine placement;
+  log::Chain chain;
+  std::map<NodeId, ReplicaProgress> replicas;
+  std::map<LogletId, std::vector<log::Digest>> digests;  // Only check_dispensable() needs them.
+};
+
+// The last LSN that is trimmed, as far as the chain and the digests show.
+Lsn trim_point_of(const PartitionCopies& copies);
+
+// Whether other nodes have everything of the partition that `node` may have. Error: conflict.
+Result<void> check_dispensable(NodeId node, const PartitionCopies& copies);
+
+// A reason why the loss of one more node could lose data, or stop the metadata group.
+struct Risk {
+  enum class Kind : std::uint8_t {
+    configuration,  // Only an operator can end it.
+    node_down,
+    restoring,  // It ends by itself.
+  };
+  Kind kind = Kind::restoring;
+  std::string why;
+};
+
+struct RedundancyFacts {
+  const membership::Nodes& nodes;
+  log::Replication replication;
+  std::set<NodeId> usable;
+  std::optional<std::vector<NodeId>> voters;  // Only a member of the metadata group knows them.
+  std::vector<PartitionCopies> partitions;
+};
+
+// Empty if any one node may be lost. A partition has at most one risk.
+std::vector<Risk> risks_of_next_loss(const RedundancyFacts& facts);
+
+// The LSN that all replicas must checkpoint before the partition is free of risks.
+Lsn checkpoint_for_redundancy(const PartitionCopies& copies, const membership::Nodes& nodes);
+
+}  // namespace perdure::cluster

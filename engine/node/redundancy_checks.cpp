@@ -1,0 +1,76 @@
+#include "engine/node/redundancy_checks.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/cluster/copy_survey.h"
+#include "engine/node/rooms.h"
+
+namespace perdure::node {
+namespace {
+
+using cluster::Risk;
+
+Result<cluster::SurveyNeeds> survey_needs(Shard::Rooms& r) {
+  if (!r.log_servers) return fail(Code::retry_later, "this node is starting");
+  return cluster::SurveyNeeds{.world = r.world,
+                              .rpc = r.rpc,
+                              .metadata = *r.metadata,
+                              .state = *r.state,
+                              .log_servers = *r.log_servers};
+}
+
+Result<std::vector<Risk>> find_risks(Shard::Rooms& r) {
+  TRY(needs, survey_needs(r));
+  std::optional<std::vector<NodeId>> voters;
+  if (r.store_of_metadata) voters = r.store_of_metadata->raft().configuration().voters;
+  return cluster::survey_risks(needs, std::move(voters));
+}
+
+std::string_view reason_code(Risk::Kind kind) {
+  switch (kind) {
+    case Risk::Kind::configuration: return "configuration";
+    case Risk::Kind::node_down: return "node_down";
+    case Risk::Kind::restoring: return "restoring";
+  }
+  UNREACHABLE();
+}
+
+bool replaces_a_lost_disk(const Shard::Rooms& r) {
+  const auto is_predecessor = [&r](const membership::NodeEntry& node) {
+    return node.state == membership::NodeState::gone && node.name == r.options.node_name &&
+           !node.is_stateless();
+  };
+  return r.layout.incarnation == 1 && std::ranges::any_of(r.state->nodes().nodes, is_predecessor);
+}
+
+}  // namespace
+
+Result<void> check_dispensable(Shard::Rooms& shard, NodeId node) {
+  TRY(needs, survey_needs(shard));
+  return cluster::survey_dispensable(needs, node);
+}
+
+ops::Reasons probe_safety(Shard::Rooms& shard) {
+  Result<std::vector<Risk>> risks = find_risks(shard);
+  if (!risks) return {{"unknown", risks.error().detail}};
+  ops::Reasons reasons;
+  for (Risk& risk : *risks) reasons.push_back({reason_code(risk.kind), std::move(risk.why)});
+  return reasons;
+}
+
+// A risk that does not end by itself must not keep the node out of a load balancer.
+ops::Reasons why_still_restoring(Shard::Rooms& shard) {
+  if (shard.has_restored_copies || !replaces_a_lost_disk(shard)) return {};
+  const Result<std::vector<Risk>> risks = find_risks(shard);
+  std::string why = risks ? "" : risks.error().detail;
+  if (risks) {
+    const auto risk = std::ranges::find(*risks, Risk::Kind::restoring, &Risk::kind);
+    shard.has_restored_copies = risk == risks->end();
+    if (shard.has_restored_copies) return {};
+    why = risk->why;
+  }
+  return {{"restoring", "the node replaces a lost disk, and " + why}};
+}
+
+}  // namespace perdure::node
