@@ -139,9 +139,11 @@ std::vector<Option> server_options() {
       number<std::size_t>(
           {"blocking-threads", "Maximum number of threads for blocking system calls."}, 1, 64,
           [](Settings& s) -> auto& { return s.process.blocking_threads; }),
-      duration<Duration>({"drain", "How long a graceful shutdown waits for in-flight requests."},
-                         milliseconds(0), minutes(10),
-                         [](Settings& s) -> auto& { return s.node.drain; }),
+      duration<Duration>(
+          {"drain",
+           "How long a graceful shutdown waits for in-flight requests and running steps. A planned "
+           "change of a partition's leader waits for steps almost as long."},
+          milliseconds(0), minutes(10), [](Settings& s) -> auto& { return s.node.drain; }),
       duration<Duration>(
           {"idle-timeout",
            "Close a client's connection after this long without a request. Keep it longer than the "

@@ -191,7 +191,8 @@ set_tests_properties(cluster/cluster_of_five PROPERTIES ${real_processes} TIMEOU
 # Backup and restore, with real processes.
 program(backup_bank tests/backup/bank.cpp ON sdk/serve)
 if(NOT PERDURE_SANITIZE)
-  foreach(script disaster operations lost_quorum damaged_backups old_copies replaced_disks full_disk)
+  foreach(script disaster operations lost_quorum damaged_backups old_copies replaced_disks
+                 planned_stops full_disk)
     add_test(NAME backup/${script}
              COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/backup/${script}.py
                      $<TARGET_FILE:perdure> $<TARGET_FILE:backup_bank>)

@@ -105,7 +105,8 @@ Result<bool> Controller::improve_plan() {
            may_let_go(line_of(plan, partition), line_of(wished, partition), nodes);
   };
   next = doable(plan, std::move(next), caught_up);
-  if (next == plan) return false;
+  const bool is_waiting = postpone_handovers(plan, next, placed);
+  if (next == plan) return is_waiting;
   metadata::Proposal proposal = metadata::new_proposal(world_);
   proposal.writes.push_back(
       {.key = std::string(plan_key), .expected = plan_found.version, .value = wire::encode(next)});
@@ -118,6 +119,43 @@ Result<bool> Controller::improve_plan() {
   }
   world_.trace.event(io::Level::info, "node.plan.changed", {{"version", plan_found.version + 1}});
   return true;
+}
+
+// Takes back each change of a working leader whose steps still run, and all of them if another
+// partition needs a failover, which cannot wait for the responses. Returns whether there was one.
+bool Controller::postpone_handovers(const Plan& before, Plan& next,
+                                    const std::vector<PlacedNode>& nodes) {
+  const auto is_working = [&](NodeId node) {
+    const auto placed = std::ranges::find(nodes, node, &PlacedNode::id);
+    return placed != nodes.end() && placed->use != NodeUse::gone && !placed->is_sick &&
+           !placed->is_disk_full && pulse_.detector().health(node) == membership::Health::alive;
+  };
+  std::vector<std::size_t> planned;
+  bool has_failover = false;
+  for (std::size_t index = 0; index < before.lines.size(); ++index) {
+    const std::optional<NodeId> leader = before.lines[index].leader;
+    if (leader == next.lines[index].leader) continue;
+    if (leader && is_working(*leader)) {
+      planned.push_back(index);
+    } else {
+      has_failover = true;
+    }
+  }
+  bool is_any_postponed = false;
+  const Instant deadline = world_.clock.steady() + report_patience;
+  io::Group asking(world_.fibers);
+  for (const std::size_t index : planned) {
+    asking.start("controller.handover", [&, index] {
+      const PlanLine& line = before.lines[index];
+      const auto leader = state_.shard_of(*line.leader, line.partition);
+      if (!has_failover && (!leader || ask_to_hand_over(rpc_, *leader, line.partition, deadline)))
+        return;
+      next.lines[index].leader = line.leader;  // doable() has kept its replica.
+      is_any_postponed = true;
+    });
+  }
+  asking.join();
+  return is_any_postponed;
 }
 
 // Asks all nodes at the same time, because these partitions have no leader meanwhile.

@@ -48,6 +48,7 @@ class Controller {
   void hand_over_group();
   Result<void> tend_group();
   Result<void> tend_features();
+  bool postpone_handovers(const Plan& before, Plan& next, const std::vector<PlacedNode>&);
   Heirs heirs_in(const Plan&, const std::vector<PlacedNode>&);
   bool may_let_go(const PlanLine& before, const PlanLine& after, const membership::Nodes&);
   bool has_caught_up(PartitionId, NodeId candidate, NodeId leader);

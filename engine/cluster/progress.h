@@ -4,6 +4,8 @@
 // replica's shard answers (replica/snapshot_fetch.h).
 #pragma once
 
+#include <functional>
+
 #include "engine/base/ids.h"
 #include "engine/rpc/rpc.h"
 #include "engine/wire/codec.h"
@@ -12,7 +14,7 @@ namespace perdure::cluster {
 
 struct ProgressRequest {
   PartitionId partition;
-  Lsn checkpoint_wanted;  // A replica that has applied this LSN soon checkpoints it.
+  Lsn checkpoint_wanted;    // A replica that has applied this LSN soon checkpoints it.
   bool wants_trim = false;  // A leader soon trims the records that are on leaving nodes.
   static constexpr auto fields =
       wire::list(wire::field(1, "partition", &ProgressRequest::partition),
@@ -39,5 +41,10 @@ Result<ReplicaProgress> ask_progress(rpc::Rpc&, io::ShardAddress, PartitionId, I
                                      Lsn checkpoint_wanted = {});
 Result<ReplicaProgress> ask_progress(rpc::Rpc&, io::ShardAddress, const ProgressRequest&,
                                      Instant deadline);
+
+// Asks a leader to let its running steps finish, and returns whether they have. A leader that does
+// not respond, such as one of a release before 0.3.0, is not waited for. Parks.
+bool ask_to_hand_over(rpc::Rpc&, io::ShardAddress, PartitionId, Instant deadline);
+void serve_handovers(rpc::Rpc&, std::function<bool(PartitionId)> prepare);
 
 }  // namespace perdure::cluster

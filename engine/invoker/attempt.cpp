@@ -76,7 +76,11 @@ AttemptEnd Attempt::run() {
   ConversationEnd outcome = journey();
   hold_incoming(0);
   AttemptEnd end = GivenUp();
-  if (live_ && !lost_leadership_) end = conclude(std::move(outcome));
+  if (live_ && live_->is_held) {
+    end = RetryAt{.at = io::never};
+  } else if (live_ && !lost_leadership_) {
+    end = conclude(std::move(outcome));
+  }
   observer_.ended(!live_ || std::holds_alternative<GivenUp>(end) ? "interrupted"
                   : std::holds_alternative<Suspended>(end)       ? "suspended"
                                                                  : "ended");
@@ -101,11 +105,13 @@ ConversationEnd Attempt::journey() {
     why.counted = false;
     return why;
   }
+  if (must_hold(replay->target)) return HandlerDone();
   observer_.begin(live_->partition, id_, *replay);
   has_slot_ = replay->has_slot;
   if (!deployment) {
     PROBE("invoker.deployment_unknown");
     if (std::optional<AttemptFailure> why = look_for_deployment(*replay)) return std::move(*why);
+    if (must_hold(replay->target)) return HandlerDone();
     deployment = deployment_for(*replay, shared_.schemas.current());
     charge(deployment->id);
   }
@@ -131,6 +137,14 @@ ConversationEnd Attempt::journey() {
   for (Early& early : std::exchange(early_, {})) stored(early.index, early.frames);
   if (mode_ == wire::ProtocolMode::request_response) close_request();
   return converse();
+}
+
+bool Attempt::must_hold(const wire::Target& target) {
+  const auto handover = shared_.handovers.find(live_->partition);
+  live_->is_held = shared_.is_stopping ||
+                   (handover != shared_.handovers.end() && handover->second.holds(target));
+  if (live_->is_held) --live_->attempts;
+  return live_->is_held;
 }
 
 Result<Replay> Attempt::read_journal() {
@@ -461,6 +475,12 @@ bool Attempt::suspend_if_idle(Instant before) {
   if (!call_ || !patience_ || patience_->closing() || journaling()) return false;
   if (patience_->last_word() > before || conversation_->runs_a_step()) return false;
   return ask_to_suspend();
+}
+
+bool Attempt::runs_step_since(Instant time) const {
+  // A response that comes in one piece does not show which steps run.
+  return call_ && patience_->last_word() <= time &&
+         (mode_ == wire::ProtocolMode::request_response || conversation_->runs_a_step());
 }
 
 bool Attempt::ask_to_suspend() {

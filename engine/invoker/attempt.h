@@ -17,6 +17,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,6 +25,7 @@
 #include <vector>
 
 #include "engine/invoker/conversation.h"
+#include "engine/invoker/handover.h"
 #include "engine/invoker/live.h"
 #include "engine/invoker/needs.h"
 #include "engine/invoker/options.h"
@@ -46,6 +48,8 @@ struct Shared {
   std::uint64_t bytes_held = 0;    // by all of them
   Shares shares{options};
   std::uint64_t incoming_bytes = 0;  // received from handlers and not in the log yet
+  std::map<PartitionId, Handover> handovers = {};
+  bool is_stopping = false;
 };
 
 struct Ended {};      // End, Pause or Fail is proposed: no more attempts
@@ -74,10 +78,17 @@ class Attempt {
   bool ask_to_suspend();
   // The same if it was silent since `before` and only waits.  False: not this one.
   bool suspend_if_idle(Instant before);
+  // Makes the handler suspend after its running steps. Its timeouts stay as they are.
+  void end_request() { close_request(); }
+  // Null until the attempt has decided to call its handler.
+  const wire::Target* target() const { return conversation_ ? &conversation_->target() : nullptr; }
+  // Whether a step runs, and the handler has been silent since that time.
+  bool runs_step_since(Instant time) const;
 
  private:
   ConversationEnd journey();  // meaningless once superseded, as are those it calls
   Result<Replay> read_journal();
+  bool must_hold(const wire::Target&);
   std::optional<AttemptFailure> look_for_deployment(const Replay&);
   std::optional<AttemptFailure> prepare(Replay&, const wire::Deployment&, OutgoingRequest&);
   std::string opening_message(Replay&) const;

@@ -83,6 +83,7 @@ class Conversation {
   // The request's body has ended: the handler hears nothing any more.
   void stop_listening() { setup_.listens = false; }
 
+  const wire::Target& target() const { return setup_.target; }
   bool over() const { return over_; }
   bool runs_a_step() const { return !open_runs_.empty(); }
   std::size_t bytes_held() const { return reader_.bytes_held(); }

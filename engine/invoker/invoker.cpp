@@ -114,6 +114,7 @@ void Invoker::stop(const wire::InvocationId& id) {
 }
 
 void Invoker::drop_partition(PartitionId partition) {
+  shared_.handovers.erase(partition);
   for (auto at = live_.begin(); at != live_.end();) {
     Live& live = (at++)->second;
     if (live.partition != partition) continue;
@@ -330,6 +331,7 @@ void Invoker::take_off(Live& live) {
   if (live.phase == Phase::queued) leave_queue(live);
   if (live.phase == Phase::waiting) retries_.erase({*live.retry_at, live.id});
   live.phase = Phase::settling;
+  live.is_held = false;
   live.retry_at.reset();
 }
 

@@ -98,6 +98,14 @@ class Invoker {
   // A person does not want to wait for the next retry.  False: it waits for none.
   bool retry_now(const wire::InvocationId&);
 
+  // Before a planned change of the partition's leader (handover.h). Returns whether the change would
+  // now repeat no step, or `limit` has passed since the first call. The caller polls. Parks briefly.
+  bool prepare_handover(PartitionId, Duration limit);
+  // Parks while a step that began before that time runs. Attempts begin as usual.
+  void wait_for_steps(Instant begun_before, Instant deadline);
+  // Before shut_down(): begins no more attempts, and parks until the others have stored their steps.
+  void finish_attempts(Instant deadline);
+
   // Ends all attempts and waits for their fibers.  Nothing starts afterwards.
   void shut_down();
 
@@ -154,6 +162,11 @@ class Invoker {
   void ask_idle_to_suspend();
   void ensure_watch();
 
+  // --- invoker_handover.cpp ---
+  bool wind_down(std::optional<PartitionId>, Instant deadline);
+  void release_held(PartitionId);
+  void expire_handovers();
+
   io::World& world_;
   const Options options_;
   Shared shared_;
@@ -167,6 +180,7 @@ class Invoker {
   Instant next_ask_;  // to suspend
   bool watching_ = false;
   bool sorting_ = false;
+  bool expires_handovers_ = false;
   std::uint64_t schema_version_ = 0;      // by which the queue was sorted
   std::size_t callable_deployments_ = 0;  // in that schema
   io::Event watched_;                     // retries_ or queue_ changed

@@ -40,6 +40,7 @@ struct Live {
   Phase phase = Phase::queued;
   bool wanted = true;
   bool to_pause = false;            // when the attempt that runs has suspended or failed
+  bool is_held = false;             // while waiting: for the end of a handover (handover.h)
   bool is_dispatched = false;       // while queued: it has waited its turn in a lane already
   std::uint64_t token = 0;          // of the attempt that counts; grows with each
   std::uint32_t outstanding = 0;    // proposals that have not come back

@@ -145,11 +145,12 @@ struct Shard::Rooms {
   bool stopped = false;
   io::Group undoing_leave{world.fibers};
   bool stop_announced = false;
+  std::optional<Instant> drain_deadline;
   // The metadata store has lost write marks of this shard.
   bool is_ahead_of_metadata = false;
   bool has_restored_copies = false;  // of the lost disk that this node replaces
-  bool is_superseded = false;  // by a later incarnation of this node
-  bool removed = false;        // The metadata store has said that this node is no longer a member.
+  bool is_superseded = false;        // by a later incarnation of this node
+  bool removed = false;  // The metadata store has said that this node is no longer a member.
 
   bool is(membership::NodeRole role) const { return options.has(role); }
   bool first() const { return world.peers.self().shard == 0; }

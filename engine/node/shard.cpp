@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "engine/cluster/bootstrap.h"
+#include "engine/cluster/progress.h"
 #include "engine/io/clock.h"
 #include "engine/io/disk.h"
 #include "engine/io/http.h"
@@ -28,6 +29,8 @@
 
 namespace perdure::node {
 namespace {
+
+constexpr Duration handover_time_max = std::chrono::seconds(2);
 
 invoker::Options invoker_options(const Options& options) {
   // A journal's size is unknown until it is read, and may be that of the largest message.
@@ -142,20 +145,29 @@ Result<void> open_replicas(Shard::Rooms& r) {
   replica::ReplicaOptions options = r.options;
   options.bounds = within_budget(options.bounds, r.options.budgets,
                                  r.layout.partitions_of_shard(r.world.peers.self().shard).size());
-  r.replicas =
-      std::make_unique<replica::Replicas>(replica::ReplicaNeeds{.world = r.world,
-                                                                .rpc = r.rpc,
-                                                                .options = options,
-                                                                .layout = r.layout,
-                                                                .state = *r.state,
-                                                                .metadata = *r.metadata,
-                                                                .chains = *r.chains,
-                                                                .loglets = r.loglets,
-                                                                .cluster = *r.log_cluster,
-                                                                .partitions = r.partitions,
-                                                                .handlers = *r.handlers,
-                                                                .checkpointer = *r.checkpointer,
-                                                                .archive = r.archiver.get()});
+  // A stopping node needs the rest of its drain time for the change of leader.
+  const Duration limit = r.options.drain - std::min(r.options.drain / 4, handover_time_max);
+  const auto prepare_handover = [&r, limit](PartitionId partition) {
+    const bool leads =
+        !r.stopped && r.partitions.find(partition) && r.partitions.find(partition)->leads();
+    return !leads || r.invoker->prepare_handover(partition, limit);
+  };
+  r.replicas = std::make_unique<replica::Replicas>(
+      replica::ReplicaNeeds{.world = r.world,
+                            .rpc = r.rpc,
+                            .options = options,
+                            .layout = r.layout,
+                            .state = *r.state,
+                            .metadata = *r.metadata,
+                            .chains = *r.chains,
+                            .loglets = r.loglets,
+                            .cluster = *r.log_cluster,
+                            .partitions = r.partitions,
+                            .handlers = *r.handlers,
+                            .checkpointer = *r.checkpointer,
+                            .archive = r.archiver.get(),
+                            .prepare_handover = prepare_handover});
+  cluster::serve_handovers(r.rpc, prepare_handover);
   replica::serve_replicas(r.rpc, r.world, *r.replicas, r.options.snapshot_piece_bytes);
   r.state->on_change([&r] { r.replicas->look(); });
   r.replicas->start();
@@ -296,10 +308,14 @@ Error Shard::wait_until_failed() { return rooms_->failure_watch.wait(); }
 // Others lead on, if there are any.
 void Shard::drain() {
   Rooms& r = *rooms_;
-  const Instant drained = r.world.clock.steady() + r.options.drain;
+  const Instant began = r.world.clock.steady();
+  const Instant drained = began + r.options.drain;
+  r.drain_deadline = drained;
   r.phase = ops::NodeFacts::Phase::stopping;
   if (r.pulse) r.pulse->leave();
   if (r.replicas && !r.state->is_alone()) (void)r.replicas->wait_until_none_leads(drained);
+  // Clients of a partition that no other node takes over are served meanwhile.
+  if (r.invoker) r.invoker->wait_for_steps(began + r.options.drain / 2);
   for (auto* server : {&r.ingress_server, &r.admin_server, &r.node_server}) {
     if (*server) (*server)->stop(drained);
     server->reset();
@@ -310,6 +326,7 @@ void Shard::drain() {
 void Shard::stop() {
   Rooms& r = *rooms_;
   if (r.stopped) return;
+  if (r.invoker && r.drain_deadline) r.invoker->finish_attempts(*r.drain_deadline);
   r.stopped = true;
   if (r.subscriptions) r.subscriptions->stop();
   if (r.invoker) r.invoker->shut_down();

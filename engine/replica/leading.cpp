@@ -19,6 +19,7 @@ namespace {
 constexpr Duration metadata_patience = std::chrono::seconds(30);  // with the metadata store
 constexpr Duration drain_patience = std::chrono::seconds(1);
 constexpr Duration copies_pause = std::chrono::seconds(10);  // between two tries to restore them
+constexpr Duration handover_poll_interval = std::chrono::milliseconds(250);
 constexpr Duration trim_retry_pause = std::chrono::milliseconds(250);
 
 // A leader that was frozen or cut off may still see itself in an old placement. If it led again, it
@@ -137,11 +138,11 @@ Result<void> Replica::lead_while_planned() {
     over = partition_->wait_until_it_leads_no_longer().has_value();
     changed_.notify_all();
   });
-  const auto keeps_leading = [this, &over] {
+  bool may_restart = false;  // as the leader, without repeating a step
+  const auto is_behind = [this] { return partition_->features() < needs_.state.nodes().features; };
+  const auto keeps_leading = [&] {
     return lifecycle_.keeps_leading(
-        {.assigned = role(),
-         .log_ended = over,
-         .features_behind = partition_->features() < needs_.state.nodes().features});
+        {.assigned = role(), .log_ended = over, .features_behind = may_restart && is_behind()});
   };
   LogRenewal renewal;
   Result<void> waited;
@@ -172,11 +173,16 @@ Result<void> Replica::lead_while_planned() {
       });
     }
     const LogRenewal::Step step = renewal.poll(fitness_of_log(), clock.steady());
-    if (step == LogRenewal::Step::drain_and_renew) {
+    if (step == LogRenewal::Step::renew) break;
+    const bool wants_restart = step == LogRenewal::Step::drain_and_renew || is_behind();
+    may_restart = wants_restart && needs_.prepare_handover(id_);
+    if (may_restart && step == LogRenewal::Step::drain_and_renew) {
       (void)standing_->log->drain(clock.steady() + drain_patience);
+      break;
     }
-    if (step != LogRenewal::Step::keep) break;
-    waited = changed_.wait(renewal.deadline().value_or(io::never));
+    if (!keeps_leading()) break;
+    waited = changed_.wait(wants_restart ? clock.steady() + handover_poll_interval
+                                         : renewal.deadline().value_or(io::never));
     if (!waited && waited.error().code == Code::cancelled) break;
   }
   watching.stop();

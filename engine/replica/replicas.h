@@ -4,6 +4,7 @@
 // and that belongs to this shard.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 
@@ -44,6 +45,8 @@ struct ReplicaNeeds {
   processor::Handlers& handlers;
   Checkpointer& checkpointer;
   Archive* archive = nullptr;  // null without backups
+  // Whether the leader may restart without repeating a step; it polls. Parks briefly.
+  std::function<bool(PartitionId)> prepare_handover = [](PartitionId) { return true; };
 
   log::LogletStore& loglets_of(PartitionId partition) const {
     return *loglets.at(layout.stream_of(partition));

@@ -82,6 +82,7 @@ enum class Verb : std::uint8_t {
   consumers = 45,       // the status of a shard's Kafka consumers
   disk_space = 46,    // a shard's use of the disk, to shard 0, which responds with the node's space
   shard_health = 47,  // the state of a shard's log and links, to shard 0: told
+  handover = 48,      // whether a partition's leader may be replaced without repeating a step
 };
 
 // Whose question is served.

@@ -1,4 +1,8 @@
 // Handlers for the backup tests and benchmarks. It prints "ready ADDRESS" when it listens.
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
 #include <chrono>
 #include <cstdint>
 #include <random>
@@ -43,6 +47,17 @@ void fill(sdk::ObjectContext& ctx, std::size_t bytes) {
   ctx.set("blob", blob);
 }
 
+// Its step adds a line to the file, and returns once the test has released its lock on that file.
+void gated_step(sdk::Context& ctx, const std::string& path) {
+  const auto effect = [&path] {
+    const int file = ::open(path.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC);
+    const bool is_done = ::write(file, "ran\n", 4) == 4 && ::flock(file, LOCK_SH) == 0;
+    ::close(file);
+    return is_done;
+  };
+  ctx.run("effect", effect, {.blocks = true});
+}
+
 std::string echo(sdk::Context&, const std::string& text) { return text; }
 
 std::size_t size(sdk::SharedObjectContext& ctx) {
@@ -52,9 +67,10 @@ std::size_t size(sdk::SharedObjectContext& ctx) {
 }  // namespace
 
 int main() {
-  return sdk::serve({sdk::object("Account").exclusive("add", add).shared("balance", balance),
-                     sdk::service("Bank").handler("transfer", transfer),
-                     sdk::service("Echo").handler("echo", echo),
-                     sdk::object("Blob").exclusive("fill", fill).shared("size", size)},
-                    {.address = "127.0.0.1:0"});
+  return sdk::serve(
+      {sdk::object("Account").exclusive("add", add).shared("balance", balance),
+       sdk::service("Bank").handler("transfer", transfer),
+       sdk::service("Gate").handler("step", gated_step), sdk::service("Echo").handler("echo", echo),
+       sdk::object("Blob").exclusive("fill", fill).shared("size", size)},
+      {.address = "127.0.0.1:0"});
 }

@@ -36,7 +36,7 @@ settings:
   rejoin: true
   # Time for Services and load balancers to stop sending to a terminating pod.
   stop-delay: 10s
-  # Time for the requests that are in progress after that.
+  # Time for the requests and steps that are in progress after that.
   drain: 30s
   # Applies to the pods with the metadata role.
   remove-stateless-after: 5m

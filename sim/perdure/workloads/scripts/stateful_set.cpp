@@ -34,13 +34,15 @@ constexpr Duration termination_grace = leave_timeout + seconds(30);
 constexpr Duration step_timeout = seconds(240);
 constexpr Duration pod_poll = milliseconds(100);
 
-std::vector<sdk::Service> counter_service() {
-  return {sdk::object("Counter").exclusive("add", [](sdk::ObjectContext& context) {
+constexpr std::uint64_t side_effect_ms_max = 2500;  // within the default drain time
+
+sdk::Service counter_service() {
+  return sdk::object("Counter").exclusive("add", [](sdk::ObjectContext& context) {
     const auto before = context.get<sdk::Bytes>("count").value_or(sdk::Bytes{"0"});
     sdk::Bytes after{std::to_string(std::stoull(before.content) + 1)};
     context.set("count", after);
     return after;
-  })};
+  });
 }
 
 class UnwatchedHandlers final : public HandlerWatch {
@@ -73,9 +75,11 @@ class StatefulSetRun {
                                  std::bind_front(&StatefulSetRun::prepare, this));
     const Fleet& fleet = cluster.fleet();
     hosts_ = fleet.hosts();
-    universe()
-        .add_host({.name = "handlers", .helper = true})
-        .start(serve_handlers(counter_service, {}, watch));
+    Host& handlers = universe().add_host({.name = "handlers", .helper = true});
+    const auto services = [this, &handlers] {
+      return std::vector{counter_service(), side_effect_service(handlers)};
+    };
+    handlers.start(serve_handlers(services, {}, watch));
     universe()
         .add_host({.name = "client", .helper = true})
         .start(on_shard_0([this](io::World& world) { run_client(world); }));
@@ -93,7 +97,38 @@ class StatefulSetRun {
   }
   std::string stateless_name() const { return fmt::format("ingress-{}", stateless_generation_); }
 
+  sdk::Service side_effect_service(Host& host) {
+    return sdk::service("Effect").handler("once", [this, &host](sdk::Context& context, int number) {
+      return context.run("effect", [this, &host, number] {
+        if (!side_effects_.insert(number).second && is_restarting_) {
+          experiment_->report({.check = "planned-stop",
+                               .subject = "step",
+                               .detail = fmt::format("a rolling restart repeats step {}", number)});
+        }
+        const io::World& world = host.shard(0).world();
+        const milliseconds takes(world.random.below("effect.takes", side_effect_ms_max));
+        return world.fibers.sleep_until(world.fibers.now() + takes).has_value();
+      });
+    });
+  }
+
   // --- the orchestrator ---
+
+  bool restart_pods_in_turn() {
+    is_restarting_ = true;
+    for (std::uint32_t ordinal = 0; ordinal < replicas_; ++ordinal) {
+      Host& host = *hosts_[ordinal];
+      const std::uint32_t incarnation = host.incarnation();
+      host.tell_to_stop(nanos(termination_grace), dice_.below(2 * second));
+      (void)universe().run_until(universe().loop.now() + nanos(step_timeout),
+                                 [&] { return host.incarnation() != incarnation; });
+      if (!settles("a restart")) return false;
+      // As the chart's minReadySeconds does.
+      (void)universe().run_until(universe().loop.now() + 4 * second, [] { return false; });
+    }
+    is_restarting_ = false;
+    return true;
+  }
 
   bool prepare(Host& host, node::Options& options) {
     const std::uint32_t ordinal = ordinal_of(host);
@@ -102,6 +137,7 @@ class StatefulSetRun {
       options.join.push_back(fmt::format("n{}:5122", pod));
     }
     options.provision_timeout = Duration::max();
+    options.drain = node::Options().drain;
     options.stop_delay = milliseconds(300);
     options.leave_timeout = leave_timeout;
     options.remove_stateless_after = seconds(10);
@@ -156,6 +192,7 @@ class StatefulSetRun {
     if (!settles("the first start")) return;
     scale_to(pods_max);
     if (!settles("scaling up")) return;
+    if (experiment_->extra("limit.rolling_restart", 1) != 0 && !restart_pods_in_turn()) return;
 
     // A fault may end a pod before it has left. It is then still a member when it comes back.
     experiment_->have_fair_weather(false);
@@ -291,7 +328,17 @@ class StatefulSetRun {
              .detail = fmt::format("increment {} returned '{}'", expected, *count)});
       }
       ++increments_;
+      if (is_restarting_) start_side_effect(world);
     }
+  }
+
+  void start_side_effect(io::World& world) const {
+    const std::string number = std::to_string(increments_);
+    succeed(world, 8080,
+            {.method = "POST",
+             .target = "/Effect/once/send",
+             .headers = {{"content-type", "application/json"}, {"idempotency-key", number}},
+             .body = number});
   }
 
   bool read_log_nodes(io::World& world) {
@@ -314,6 +361,8 @@ class StatefulSetRun {
   std::vector<Host*> hosts_;
   bool has_begun_ = false;
   bool is_in_chaos_ = false;
+  bool is_restarting_ = false;
+  std::set<int> side_effects_;  // that have begun
   std::uint32_t replicas_ = pods_least;
   std::uint32_t stateless_generation_ = 1;
   std::optional<std::uint64_t> fingerprint_;
