@@ -242,7 +242,8 @@ std::vector<PlacedNode> Controller::placed_nodes(const membership::Nodes& nodes)
                       .zone = node.zone,
                       .region = node.region,
                       .use = use,
-                      .is_sick = pulse_.is_excluded(node.id)});
+                      .is_sick = pulse_.is_excluded(node.id),
+                      .avoids_leading = avoiding_lead_.contains(node.id)});
     if (const auto disk = pulse_.detector().disk_of(node.id)) {
       placed.back().is_disk_full = disk->level >= DiskLevel::full;
       // The log that is kept for an overdue node is trimmed once its replicas are replaced.

@@ -41,6 +41,7 @@ class Controller {
   void stop();                               // parks
   void look() { changed_.notify_all(); }     // something changed
   void set_overdue(std::set<NodeId> nodes);  // see node_health.h
+  void set_avoiding_lead(std::set<NodeId> nodes) { avoiding_lead_ = std::move(nodes); }
 
  private:
   void run();
@@ -61,7 +62,7 @@ class Controller {
   const membership::Pulse& pulse_;
   const Layout& layout_;
   rpc::Rpc& rpc_;
-  std::set<NodeId> overdue_;
+  std::set<NodeId> overdue_, avoiding_lead_;
   io::Event changed_;
   io::Group group_;
 };

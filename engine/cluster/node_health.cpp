@@ -54,6 +54,7 @@ std::string_view name_of(Defect defect) {
     case Defect::disk_slow: return "disk_slow";
     case Defect::disk_failing: return "disk_failing";
     case Defect::unreachable: return "unreachable";
+    case Defect::deployment_unreachable: return "deployment_unreachable";
   }
   UNREACHABLE();
 }
@@ -63,6 +64,8 @@ std::string describe(const NodeVerdict& verdict) {
     case Defect::disk_stalled: return "its disk has not completed a write for seconds";
     case Defect::disk_slow: return "its disk is much slower than those of the other nodes";
     case Defect::disk_failing: return "its disk refuses operations although it shows free space";
+    case Defect::deployment_unreachable:
+      return "it cannot reach deployment " + verdict.deployment + ", which other nodes can";
     case Defect::unreachable: break;
   }
   std::string text = "it cannot exchange messages with";
@@ -82,6 +85,7 @@ NodeVerdicts HealthTracker::observe(const HealthFacts& facts, Instant now) {
       evidence[node].defect = defect;
   }
   blame_links(facts, now, evidence);
+  blame_lost_deployments(facts, now, evidence);
   for (auto& [node, history] : nodes_) {
     const auto found = evidence.find(node);
     update_defect(history, found == evidence.end() ? nullptr : &found->second, now);
@@ -150,6 +154,26 @@ void HealthTracker::blame_links(const HealthFacts& facts, Instant now, NodeVerdi
   }
 }
 
+void HealthTracker::blame_lost_deployments(const HealthFacts& facts, Instant now,
+                                           NodeVerdicts& evidence) {
+  std::set<std::string> reached;
+  for (const auto& [node, report] : facts.alive)
+    reached.insert(report.reached_deployments.begin(), report.reached_deployments.end());
+  for (const auto& [node, report] : facts.alive) {
+    std::optional<Instant>& since = nodes_.at(node).deployment_lost_since;
+    const auto lost = std::ranges::find_first_of(report.lost_deployments, reached);
+    if (lost == report.lost_deployments.end()) {
+      since.reset();
+      continue;
+    }
+    if (!since) since = now;
+    if (now - *since < deployment_lost_limit) continue;
+    PROBE("cluster.deployment_unreachable");
+    evidence.try_emplace(
+        node, NodeVerdict{.defect = Defect::deployment_unreachable, .deployment = *lost});
+  }
+}
+
 void HealthTracker::update_defect(History& history, const NodeVerdict* evidence, Instant now) {
   NodeVerdict& verdict = history.verdict;
   if (evidence == nullptr) {
@@ -165,6 +189,7 @@ void HealthTracker::update_defect(History& history, const NodeVerdict* evidence,
   history.last_evidence = now;
   verdict.defect = evidence->defect;
   verdict.peers = evidence->peers;
+  verdict.deployment = evidence->deployment;
 }
 
 // A slow node is better than no quorum. The nodes with the latest evidence are excluded first,
@@ -172,7 +197,8 @@ void HealthTracker::update_defect(History& history, const NodeVerdict* evidence,
 void HealthTracker::exclude_sick(const HealthFacts& facts) {
   std::vector<NodeId> sick;
   for (auto& [node, history] : nodes_) {
-    if (history.verdict.defect) sick.push_back(node);
+    const std::optional<Defect> defect = history.verdict.defect;
+    if (defect && defect != Defect::deployment_unreachable) sick.push_back(node);
   }
   std::ranges::stable_sort(sick, std::greater(), [this](NodeId node) {
     const History& history = nodes_.at(node);

@@ -10,7 +10,8 @@
 // never data.
 //
 // A disk is judged against those of the other nodes, so equally slow disks are no defect. A broken
-// link between two live nodes is blamed on as few of its ends as possible.
+// link between two live nodes is blamed on as few of its ends as possible. A node that cannot reach
+// a deployment that another can reach is never excluded: it only avoids leading.
 //
 // Fixtures: tests/engine/cluster/node_health.
 #pragma once
@@ -32,12 +33,19 @@
 
 namespace perdure::cluster {
 
-enum class Defect : std::uint8_t { disk_stalled, disk_slow, disk_failing, unreachable };
+enum class Defect : std::uint8_t {
+  disk_stalled,
+  disk_slow,
+  disk_failing,
+  unreachable,
+  deployment_unreachable
+};
 std::string_view name_of(Defect defect);
 
 struct NodeVerdict {
   std::optional<Defect> defect;  // only of a live node
   std::set<NodeId> peers;        // with `unreachable`: the other ends of its broken links
+  std::string deployment = {};   // with `deployment_unreachable`
   bool is_excluded = false;
   bool is_overdue = false;
   friend bool operator==(const NodeVerdict&, const NodeVerdict&) = default;
@@ -60,6 +68,8 @@ class HealthTracker {
   static constexpr Duration slow_limit = std::chrono::milliseconds(500);
   static constexpr int slower_than_others = 4;
   static constexpr Duration link_down_limit = std::chrono::milliseconds(1500);
+  // Longer than it takes all nodes to notice that a deployment is back.
+  static constexpr Duration deployment_lost_limit = std::chrono::seconds(4);
   // A verdict outlasts its evidence by this much, doubled with each relapse.
   static constexpr Duration probation_min = std::chrono::seconds(5);
   static constexpr Duration probation_max = std::chrono::seconds(30);
@@ -76,12 +86,13 @@ class HealthTracker {
   using Link = std::pair<NodeId, NodeId>;  // the lower id first
   struct History {
     NodeVerdict verdict;
-    std::optional<Instant> last_evidence, unusable_since;
+    std::optional<Instant> last_evidence, unusable_since, deployment_lost_since;
     Duration probation = probation_min;
   };
 
   std::optional<Defect> disk_defect(const HealthFacts& facts, NodeId node) const;
   void blame_links(const HealthFacts& facts, Instant now, NodeVerdicts& evidence);
+  void blame_lost_deployments(const HealthFacts& facts, Instant now, NodeVerdicts& evidence);
   static void update_defect(History& history, const NodeVerdict* evidence, Instant now);
   void exclude_sick(const HealthFacts& facts);
   void update_overdue(History& history, bool is_usable, bool is_short_of_space, Instant now) const;

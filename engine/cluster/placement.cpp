@@ -209,6 +209,14 @@ class Placing {
   // --- leaders ---
 
   bool may_lead(const PlanLine& line, NodeId node) const {
+    const auto is_better = [&](NodeId other) {
+      return can_lead(line, other) && !nodes_.at(other).avoids_leading;
+    };
+    return is_better(node) ||
+           (can_lead(line, node) && std::ranges::none_of(line.replicas, is_better));
+  }
+
+  bool can_lead(const PlanLine& line, NodeId node) const {
     if (!has(line, node) || use(node) != NodeUse::usable) return false;
     const auto heirs = heirs_.find(line.partition);
     return heirs == heirs_.end() || std::ranges::find(heirs->second, node) != heirs->second.end();

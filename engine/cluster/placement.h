@@ -51,6 +51,7 @@ struct PlacedNode {
   std::int64_t replicas_that_fit = INT64_MAX;
   // Of a node that is away or overdue: it runs, and so leads where no other replica does.
   bool is_sick = false;
+  bool avoids_leading = false;  // Of a usable node: it leads only where no other replica may.
 };
 
 // One line of the plan; the object under the key "partitions" is a list of them.

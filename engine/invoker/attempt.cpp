@@ -39,6 +39,7 @@ std::uint64_t bytes_in(const Replay& replay) {
 }
 
 constexpr std::size_t server_name_bytes_max = 100;
+constexpr std::size_t unreached_deployments_max = 8;
 constexpr std::chrono::milliseconds slot_kept_for_retry = std::chrono::seconds(1);
 constexpr std::uint64_t some_state_bytes = 32;
 constexpr std::uint64_t small_message_bytes = 64 << 10;
@@ -229,6 +230,8 @@ std::optional<AttemptFailure> Attempt::open(OutgoingRequest request) {
   auto call = shared_.world.http.call(request.target, std::move(request.request),
                                       now() + shared_.options.connect);
   if (!call && live_) {
+    if (!request.target.cloud && shared_.unreached.size() < unreached_deployments_max)
+      shared_.unreached.insert(*live_->last_deployment);
     AttemptFailure why = lost(call.error());
     why.message = "cannot reach " + request.target.authority + ": " + why.message;
     return why;
@@ -475,12 +478,6 @@ bool Attempt::suspend_if_idle(Instant before) {
   if (!call_ || !patience_ || patience_->closing() || journaling()) return false;
   if (patience_->last_word() > before || conversation_->runs_a_step()) return false;
   return ask_to_suspend();
-}
-
-bool Attempt::runs_step_since(Instant time) const {
-  // A response that comes in one piece does not show which steps run.
-  return call_ && patience_->last_word() <= time &&
-         (mode_ == wire::ProtocolMode::request_response || conversation_->runs_a_step());
 }
 
 bool Attempt::ask_to_suspend() {

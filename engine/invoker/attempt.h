@@ -20,6 +20,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -50,6 +51,7 @@ struct Shared {
   std::uint64_t incoming_bytes = 0;  // received from handlers and not in the log yet
   std::map<PartitionId, Handover> handovers = {};
   bool is_stopping = false;
+  std::set<wire::DeploymentId> unreached = {};  // see Invoker::take_unreached()
 };
 
 struct Ended {};      // End, Pause or Fail is proposed: no more attempts
@@ -82,8 +84,6 @@ class Attempt {
   void end_request() { close_request(); }
   // Null until the attempt has decided to call its handler.
   const wire::Target* target() const { return conversation_ ? &conversation_->target() : nullptr; }
-  // Whether a step runs, and the handler has been silent since that time.
-  bool runs_step_since(Instant time) const;
 
  private:
   ConversationEnd journey();  // meaningless once superseded, as are those it calls

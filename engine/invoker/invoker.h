@@ -98,12 +98,14 @@ class Invoker {
   // A person does not want to wait for the next retry.  False: it waits for none.
   bool retry_now(const wire::InvocationId&);
 
-  // Before a planned change of the partition's leader (handover.h). Returns whether the change would
-  // now repeat no step, or `limit` has passed since the first call. The caller polls. Parks briefly.
+  // Before a planned change of the partition's leader (handover.h). Returns whether the change
+  // would now repeat no step, or `limit` has passed since the first call. The caller polls. Parks
+  // briefly.
   bool prepare_handover(PartitionId, Duration limit);
-  // Parks while a step that began before that time runs. Attempts begin as usual.
-  void wait_for_steps(Instant begun_before, Instant deadline);
-  // Before shut_down(): begins no more attempts, and parks until the others have stored their steps.
+  // Parks until the attempts that run now have finished their steps. Others begin as usual.
+  void wait_for_steps(Instant deadline);
+  // Before shut_down(): begins no more attempts, and parks until the others have stored their
+  // steps.
   void finish_attempts(Instant deadline);
 
   // Ends all attempts and waits for their fibers.  Nothing starts afterwards.
@@ -113,6 +115,9 @@ class Invoker {
   // Of one partition, in order of ids, from `after` on (not included).
   std::vector<InvocationState> list(PartitionId, std::optional<wire::InvocationId> after,
                                     std::size_t limit) const;
+  // Some deployments to which an attempt could not connect since the last call, but no serverless
+  // ones.
+  std::set<wire::DeploymentId> take_unreached() { return std::exchange(shared_.unreached, {}); }
   std::size_t in_flight() const { return running_.size(); }
   std::size_t queued() const { return queue_.size() + shared_.shares.waiting(); }
   std::size_t queued_dispatched() const { return dispatched_; }

@@ -76,6 +76,15 @@ std::optional<io::CloudTarget> cloud_target_of(const wire::Deployment& deploymen
                          .audience = cloud.google->audience};
 }
 
+io::HttpTarget http_target_of(const wire::Deployment& deployment, const Address& address) {
+  const bool http1 = deployment.http == wire::UsedHttp::http1;
+  return {.scheme = std::string(address.scheme),
+          .authority = std::string(address.authority),
+          .version = http1 ? io::HttpVersion::http1 : io::HttpVersion::http2,
+          .deployment = std::string(address.path).append(address.query),
+          .cloud = cloud_target_of(deployment)};
+}
+
 }  // namespace
 
 std::string content_type_of(std::uint32_t version) {
@@ -152,17 +161,22 @@ Result<OutgoingRequest> request_for(const RequestPlan& plan) {
       .append("/")
       .append(plan.target.handler)
       .append(address.query);
-  const bool http1 = plan.deployment.http == wire::UsedHttp::http1;
+  return OutgoingRequest{.target = http_target_of(plan.deployment, address),
+                         .request = {.method = "POST",
+                                     .target = std::move(path),
+                                     .authority = std::string(host),
+                                     .headers = std::move(headers)}};
+}
+
+// Every deployment serves discovery.
+Result<OutgoingRequest> probe_request_for(const wire::Deployment& deployment) {
+  TRY(address, parse_address(deployment.uri));
   return OutgoingRequest{
-      .target = {.scheme = std::string(address.scheme),
-                 .authority = std::string(address.authority),
-                 .version = http1 ? io::HttpVersion::http1 : io::HttpVersion::http2,
-                 .deployment = std::string(address.path).append(address.query),
-                 .cloud = cloud_target_of(plan.deployment)},
-      .request = {.method = "POST",
-                  .target = std::move(path),
-                  .authority = std::string(host),
-                  .headers = std::move(headers)}};
+      .target = http_target_of(deployment, address),
+      .request = {.method = "GET",
+                  .target = std::string(address.path).append("/discover").append(address.query),
+                  .authority = std::string(address.authority),
+                  .headers = {{"accept", "application/vnd.restate.endpointmanifest.v1+json"}}}};
 }
 
 std::optional<AttemptFailure> judge(const io::Response& response, std::uint32_t version,

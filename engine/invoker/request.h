@@ -38,6 +38,9 @@ struct RequestPlan {
 // Error: invalid, for a deployment address that is none.
 Result<OutgoingRequest> request_for(const RequestPlan&);
 
+// A request without effect that reaches the deployment over the connections of its attempts.
+Result<OutgoingRequest> probe_request_for(const wire::Deployment&);
+
 std::string content_type_of(std::uint32_t version);  // application/vnd.restate.invocation.v6
 
 // Nothing: it is a conversation.  `now` resolves a Retry-After that is a date.

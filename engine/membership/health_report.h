@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <string>
 #include <vector>
 
 #include "engine/base/ids.h"
@@ -15,13 +16,18 @@ struct HealthReport {
   std::chrono::milliseconds typical{0}, slowest{0};
   bool is_failing = false;          // The disk keeps refusing an operation, and is not full.
   std::vector<NodeId> unreachable;  // live nodes to which one of its links is down
+  // Deployments, by the text of their ids: those that it cannot connect to, and those of the other
+  // nodes' lists that it can.
+  std::vector<std::string> lost_deployments = {}, reached_deployments = {};
   friend bool operator==(const HealthReport&, const HealthReport&) = default;
   static constexpr auto fields =
       wire::list(wire::field(1, "stalled", &HealthReport::stalled),
                  wire::field(2, "typical", &HealthReport::typical),
                  wire::field(3, "slowest", &HealthReport::slowest),
                  wire::field(4, "is_failing", &HealthReport::is_failing),
-                 wire::field(5, "unreachable", &HealthReport::unreachable));
+                 wire::field(5, "unreachable", &HealthReport::unreachable),
+                 wire::field(6, "lost_deployments", &HealthReport::lost_deployments),
+                 wire::field(7, "reached_deployments", &HealthReport::reached_deployments));
 };
 
 }  // namespace perdure::membership

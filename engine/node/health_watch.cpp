@@ -26,6 +26,7 @@ HealthWatch::HealthWatch(Shard::Rooms& shard)
     : r_(shard),
       shards_(shard.world.peers.shards()),
       probe_(shard.world, *shard.state),
+      deployments_(shard.world),
       tracker_(shard.options.replace_after) {}
 
 void HealthWatch::start() {
@@ -80,6 +81,9 @@ HealthWatch::ShardHealth HealthWatch::measure() {
   health.refuses_appends = refusing_for_ >= cluster::HealthTracker::stall_limit;
   const std::uint64_t failed = r_.checkpointer ? r_.checkpointer->failed_checkpoints() : 0;
   if (std::exchange(failed_checkpoints_, failed) != failed) health.has_errors = true;
+  if (!r_.invoker) return health;
+  for (const wire::DeploymentId& deployment : r_.invoker->take_unreached())
+    health.unreached_deployments.push_back(deployment.text());
   return health;
 }
 
@@ -100,6 +104,8 @@ std::vector<NodeId> HealthWatch::nodes_with_broken_links() {
 
 void HealthWatch::receive(std::uint32_t shard, ShardHealth health) {
   if (health.has_errors) probe_.suspect_errors();
+  for (const std::string& deployment : health.unreached_deployments)
+    deployments_.note_failed_attempt(deployment);
   shards_.at(shard) = std::move(health);
 }
 
@@ -115,6 +121,7 @@ membership::HealthReport HealthWatch::own_report() const {
   }
   std::erase_if(unreachable, [this](NodeId node) { return !r_.pulse->detector().is_usable(node); });
   report.unreachable.assign(unreachable.begin(), unreachable.end());
+  deployments_.add_results(report);
   return report;
 }
 
@@ -128,17 +135,26 @@ void HealthWatch::judge() {
     if (node.state != membership::NodeState::gone && detector.is_usable(node.id))
       facts.alive[node.id] = detector.report_of(node.id);
   }
+  if (r_.invoker && r_.is(membership::NodeRole::worker)) {
+    for (const auto& [node, report] : facts.alive) {
+      if (node != r_.layout.node) deployments_.note_report_of_peer(report);
+    }
+    deployments_.poll(r_.schema->current(), r_.errands);
+  }
   cluster::NodeVerdicts verdicts = tracker_.observe(facts, r_.world.fibers.now());
   log_changes(verdicts);
   verdicts_ = std::move(verdicts);
-  std::set<NodeId> excluded, overdue;
+  std::set<NodeId> excluded, overdue, avoiding_lead;
   for (const auto& [node, verdict] : verdicts_) {
     if (verdict.is_excluded) excluded.insert(node);
     if (verdict.is_overdue) overdue.insert(node);
+    if (verdict.defect == cluster::Defect::deployment_unreachable) avoiding_lead.insert(node);
   }
   // With one copy, requests have nowhere else to go.
   r_.pulse->exclude(std::move(excluded), /*are_silent=*/facts.replication.copies > 1);
-  if (r_.controller) r_.controller->set_overdue(std::move(overdue));
+  if (!r_.controller) return;
+  r_.controller->set_overdue(std::move(overdue));
+  r_.controller->set_avoiding_lead(std::move(avoiding_lead));
 }
 
 void HealthWatch::log_changes(const cluster::NodeVerdicts& verdicts) const {

@@ -1,5 +1,5 @@
-// Measures whether this node can write and reach its peers, and acts on the verdicts of
-// cluster/node_health.h.
+// Measures whether this node can write and reach its peers and deployments, and acts on the
+// verdicts of cluster/node_health.h.
 //
 //     each shard ── its WAL and links ──► shard 0, with the disk probe ──► gossip
 //     gossip ──► HealthTracker ──► Pulse (excluded nodes), Controller (overdue nodes), the log
@@ -9,10 +9,12 @@
 
 #include <chrono>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "engine/cluster/node_health.h"
 #include "engine/io/peers.h"
+#include "engine/node/deployment_probe.h"
 #include "engine/node/disk_probe.h"
 #include "engine/node/shard.h"
 #include "engine/ops/cluster_view.h"
@@ -32,12 +34,14 @@ class HealthWatch {
     bool has_errors = false;       // since the last poll
     bool refuses_appends = false;  // for seconds
     std::vector<NodeId> unreachable;
+    std::vector<std::string> unreached_deployments = {};  // since the last poll
     friend bool operator==(const ShardHealth&, const ShardHealth&) = default;
     static constexpr auto fields =
         wire::list(wire::field(1, "stalled", &ShardHealth::stalled),
                    wire::field(2, "has_errors", &ShardHealth::has_errors),
                    wire::field(3, "refuses_appends", &ShardHealth::refuses_appends),
-                   wire::field(4, "unreachable", &ShardHealth::unreachable));
+                   wire::field(4, "unreachable", &ShardHealth::unreachable),
+                   wire::field(5, "unreached_deployments", &ShardHealth::unreached_deployments));
   };
 
   void run();
@@ -56,6 +60,7 @@ class HealthWatch {
   // On shard 0:
   std::vector<ShardHealth> shards_;
   DiskProbe probe_;
+  DeploymentProbe deployments_;
   cluster::HealthTracker tracker_;
   cluster::NodeVerdicts verdicts_;
 };

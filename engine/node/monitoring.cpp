@@ -29,7 +29,10 @@ ops::NodeFacts facts_of(Shard::Rooms& r) {
     facts.disk = r.state->disk();
   }
   const ops::SickNodes sick = sick_nodes(r);
-  if (const auto own = sick.find(r.layout.node); own != sick.end()) facts.sickness = own->second;
+  const auto own = sick.find(r.layout.node);
+  // Without a deployment, a node still passes every request on to its leader.
+  if (own != sick.end() && own->second.defect != name_of(cluster::Defect::deployment_unreachable))
+    facts.sickness = own->second;
   return facts;
 }
 

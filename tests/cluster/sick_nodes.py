@@ -5,6 +5,7 @@
 import contextlib
 import pathlib
 import sys
+import urllib.parse
 
 from claims import run
 from clients import request
@@ -16,7 +17,10 @@ from processes import Node, log_says, start_all
 from service import Service
 
 # The file that SICK_FILE names has the milliseconds that each sync takes, or -1 if it does not return.
+# Connections to the port in REFUSED_PORT fail.
 SLOW_SYNCS = r"""
+#include <errno.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
@@ -36,6 +40,13 @@ static int slowly(long call, int descriptor) {
 }
 int fsync(int descriptor) { return slowly(SYS_fsync, descriptor); }
 int fdatasync(int descriptor) { return slowly(SYS_fdatasync, descriptor); }
+int connect(int descriptor, __CONST_SOCKADDR_ARG address, socklen_t size) {
+  const char *port = getenv("REFUSED_PORT");
+  if (!port || address.__sockaddr_in__->sin_port != htons(atoi(port)))
+    return syscall(SYS_connect, descriptor, address, size);
+  errno = EHOSTUNREACH;
+  return -1;
+}
 """
 
 
@@ -57,7 +68,8 @@ def three_nodes(binary, folder, *arguments):
     service = Service()
     try:
         start_all(nodes)
-        if not in_time(Operator(binary, nodes[2], None).is_led):
+        operator = Operator(binary, nodes[2], None)
+        if not in_time(lambda: operator.is_led() and len(operator.voters()) == 3):
             raise RuntimeError("the cluster has not formed")
         register(nodes[0], service.url)
         yield nodes, network
@@ -136,6 +148,20 @@ def broken_link(binary, folder):
         yield "all are ready once the link is whole", in_time(lambda: all(map(is_ready, nodes)), 90)
 
 
+def unreachable_deployment(binary, folder):
+    with three_nodes(binary, folder) as (nodes, _):
+        [deployment] = request(nodes[0].ports["admin"], "GET", "/deployments").json()["deployments"]
+        cut = nodes[2]
+        cut_id = Operator(binary, cut, None).node_named("n3")["id"]
+        cut.stop()
+        cut.environment["REFUSED_PORT"] = str(urllib.parse.urlsplit(deployment["uri"]).port)
+        cut.start()
+        yield "the cut node gets leaders at first", in_time(lambda: cut_id in leaders(nodes[0]))
+        yield "every node serves all the same", in_time(lambda: all(map(serves_everything, nodes)))
+        yield "status names it", unhealthy(nodes[0]) == {"n3": "deployment_unreachable"}
+        yield "it leads nothing, but is ready", in_time(lambda: cut_id not in leaders(nodes[0]) and is_ready(cut))
+
+
 def absent_node(binary, folder):
     with three_nodes(binary, folder, "--replace-after", "2s") as ((first, second, third), _):
         def replicas():
@@ -198,4 +224,5 @@ def garbled_sector(binary, folder):
 
 
 if __name__ == "__main__":
-    sys.exit(run(hung_disk, crawling_disk, equally_slow_disks, broken_link, absent_node, one_copy, garbled_sector))
+    sys.exit(run(hung_disk, crawling_disk, equally_slow_disks, broken_link, unreachable_deployment, absent_node,
+                 one_copy, garbled_sector))

@@ -80,6 +80,12 @@ class LivenessClient {
     if (const std::uint64_t more = leader_changes() - changes; more > 0)
       report("liveness.stable", fmt::format("leaders still change, {} times lately", more));
     clients.stop();
+    // So far the requests were only accepted. Their handlers must have run, too.
+    for (std::uint64_t key = 0; key < liveness_keys; ++key) {
+      Asked call = send_to(core_node(), key);
+      call.target = "/Echo/echo";
+      require_served(core_node(), call);
+    }
     check_status(expects_replacement);
     experiment_.universe().recorder.count("check.liveness_finished", 1);
   }
@@ -234,10 +240,13 @@ class LivenessClient {
         report("liveness.named", "the metrics disagree with the status of " + name);
     }
     // In a large cluster, two nodes may have no use for their link.
-    const bool may_go_unnoticed = fault_.cuts_link() && shape_.nodes > 4;
+    // A node that leads nothing has no use for a deployment, and one that does keeps its replicas.
+    const bool cuts_deployment = fault_.kind == LastingFault::Kind::deployment_cut;
+    const bool may_go_unnoticed = (fault_.cuts_link() && shape_.nodes > 4) || cuts_deployment;
     if (named.size() > 1 || (named.empty() && !may_go_unnoticed))
       return report("liveness.named", fmt::format("status names {} nodes", named.size()));
-    if (expects_replacement && healthy_workers >= shape_.copies) check_copies(cluster, named);
+    if (expects_replacement && healthy_workers >= shape_.copies)
+      check_copies(cluster, cuts_deployment ? std::set<NodeId>() : named);
   }
 
   void check_copies(const nlohmann::json& cluster, const std::set<NodeId>& sick) {

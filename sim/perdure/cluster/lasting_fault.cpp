@@ -64,6 +64,7 @@ std::string LastingFault::describe(const Fleet& fleet) const {
                          refusable_operations.at(std::to_underlying(refused)));
     case Kind::link_cut: return name + " and " + fleet.names()[peer] + " cannot reach each other";
     case Kind::link_cut_one_way: return name + " cannot send to " + fleet.names()[peer];
+    case Kind::deployment_cut: return name + " cannot reach the deployment";
   }
   UNREACHABLE();
 }
@@ -74,7 +75,7 @@ std::optional<LastingFault> draw_lasting_fault(Experiment& experiment, const Fle
     if (others_suffice(shape, i)) dispensable.push_back(i);
   }
   Dice dice = experiment.dice("cluster.lasting_fault");
-  constexpr std::uint64_t kinds = std::to_underlying(LastingKind::link_cut_one_way);
+  constexpr std::uint64_t kinds = std::to_underlying(LastingKind::deployment_cut);
   // There are eight operations to refuse, so that kind is drawn more often.
   std::uint64_t drawn = dice.between(1, kinds + 2);
   if (drawn > kinds) drawn = std::to_underlying(LastingKind::disk_refuses);
@@ -132,6 +133,11 @@ void inflict(const LastingFault& fault, Universe& universe, const Fleet& fleet, 
     case LastingKind::link_cut_one_way:
       return universe.network().cut(host, *fleet.hosts()[fault.peer], lasts,
                                     fault.kind == LastingKind::link_cut, false);
+    case LastingKind::deployment_cut:
+      for (const auto& other : universe.hosts()) {
+        if (other->name() == "handlers") universe.network().cut(host, *other, lasts, true, false);
+      }
+      return;
   }
 }
 

@@ -24,6 +24,7 @@ struct LastingFault {
     disk_refuses = 6,
     link_cut = 7,
     link_cut_one_way = 8,
+    deployment_cut = 9,  // from the host "handlers"
   };
 
   Kind kind = Kind::down;

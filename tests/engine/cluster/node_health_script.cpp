@@ -3,6 +3,7 @@
 //   cluster nodes=3 copies=2 [zones=2] [replace_after=60000] [stateless=4]
 //                                          odd and even nodes are in two zones
 //   report n=1 [stalled=3000] [typical=600] [slowest=900] [failing] [unreachable=2,3]
+//          [lost=dp_a] [reached=dp_a]
 //   dead n=1                               until its next report
 //   observe at=1000 [short_of_space]       prints the nodes that are sick or overdue
 #include "engine/cluster/node_health.h"
@@ -33,6 +34,8 @@ class HealthDriver {
                       .slowest = milliseconds(tests::number(c, "slowest")),
                       .is_failing = tests::has_word(c, "failing"),
                       .unreachable = tests::numbers<NodeId>(c, "unreachable")};
+      if (c.fields.contains("lost")) alive_[node].lost_deployments = {c.fields.at("lost")};
+      if (c.fields.contains("reached")) alive_[node].reached_deployments = {c.fields.at("reached")};
     } else {
       return "unknown command\n";
     }
