@@ -94,8 +94,9 @@ Result<std::string> Archiver::serve(std::string_view bytes) {
   requested_.notify_all();
   response.uploaded = here.state.uploaded();
   if (snapshot_of_ == request.partition) response.snapshot_bytes_left = here.upload->bytes_left();
-  response.log_error = here.log_error;
-  response.snapshot_error = here.snapshot_error;
+  const std::string hung = repository_.why_hung();
+  response.log_error = hung.empty() ? here.log_error : hung;
+  response.snapshot_error = hung.empty() ? here.snapshot_error : hung;
   return wire::encode(response);
 }
 

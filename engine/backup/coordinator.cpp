@@ -24,6 +24,7 @@ constexpr Duration upload_poll_min = std::chrono::milliseconds(10);
 constexpr Duration upload_poll_max = std::chrono::milliseconds(250);
 constexpr Duration long_poll = std::chrono::seconds(1);
 constexpr Duration request_lifetime = std::chrono::seconds(30);  // after its last poll
+constexpr Duration delay_max = std::chrono::minutes(1);          // Then it counts as an error.
 constexpr std::size_t requests_max = 64;
 constexpr std::size_t leaders_at_a_time = 256;
 
@@ -82,8 +83,13 @@ Result<std::string> Coordinator::serve(std::string_view bytes) {
 
   Status status = status_;
   status.coordinator = parts_.layout.node;
+  if (status.error.empty()) status.error = repository_.why_hung();
   if (status.error.empty()) status.error = snapshot_error_;
   if (status.error.empty()) status.error = verify_error_;
+  const bool is_stuck =
+      delayed_since_ && now - *delayed_since_ >= delay_max && status.snapshot_bytes_left == 0;
+  if (status.error.empty() && is_stuck && !status.waiting_for.empty())
+    status.error = "no restore point for over a minute: " + status.waiting_for;
   status.damage = damage_.problem;
   if (const auto found = requests_.find(asked.id); found != requests_.end()) {
     status.created = found->second.created;
@@ -139,7 +145,9 @@ void Coordinator::run() {
     has_new_request_ = false;
     Instant next = began + busy_pause;
     if (parts_.metadata.leads()) {
+      if (!delayed_since_) delayed_since_ = began;
       const Result<void> done = attempt();
+      if (done) delayed_since_.reset();
       if (group_.cancelled()) return;
       report(done);
       Duration pause = parts_.options.archive_every;
@@ -152,6 +160,7 @@ void Coordinator::run() {
       stored_.reset();
       status_ = {};
       covered_until_.reset();
+      delayed_since_.reset();
       forget_verification();
     }
     if (has_new_request_) continue;

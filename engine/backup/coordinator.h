@@ -102,6 +102,7 @@ class Coordinator {
   std::map<std::uint64_t, Request> requests_;
   Status status_;
   std::optional<Instant> covered_until_;  // the same as in status_, by the steady clock
+  std::optional<Instant> delayed_since_;  // the first attempt after the last that succeeded
   std::string snapshot_error_;
   bool has_new_request_ = false;
   std::uint64_t seen_id_ = 0, seen_generation_ = 0;  // of the last catalog in stored_

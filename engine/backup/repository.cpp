@@ -7,12 +7,15 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/knob.h"
+#include "engine/base/number.h"
+#include "engine/base/probe.h"
 
 namespace perdure::backup {
 namespace {
 
 constexpr Duration retry_pause_min = std::chrono::milliseconds(50);
 constexpr Duration retry_pause_max = std::chrono::seconds(1);
+constexpr Duration hung_after_deadline = std::chrono::seconds(2);
 constexpr std::uint64_t slow_link_bytes_per_second = 256u << 10;
 constexpr std::size_t range_bytes = 4u << 20;    // of a table file, in one request
 constexpr std::uint64_t first_look_back = 1024;  // records
@@ -39,6 +42,14 @@ std::vector<Segment> segments_in(const std::vector<std::string>& names) {
   return found;
 }
 
+// Precondition: the segments are sorted.
+Lsn first_missing(const std::vector<Segment>& segments, Lsn from) {
+  for (const Segment& segment : segments) {
+    if (segment.first <= from) from = std::max(from, segment.last.next());
+  }
+  return from;
+}
+
 // The name becomes part of a path on this node's disk.
 bool is_plain_name(std::string_view name) {
   return !name.empty() && !name.starts_with('.') && !name.contains('/') && !name.contains('\0');
@@ -51,11 +62,25 @@ Instant Repository::deadline_for(std::uint64_t bytes) const {
 }
 
 template <class Request>
+auto Repository::watched(Instant deadline, Request request) -> decltype(request(Instant())) {
+  const auto entry = deadlines_.insert(deadline);
+  auto response = request(deadline);
+  deadlines_.erase(entry);
+  return response;
+}
+
+std::string Repository::why_hung() const {
+  if (deadlines_.empty() || fibers_.now() < *deadlines_.begin() + hung_after_deadline) return {};
+  return "a request to the destination hangs beyond its timeout; check the file system or the "
+         "service that stores it";
+}
+
+template <class Request>
 auto Repository::with_retries(std::uint64_t bytes, Request request)
     -> decltype(request(Instant())) {
   const Instant deadline = deadline_for(bytes);
   for (Duration pause = retry_pause_min;; pause = std::min(pause * 2, retry_pause_max)) {
-    auto answer = request(deadline);
+    auto answer = watched(deadline, request);
     if (answer) return answer;
     const Code code = answer.error().code;
     const bool may_pass = code == Code::failed || code == Code::retry_later;
@@ -134,9 +159,9 @@ Result<std::string> Repository::put_catalog(const Catalog& catalog, const std::s
   using If = io::PutIf::Kind;
   const std::string key = Keys(catalog.cluster).catalog();
   const std::string object = seal(key, wire::encode(catalog));
-  return objects_.put(key, object,
-                      {.kind = replaces.empty() ? If::absent : If::etag, .etag = replaces},
-                      deadline_for(object.size()));
+  const io::PutIf condition{.kind = replaces.empty() ? If::absent : If::etag, .etag = replaces};
+  return watched(deadline_for(object.size()),
+                 [&](Instant deadline) { return objects_.put(key, object, condition, deadline); });
 }
 
 // --- objects that never change -------------------------------------------------------------------
@@ -209,13 +234,17 @@ Result<std::vector<Segment>> Repository::segments(const Keys& keys, PartitionId 
   };
   for (std::uint64_t back = knob("backup.first_look_back", first_look_back);; back *= 32) {
     const Lsn start(first.raw() - std::min(first.raw(), back));
-    TRY(names, list(keys.segments(partition), key_before(start), key_before(last.next())));
-    std::vector<Segment> found = segments_in(names);
-    const auto has_first = [first](const Segment& one) {
-      return one.first <= first && first <= one.last;
-    };
-    if (start == Lsn(0) || std::ranges::any_of(found, has_first)) return found;
+    const auto names = list(keys.segments(partition), key_before(start), key_before(last.next()));
+    if (!names && names.error().code != Code::invalid) return std::unexpected(names.error());
+    if (!names) break;
+    std::vector<Segment> found = segments_in(*names);
+    const Lsn missing = first_missing(found, first);
+    if (missing > last) return found;
+    if (missing > first || start == Lsn(0)) break;
   }
+  // Some stores list in no order, or cannot start after a key. Only the whole list is complete.
+  PROBE("backup.segments_listed_whole");
+  return segments(keys, partition);
 }
 
 Result<std::vector<std::string>> Repository::records(const Keys& keys, PartitionId partition,
@@ -252,8 +281,9 @@ Result<void> Repository::read_file(const Keys& keys, PartitionId partition,
 
 Result<void> Repository::put_file(const Keys& keys, PartitionId partition, const StoredFile& stored,
                                   const io::Objects::Source& source, Duration extra_time) {
-  return objects_.put_stream(keys.file(partition, stored), stored.file.size, source,
-                             deadline_for(stored.file.size) + extra_time);
+  return watched(deadline_for(stored.file.size) + extra_time, [&](Instant deadline) {
+    return objects_.put_stream(keys.file(partition, stored), stored.file.size, source, deadline);
+  });
 }
 
 }  // namespace perdure::backup

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -59,6 +60,8 @@ class Repository {
                         const io::Objects::Source& source, Duration extra_time);
 
   io::Fibers& fibers() const { return fibers_; }
+  // Empty unless a request has outlasted its deadline. One to a folder cannot be interrupted.
+  std::string why_hung() const;
 
  private:
   // At least the keys in (after, until]. An empty bound is open. Each page has its own deadline.
@@ -66,11 +69,14 @@ class Repository {
                                         const std::string& until);
   Instant deadline_for(std::uint64_t bytes) const;
   template <class Request>
+  auto watched(Instant deadline, Request request) -> decltype(request(Instant()));
+  template <class Request>
   auto with_retries(std::uint64_t bytes, Request request) -> decltype(request(Instant()));
 
   io::Objects& objects_;
   io::Fibers& fibers_;
   const Duration timeout_;
+  std::multiset<Instant> deadlines_;  // of the requests in flight
 };
 
 }  // namespace perdure::backup

@@ -48,7 +48,7 @@ class Objects {
                                         Instant deadline);
 
   struct Page {
-    std::vector<std::string> keys;  // sorted, and after those of the pages before
+    std::vector<std::string> keys;  // sorted; on most stores, after those of the pages before
     std::string next;               // the `token` of the next page; empty on the last
   };
   // A part of list(), which may leave out the keys up to `after`. The first `token` is empty.

@@ -111,6 +111,22 @@ def long_history(binary, folder):
             restores(site, store.url, keys) and store.listed_keys < 1000
 
 
+def unsorted_listing(binary, folder):
+    with odd_store(lists_backwards=True) as store, Site(binary, folder, store.environment) as site:
+        node = site.node("--snapshot-destination", store.url)
+        node.partitions = 1
+        node.start()
+        site.register(node)
+        keys, points = set(), []
+        for number in range(8):
+            keys |= write(node, f"k{number}-", 3)
+            points.append((site.create(node), set(keys)))
+        node.kill()
+        point, keys_then = points[3]
+        yield "a point restores from a store that lists in another order", \
+            restores(site, store.url, keys_then, "--restore-to", point)
+
+
 def object_lock(binary, folder):
     with odd_store(has_object_lock=True) as store, Site(binary, folder, store.environment) as site:
         [node] = site.cluster(1, "--snapshot-destination", store.url, "--backups-retained", "1",
@@ -181,5 +197,5 @@ def paused_cluster(binary, folder):
 
 if __name__ == "__main__":
     sys.exit(run(created_points_restore, repair_in_background, lost_catalog_of_successor,
-                 staging_beside_idle_production, long_history, object_lock, ignored_conditions, survivor_without_log,
-                 paused_cluster))
+                 staging_beside_idle_production, long_history, unsorted_listing, object_lock, ignored_conditions,
+                 survivor_without_log, paused_cluster))

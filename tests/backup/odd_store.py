@@ -70,19 +70,23 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def list_keys(self, query):
         keys = sorted(key for key in list(self.server.objects) if key.startswith(query["prefix"]))
         rest = keys[bisect.bisect_right(keys, query.get("continuation-token", query.get("start-after", ""))):]
-        page = rest[:PAGE_KEYS]
+        page_keys = PAGE_KEYS
+        if self.server.lists_backwards:
+            rest, page_keys = [key for key in reversed(keys) if key < query.get("continuation-token", "~")], 2
+        page = rest[:page_keys]
         self.server.listed_keys += len(page)
         text = "".join(f"<Contents><Key>{key}</Key></Contents>" for key in page)
-        if len(rest) > PAGE_KEYS:
+        if len(rest) > page_keys:
             text += f"<IsTruncated>true</IsTruncated><NextContinuationToken>{page[-1]}</NextContinuationToken>"
         self.reply(200, f"<ListBucketResult>{text}</ListBucketResult>".encode())
 
 
 @contextlib.contextmanager
-def odd_store(has_object_lock=False, ignores_if_match=False):
+def odd_store(has_object_lock=False, ignores_if_match=False, lists_backwards=False):
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as store:
         store.objects, store.listed_keys = {}, 0
         store.has_object_lock, store.ignores_if_match = has_object_lock, ignores_if_match
+        store.lists_backwards = lists_backwards
         store.url = f"s3://bucket?endpoint=http://127.0.0.1:{store.server_port}"
         store.environment = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")} | {
             "AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test", "AWS_EC2_METADATA_DISABLED": "true"}

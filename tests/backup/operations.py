@@ -211,6 +211,8 @@ def hanging_file_system(binary, folder):
         wait_until(lambda: metric(node, "perdure_backup_lag_seconds") > 1, PATIENT, "the lag grows")
         bank.complete(node, 5)
         yield "a bucket that hangs does not stop serving", bank.balances(node) == bank.expected(bank.sent)
+        wait_until(lambda: site.ask(node, "backup", "status")[0] == 1, PATIENT, "the status fails")
+        yield "the status names the cause", "hangs beyond its timeout" in site.ask(node, "backup", "status")[1]
 
 
 def last_copy_without_a_backup(binary, folder):

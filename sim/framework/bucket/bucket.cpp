@@ -134,13 +134,21 @@ Result<std::vector<std::string>> SimObjects::list(std::string_view prefix, Insta
 Result<io::Objects::Page> SimObjects::list_page(std::string_view prefix, std::string_view after,
                                                 std::string_view token, Instant deadline) {
   TRY(keys, list(prefix, deadline));
-  std::erase_if(keys, [start = token.empty() ? after : token](const std::string& key) {
-    return key <= start;
+  // Some stores, such as S3's directory buckets, list in an order of their own.
+  const bool is_sorted = Dice(shard_.universe().seed(), "bucket.order", 0).below(2) == 0;
+  const auto place = [is_sorted](std::string_view key) {
+    return std::pair(is_sorted ? 0 : hash64(key), key);
+  };
+  std::erase_if(keys, [&](const std::string& key) {
+    return token.empty() ? is_sorted && key <= after : place(key) <= place(token);
   });
+  std::ranges::sort(keys, {}, place);
   const std::size_t page_keys = knob("bucket.page_keys", std::size_t{1000}, 4);
-  if (keys.size() <= page_keys) return Page{.keys = std::move(keys), .next = {}};
-  keys.resize(page_keys);
-  return Page{.keys = keys, .next = keys.back()};
+  Page page{.keys = {}, .next = keys.size() > page_keys ? keys[page_keys - 1] : ""};
+  keys.resize(std::min(keys.size(), page_keys));
+  std::ranges::sort(keys);
+  page.keys = std::move(keys);
+  return page;
 }
 
 Result<void> SimObjects::remove(std::string_view key, Instant deadline) {
