@@ -1,12 +1,14 @@
 #include "net/parts.h"
 
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <utility>
 
 #include "engine/http/http_over_streams.h"
 #include "engine/io/trace.h"
+#include "engine/node/ballast.h"
 #include "engine/wire/features.h"
 
 namespace perdure::net {
@@ -69,10 +71,18 @@ Result<std::unique_ptr<io::Tables>> Parts::tables(const ShardParts& shard) {
     table_options_.may_partition_indexes = [this] { return partitions_indexes_.load(); };
     table_options_.data_folder = shard.data_dir;
     table_options_.open_files_max = table_files_max(table_options_.open_files_max);
-    TRY(opened, rocks::Database::open_or_begin_anew(table_options_, [&shard](const Error& why) {
-          shard.trace.event(io::Level::warn, "tables.dropped", {{"why", why.detail}});
-        }));
-    database_ = std::move(opened);
+    const auto open = [this, &shard] {
+      return rocks::Database::open_or_begin_anew(table_options_, [&shard](const Error& why) {
+        shard.trace.event(io::Level::warn, "tables.dropped", {{"why", why.detail}});
+      });
+    };
+    auto opened = open();
+    // The tables are the first to write, before the node can spend its ballast.
+    const std::string ballast = shard.data_dir + "/" + std::string(node::ballast_file);
+    if (!opened && opened.error().code == Code::full && ::truncate(ballast.c_str(), 0) == 0)
+      opened = open();
+    if (!opened) return std::unexpected(opened.error());
+    database_ = *std::move(opened);
   }
   offloads_.push_back(std::make_unique<OnPool>(shard.offload));
   return database_->front(*offloads_.back());

@@ -27,12 +27,14 @@ struct DiskUse {
   std::uint64_t dirty_bytes = 0;
   std::uint64_t stored_bytes = 0;  // of tables and log files
   std::uint64_t largest_replica_bytes = 0;
-  std::uint64_t log_bytes = 0;  // of the records that are not trimmed
+  std::uint64_t log_bytes = 0;    // of the records that are not trimmed
+  bool has_write_errors = false;  // A log segment or a checkpoint could not be written just now.
   static constexpr auto fields =
       wire::list(wire::field(1, "dirty_bytes", &DiskUse::dirty_bytes),
                  wire::field(2, "stored_bytes", &DiskUse::stored_bytes),
                  wire::field(3, "largest_replica_bytes", &DiskUse::largest_replica_bytes),
-                 wire::field(4, "log_bytes", &DiskUse::log_bytes));
+                 wire::field(4, "log_bytes", &DiskUse::log_bytes),
+                 wire::field(5, "has_write_errors", &DiskUse::has_write_errors));
 };
 
 struct DiskSpace {
@@ -41,13 +43,15 @@ struct DiskSpace {
   std::uint64_t free_bytes = 0;
   std::uint64_t reserve_bytes = 0;  // With less free space than this, the disk is full.
   std::uint64_t dirty_bytes = 0, floor_bytes = 0;
+  bool is_over_quota = false;  // It is full, although the file system shows free space.
   static constexpr auto fields =
       wire::list(wire::field(1, "report", &DiskSpace::report),
                  wire::field(2, "is_tight", &DiskSpace::is_tight),
                  wire::field(3, "free_bytes", &DiskSpace::free_bytes),
                  wire::field(4, "reserve_bytes", &DiskSpace::reserve_bytes),
                  wire::field(5, "dirty_bytes", &DiskSpace::dirty_bytes),
-                 wire::field(6, "floor_bytes", &DiskSpace::floor_bytes));
+                 wire::field(6, "floor_bytes", &DiskSpace::floor_bytes),
+                 wire::field(7, "is_over_quota", &DiskSpace::is_over_quota));
 
   bool is_full() const { return report.level >= DiskLevel::full; }
   std::uint64_t bytes_until_full() const {

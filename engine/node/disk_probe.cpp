@@ -29,7 +29,8 @@ void DiskProbe::run() {
       if (!state_.wait_for_nodes(state_.nodes_version() + 1)) return;
     }
     const Instant next = world_.fibers.now() + disk_probe_interval;
-    if (count % probes_per_thorough_probe == 0) is_thorough_due_ = true;
+    if (count % probes_per_thorough_probe == 0 || state_.disk().is_over_quota)
+      is_thorough_due_ = true;
     probe();
     if (!world_.fibers.sleep_until(next)) return;
   }
@@ -46,7 +47,8 @@ void DiskProbe::probe() {
     if (latencies_.size() > probe_latencies_kept) latencies_.pop_front();
   }
   // A disk that shows no free space is full, which has remedies of its own (cluster/disk_space.h).
-  if (done || (done.error().code == Code::full && state_.disk().is_full())) {
+  const bool shows_no_space = state_.disk().is_full() && !state_.disk().is_over_quota;
+  if (done || (done.error().code == Code::full && shows_no_space)) {
     failures_ = 0;
   } else if (++failures_ == probe_failures_max) {
     world_.trace.event(io::Level::warn, "node.disk.failing", {{"why", done.error().detail}});

@@ -28,7 +28,10 @@ void log_disk_level(io::Trace& trace, DiskLevel before, const cluster::DiskSpace
 }  // namespace
 
 DiskWatch::DiskWatch(Shard::Rooms& shard)
-    : r_(shard), shards_(shard.layout.shards), written_(shard.world.fibers) {}
+    : r_(shard),
+      shards_(shard.layout.shards),
+      ballast_(shard.world),
+      written_(shard.world.fibers) {}
 
 void DiskWatch::start() {
   if (r_.first()) {
@@ -64,9 +67,13 @@ void DiskWatch::measure() {
   if (space && !r_.first()) apply(*space);
 }
 
-cluster::DiskUse DiskWatch::own_use() const {
-  cluster::DiskUse use;
+cluster::DiskUse DiskWatch::own_use() {
+  const std::uint64_t failed = r_.checkpointer->failed_checkpoints();
+  cluster::DiskUse use{.has_write_errors = std::exchange(failed_checkpoints_, failed) != failed};
   for (const auto& [stream, wal] : r_.wals) {
+    const bool is_at_limit =
+        wal->disk_bytes() + r_.options.segment_bytes > r_.options.log_bytes_max;
+    if (wal->cannot_create_segment() && !is_at_limit) use.has_write_errors = true;
     use.stored_bytes += wal->disk_bytes();
     use.log_bytes += wal->live_bytes();
   }
@@ -82,15 +89,15 @@ cluster::DiskUse DiskWatch::own_use() const {
 Result<cluster::DiskSpace> DiskWatch::assess(std::uint32_t shard, const cluster::DiskUse& use) {
   shards_.at(shard) = use;
   TRY(free_bytes, r_.world.disk.bytes_free());
-  const DiskLevel before = r_.state->disk().report.level;
   const cluster::DiskSpace space =
-      cluster::assess_disk({.free_bytes = free_bytes,
-                            .shards = shards_,
-                            .small_segment_bytes = std::min<std::uint64_t>(
-                                wal::Options().first_segment_bytes, r_.options.segment_bytes),
-                            .whole_segment_bytes = r_.options.segment_bytes,
-                            .level = before});
-  log_disk_level(r_.world.trace, before, space);
+      ballast_.assess({.free_bytes = free_bytes,
+                       .shards = shards_,
+                       .small_segment_bytes = std::min<std::uint64_t>(
+                           wal::Options().first_segment_bytes, r_.options.segment_bytes),
+                       .whole_segment_bytes = r_.options.segment_bytes,
+                       .level = r_.state->disk().report.level});
+  shards_.at(shard).has_write_errors = false;
+  log_disk_level(r_.world.trace, r_.state->disk().report.level, space);
   r_.pulse->set_disk(space.report);
   apply(space);
   return space;

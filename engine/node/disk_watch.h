@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/cluster/disk_space.h"
+#include "engine/node/ballast.h"
 #include "engine/node/shard.h"
 
 namespace perdure::node {
@@ -27,13 +28,15 @@ class DiskWatch {
  private:
   void run();
   void measure();  // After an error, the previous measurement stays in force.
-  cluster::DiskUse own_use() const;
+  cluster::DiskUse own_use();
   Result<cluster::DiskSpace> assess(std::uint32_t shard, const cluster::DiskUse& use);
   Result<cluster::DiskSpace> ask_first_shard();
   void apply(const cluster::DiskSpace& space);
 
   Shard::Rooms& r_;
   std::vector<cluster::DiskUse> shards_;  // on shard 0
+  Ballast ballast_;                       // likewise
+  std::uint64_t failed_checkpoints_ = 0;
   bool has_written_ = true;
   io::Event written_;
 };

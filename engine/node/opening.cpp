@@ -18,6 +18,7 @@
 #include "engine/io/peers.h"
 #include "engine/io/trace.h"
 #include "engine/node/backups.h"
+#include "engine/node/ballast.h"
 #include "engine/node/budgets.h"
 #include "engine/node/departure.h"
 #include "engine/node/knobs.h"
@@ -32,8 +33,8 @@ namespace {
 using Rooms = Shard::Rooms;
 
 constexpr io::ShardAddress first_shard{.node = NodeId(0), .shard = 0};
-// A hello with this request is answered as soon as the layout's streams are known. Any other has the
-// write marks of its shard.
+// A hello with this request is answered as soon as the layout's streams are known. Any other has
+// the write marks of its shard.
 constexpr std::string_view streams_only = "streams";
 constexpr Duration hello_pause = std::chrono::milliseconds(5);
 // A leader that dies is found out by its connections, sooner than by this (raft.h, lost()).
@@ -148,7 +149,8 @@ Result<void> open_metadata(Rooms& r) {
     if (r.known.nodes.empty()) {
       return fail(Code::corrupt,
                   "cannot find the metadata nodes: neither 'nodes' nor 'nodes.copy' in the data "
-                  "directory is readable; keep it, and start with another, empty one to join as a new node");
+                  "directory is readable; keep it, and start with another, empty one to join as a "
+                  "new node");
     }
     r.metadata_client = std::make_unique<metadata::MetadataClient>(
         r.world.fibers, r.group_members,
@@ -229,6 +231,9 @@ Result<void> register_process(Rooms& r, const cluster::ClusterConfig& config) {
 }
 
 Result<void> open_first(Rooms& r) {
+  const std::uint64_t small_segment_bytes =
+      std::min<std::uint64_t>(wal::Options().first_segment_bytes, r.options.segment_bytes);
+  spend_ballast_if_needed(r.world.disk, (r.world.peers.shards() + 2) * small_segment_bytes);
   TRY_VOID(find_identity(r));
   TRY_VOID(give_each_shard_a_stream(r));
   const auto marks = std::make_shared<MarksAtStart>(r.world.fibers);

@@ -188,7 +188,9 @@ Result<FolderLock> FolderLock::take(const std::string& folder) {
   const std::string own = std::to_string(::getpid());
   const bool noted =
       ::ftruncate(file.get(), 0) == 0 && ::pwrite(file.get(), own.data(), own.size(), 0) >= 0;
-  if (!noted) return std::unexpected(disk_error("writing", path, errno));
+  // A full disk must not stop the start here, before the node can free its ballast.
+  if (!noted && errno != ENOSPC && errno != EDQUOT)
+    return std::unexpected(disk_error("writing", path, errno));
   return FolderLock(std::move(file));
 }
 

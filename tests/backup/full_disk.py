@@ -14,9 +14,21 @@ import subprocess
 import sys
 
 from bank import PATIENT, Site, insist, is_formed, log_says, metric, request, run, sql, wait_until
+from host_limits import preloading
 from processes import start_all
 
 MIB = 1 << 20
+# As under a btrfs quota, the file system shows far more space than can be written.
+HIDDEN_LIMIT = r"""
+#include <string.h>
+#include <sys/statvfs.h>
+int statvfs(const char *path, struct statvfs *facts) {
+  memset(facts, 0, sizeof *facts);
+  facts->f_bsize = facts->f_frsize = 4096;
+  facts->f_blocks = facts->f_bfree = facts->f_bavail = 1 << 26;
+  return 0;
+}
+"""
 
 
 @contextlib.contextmanager
@@ -104,6 +116,34 @@ def cleared_state(binary, folder):
         yield "no write has failed", not log_says(node, "No space left")
 
 
+def take_all_space(node):
+    """As another program would. Returns its file."""
+    filler = pathlib.Path(node.folder) / "filler"
+    with contextlib.suppress(OSError):
+        filler.write_bytes(bytes(shutil.disk_usage(node.folder).free))
+    return filler
+
+
+def hidden_quota(binary, folder):
+    with Site(preloading(binary, folder, HIDDEN_LIMIT, "_GNU_SOURCE"), folder) as site, \
+            small_disk(node := site.node(), 320):
+        node.start()
+        site.register(node)
+        count = 0
+        while "disk_full" not in readiness(node)[1]:
+            count += fill(lambda _: echo(node))[0]
+        yield "it names the quota, and keeps running", log_says(node, "node.disk.over_quota") and node.running()
+        node.kill()
+        node.start()
+        yield "it starts with all calls", sql(node, "select count(*) as n from sys_invocation")[0]["n"] >= count
+        purge_all(node)
+        wait_for_space(node)
+        node.kill()
+        take_all_space(node)
+        node.start()
+        yield "it starts when something else has used up the quota", sql(node, "select 1 as n") == [{"n": 1}]
+
+
 def three_nodes(site):
     nodes = [site.node("--replication", "2") for _ in range(3)]
     for node in nodes:
@@ -129,13 +169,11 @@ def serves_all_keys(node):
 def one_of_three(binary, folder):
     with Site(binary, folder) as site, small_disk((nodes := three_nodes(site))[2], 160):
         form(site, nodes)
-        ballast = pathlib.Path(nodes[2].folder) / "ballast"
-        with contextlib.suppress(OSError):
-            ballast.write_bytes(bytes(shutil.disk_usage(nodes[2].folder).free))
+        filler = take_all_space(nodes[2])
         wait_until(lambda: leads(nodes[2]) == 0 and serves_all_keys(nodes[0]), PATIENT, "the others take over")
         yield ("the full node is not ready, and the others are",
                [readiness(node)[0] for node in nodes] == [200, 200, 503])
-        ballast.unlink()
+        filler.unlink()
         wait_until(lambda: readiness(nodes[2])[0] == 200 and leads(nodes[2]) > 0, PATIENT, "the node leads again")
 
         for _ in range(150):
@@ -177,4 +215,5 @@ if __name__ == "__main__":
         if subprocess.run([*unshare, "mount", "-t", "tmpfs", "tmpfs", "/tmp"], check=False).returncode != 0:
             sys.exit(77)
         os.execvp("unshare", [*unshare, sys.executable, *sys.argv, "--in-namespace"])
-    sys.exit(run(purged_payloads, expired_payloads, cleared_state, one_of_three, all_of_three, one_stays_down))
+    sys.exit(run(purged_payloads, expired_payloads, cleared_state, hidden_quota, one_of_three, all_of_three,
+                 one_stays_down))

@@ -238,7 +238,7 @@ void DiskStore::fail_sync(Inode inode, std::uint64_t up_to) {
 }
 
 std::uint64_t DiskStore::bytes_free(Nanos now) const {
-  return now < full_until_ || used_ >= capacity_ ? 0 : capacity_ - used_;
+  return now < full_until_ ? 0 : overstated_ + capacity_ - std::min(capacity_, used_);
 }
 
 void DiskStore::damage(std::string_view path, std::uint64_t at, std::string_view bytes) {

@@ -68,6 +68,8 @@ class DiskStore {
   void full_until(Nanos t) { full_until_ = t; }
   // Resizes the disk so that this much is free now. heal() does not undo it.
   void leave_free(std::uint64_t bytes) { capacity_ = used_ + bytes; }
+  // From now on bytes_free() shows this much more than there is, as under a quota.
+  void overstate_free(std::uint64_t bytes) { overstated_ = bytes; }
   std::uint64_t writes_beyond_capacity() const { return writes_beyond_capacity_; }
   void slow(std::uint32_t times) { slow_ = times; }
   std::uint32_t slow() const { return slow_; }
@@ -130,7 +132,7 @@ class DiskStore {
   void collect_garbage();
 
   Dice dice_;
-  std::uint64_t capacity_;
+  std::uint64_t capacity_, overstated_ = 0;
   mutable std::uint64_t writes_beyond_capacity_ = 0;
   std::map<Inode, File> files_;
   std::map<Inode, Folder> folders_;

@@ -55,6 +55,11 @@ void shrink_disk(Experiment& experiment, Host& host, std::uint64_t segment_bytes
   host.disk().leave_free(reserve + dice.log_between(8 << 10, reserve));
 }
 
+void set_quota(Experiment& experiment, Host& host, std::uint64_t segment_bytes) {
+  shrink_disk(experiment, host, segment_bytes);
+  host.disk().overstate_free(experiment.universe().weather.disk_bytes);
+}
+
 void check_disk_reserve(Experiment& experiment, Host& host) {
   if (host.disk().writes_beyond_capacity() == 0) return;
   experiment.report({.check = "disk-reserve",
@@ -64,6 +69,7 @@ void check_disk_reserve(Experiment& experiment, Host& host) {
 
 void enlarge_disk(Experiment& experiment, Host& host) {
   host.disk().leave_free(experiment.universe().weather.disk_bytes);
+  host.disk().overstate_free(0);
 }
 
 VolumeSnapshot::VolumeSnapshot(Host& host)

@@ -18,6 +18,8 @@ namespace perdure::sim {
 
 // Leaves so little free that the workload may use up all that is not reserved.
 void shrink_disk(Experiment& experiment, Host& host, std::uint64_t segment_bytes);
+// The same, but the file system does not show the limit.
+void set_quota(Experiment& experiment, Host& host, std::uint64_t segment_bytes);
 void check_disk_reserve(Experiment& experiment, Host& host);
 void enlarge_disk(Experiment& experiment, Host& host);
 

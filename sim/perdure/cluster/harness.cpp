@@ -211,7 +211,8 @@ bool goes_on_beside_full_disk(Experiment& experiment, const Fleet& fleet) {
   return stops_moving_replicas(experiment, fleet);
 }
 
-// The node refuses the whole snapshot, and still accepts its current volume. It may refuse a single file, or do without it.
+// The node refuses the whole snapshot, and still accepts its current volume. It may refuse a single
+// file, or do without it.
 bool survives_old_files(Experiment& experiment, const Fleet& fleet,
                         const VolumeSnapshot& snapshot) {
   Host& host = host_that_loses_data(experiment, fleet);
@@ -467,7 +468,10 @@ class ClusterRun {
       });
     }
     const auto small = std::span(fleet().hosts()).first(small_disks_);
-    for (Host* host : small) shrink_disk(experiment, *host, options_.segment_bytes);
+    const bool has_quotas =
+        experiment.extra("limit.quotas", experiment.dice("cluster.quotas").below(3) == 0) != 0;
+    for (Host* host : small)
+      (has_quotas ? set_quota : shrink_disk)(experiment, *host, options_.segment_bytes);
     const faults::Victims victims = {
         .nodes = fleet().names(), .helpers = workload_.helpers(), .marks = crash_marks};
     const Nanos sick_until = lasting_ ? check_liveness(experiment, fleet(), original_.shape(),
@@ -476,7 +480,7 @@ class ClusterRun {
     const bool survived = experiment.chaos(victims, chaos_of_servers(experiment)) &&
                           (!lasting_ || outlasts(sick_until));
     for (Host* host : small) {
-      check_disk_reserve(experiment, *host);
+      if (!has_quotas) check_disk_reserve(experiment, *host);
       enlarge_disk(experiment, *host);
     }
     operator_->finish();
