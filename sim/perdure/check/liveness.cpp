@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
@@ -59,11 +60,32 @@ Asked admin_request(const std::string& node, bool is_query) {
                            : R"({"public":true})"};
 }
 
+// The nodes that the log of each host has last called sick, suspect or dead.
+class LoggedHealth {
+ public:
+  void see(const TraceEvent& event) {
+    const auto key = [&event] { return std::pair(std::string(event.host), event.number("node")); };
+    if (event.name == "node.shard.opened" && event.shard == 0) {
+      std::erase_if(unhealthy_, [&event](const auto& each) { return each.first == event.host; });
+    } else if (event.name == "node.sick" || (event.name == "node.health" && event.text("is") != "alive")) {
+      unhealthy_.insert(key());
+    } else if (event.name == "node.recovered" || event.name == "node.health") {
+      unhealthy_.erase(key());
+    }
+  }
+  bool names(const std::string& host, std::uint64_t node) const {
+    return unhealthy_.contains({host, node});
+  }
+
+ private:
+  std::set<std::pair<std::string, std::uint64_t>> unhealthy_;
+};
+
 class LivenessClient {
  public:
   LivenessClient(io::World& world, Experiment& experiment, const Fleet& fleet,
-                 const FleetShape& shape, const LastingFault& fault)
-      : world_(world), experiment_(experiment), fleet_(fleet), shape_(shape), fault_(fault) {}
+                 const FleetShape& shape, const LastingFault& fault, const LoggedHealth& logged)
+      : world_(world), experiment_(experiment), fleet_(fleet), shape_(shape), fault_(fault), logged_(logged) {}
 
   void run(Duration settle, bool expects_replacement) {
     if (!sleep(settle)) return;
@@ -238,6 +260,8 @@ class LivenessClient {
       if (!metrics->body.contains(
               fmt::format("perdure_node_unhealthy{{node=\"N{}\"}} {:d}", id, is_named)))
         report("liveness.named", "the metrics disagree with the status of " + name);
+      if (logged_.names(core_node(), id) != is_named)
+        report("liveness.named", "the log disagrees with the status of " + name);
     }
     // In a large cluster, two nodes may have no use for their link.
     // A node that leads nothing has no use for a deployment, and one that does keeps its replicas.
@@ -267,6 +291,7 @@ class LivenessClient {
   const Fleet& fleet_;
   const FleetShape& shape_;
   const LastingFault fault_;
+  const LoggedHealth& logged_;
   std::map<std::size_t, Instant> unready_since_;
   std::map<const Host*, std::uint64_t> first_log_bytes_, log_bytes_max_;
 };
@@ -282,8 +307,10 @@ Nanos check_liveness(Experiment& experiment, const Fleet& fleet, const FleetShap
   const Nanos end = universe.loop.now() + nanos(fault.from + settle + filling_time +
                                                 replacing_time + quiet_time + wrap_up_time);
   const bool expects_replacement = replace_after > Duration() && replace_after <= replacing_time;
+  const auto logged = std::make_shared<LoggedHealth>();
+  universe.recorder.observe([logged](const TraceEvent& event) { logged->see(event); });
   const auto client = [=, &experiment, &fleet, &shape](io::World& world) {
-    LivenessClient(world, experiment, fleet, shape, fault).run(settle, expects_replacement);
+    LivenessClient(world, experiment, fleet, shape, fault, *logged).run(settle, expects_replacement);
   };
   universe.loop.after(
       nanos(fault.from), Life(), Kind::nemesis, 0, [=, &experiment, &universe, &fleet] {
