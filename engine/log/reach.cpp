@@ -70,6 +70,8 @@ Result<DigestReply> Reach::digest(NodeId node, const DigestAsk& ask, Instant dea
   return put<DigestReply>(node, ask, deadline);
 }
 Result<ReadReply> Reach::read(NodeId node, const ReadAsk& ask, Instant deadline) const {
+  // Encoding and decoding would copy a large record twice more.
+  if (node == self && here != nullptr) return answer_read(*here, ask);
   TRY(reply, put<ReadReply>(node, ask, deadline));
   // Records beyond may never be committed.
   const std::uint64_t wanted = ask.last - ask.first + 1;

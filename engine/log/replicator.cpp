@@ -12,6 +12,9 @@ namespace {
 constexpr std::size_t frame_bytes = 256 << 10;  // or one record
 constexpr std::size_t small_frame_bytes = 512;  // at a buggify point
 constexpr std::size_t unanswered_max = 4096;    // frames of one node whose time is taken
+constexpr std::size_t large_record_bytes = 1 << 20;
+constexpr std::size_t slow_bytes_per_millisecond = 8 << 10;
+constexpr int busy_tries_per_transfer = 16;
 constexpr Duration busy_pause = std::chrono::milliseconds(50);
 constexpr Duration lost_pause = std::chrono::milliseconds(500);
 constexpr Duration news_pause = std::chrono::milliseconds(20);  // before news go on their own
@@ -141,6 +144,11 @@ void Replicator::keep_time(Link& link, Instant now) {
   }
 }
 
+// The latencies of small records say nothing about a large one, and each repetition copies all of it.
+Duration Replicator::transfer_time() const {
+  return last_large_record_ > parts_.sequencer.committed() ? large_record_time_ : Duration();
+}
+
 // What a node holds and is not committed is sent again, all of it, in order.
 void Replicator::begin_again(Link& link) {
   ++link.round;
@@ -182,13 +190,16 @@ void Replicator::send(const Store& store) {
   if (link->unanswered.size() < unanswered_max) {
     link->unanswered.push_back({.last = store.last, .at = now});
   }
-  if (link->hedge_at == io::never) link->hedge_at = now + link->patience.hedge_after();
+  const bool has_large_record = store.first <= last_large_record_ && last_large_record_ <= store.last;
+  if (link->hedge_at == io::never)
+    link->hedge_at = now + link->patience.hedge_after() + transfer_time();
   if (!sent) {  // too much is on its way, or no way is open: again a little later
-    link->resend_at = now + busy_pause;
+    link->resend_at = now + busy_pause + transfer_time() / busy_tries_per_transfer;
     return;
   }
   link->told_committed = parts_.sequencer.committed();
-  if (link->resend_at == io::never) link->resend_at = now + link->patience.resend_after();
+  if (link->resend_at == io::never || has_large_record)
+    link->resend_at = now + link->patience.resend_after() + transfer_time();
 }
 
 Result<void> Replicator::send_frames(Link& link, const Store& store) {
@@ -200,6 +211,11 @@ Result<void> Replicator::send_frames(Link& link, const Store& store) {
   bool empty = true;
   for (Offset at = store.first; at <= store.last; at = at.next()) {
     const std::string_view record = parts_.sequencer.record(at);
+    if (record.size() >= large_record_bytes) {
+      const std::chrono::milliseconds time(record.size() / slow_bytes_per_millisecond);
+      large_record_time_ = std::max<Duration>(transfer_time(), time);
+      last_large_record_ = std::max(last_large_record_, at);
+    }
     if (!empty && frame.bytes() + record.size() > bytes_max) {
       TRY_VOID(parts_.servers.tell(link.node, partition, frame.take()));
       frame = StoreFrame(head(link, at));
@@ -243,7 +259,8 @@ void Replicator::stored(NodeId by, const Stored& stored) {
       begin_again(*link);
       break;
     case StoredStatus::busy:
-      if (stored.round == link->round) link->resend_at = parts_.fibers.now() + busy_pause;
+      if (stored.round != link->round) break;
+      link->resend_at = parts_.fibers.now() + busy_pause + transfer_time() / busy_tries_per_transfer;
       break;
     case StoredStatus::broken: lose(*link); break;
   }
@@ -264,8 +281,8 @@ void Replicator::answered(Link& link, Offset durable) {
   }
   link.hedge_at = link.resend_at = io::never;
   if (parts_.sequencer.awaits(link.node)) {
-    link.hedge_at = now + link.patience.hedge_after();
-    link.resend_at = now + link.patience.resend_after();
+    link.hedge_at = now + link.patience.hedge_after() + transfer_time();
+    link.resend_at = now + link.patience.resend_after() + transfer_time();
   }
 }
 

@@ -92,6 +92,7 @@ class Replicator final : private StoreAnswers {
   void tell_committed(Instant now);
   Result<void> send_frames(Link& link, const Store& store);
   void answered(Link& link, Offset durable);
+  Duration transfer_time() const;
   void begin_again(Link& link);
   void lose(Link& link);
   Link* find(NodeId node);
@@ -102,6 +103,8 @@ class Replicator final : private StoreAnswers {
   io::Event work_;
   bool wanted_ = false, stopping_ = false, was_in_flight_ = false;
   Offset committed_before_;
+  Offset last_large_record_;
+  Duration large_record_time_ = {};  // of the largest one that is not committed
   Instant progress_at_, told_at_;
   io::Group group_;
 };

@@ -83,6 +83,13 @@ Result<LogletId> loglet_of(const Question& question) {
       [](const TrimAsk& ask) -> Result<LogletId> { return ask.loglet; });
 }
 
+Result<ReadReply> answer_read(LogletStore& store, ReadAsk ask) {
+  if (!is_an_offset(ask.first) || ask.last < ask.first)
+    return fail(Code::invalid, "read request with an invalid offset range");
+  ask.bytes_max = std::min(ask.bytes_max, knob("log.served_bytes", read_bytes_max));
+  return store.read(ask);
+}
+
 Result<std::string> answer_question(LogletStore& store, io::Fibers& fibers,
                                     std::string_view bytes) {
   TRY(question, wire::decode<Question>(bytes));
@@ -104,13 +111,7 @@ Result<std::string> answer_question(LogletStore& store, io::Fibers& fibers,
         }
         return wire::encode(store.digest(ask.loglet, ask.first, ask.last));
       },
-      [&](ReadAsk ask) -> Result<std::string> {
-        if (!is_an_offset(ask.first) || ask.last < ask.first) {
-          return fail(Code::invalid, "read request with an invalid offset range");
-        }
-        ask.bytes_max = std::min(ask.bytes_max, knob("log.served_bytes", read_bytes_max));
-        return encoded(store.read(ask));
-      },
+      [&](const ReadAsk& ask) { return encoded(answer_read(store, ask)); },
       [&](const RepairAsk& ask) { return repair(store, ask, deadline); },
       [&](const TrimAsk& ask) { return trim(store, ask); });
 }

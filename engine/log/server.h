@@ -36,6 +36,7 @@ class StoreAnswers {
 // One question to one node's copies.  Parks.
 Result<std::string> answer_question(LogletStore& store, io::Fibers& fibers,
                                     std::string_view question);
+Result<ReadReply> answer_read(LogletStore& store, ReadAsk ask);  // the same, without encoding
 // What it is about.  Error: corrupt.
 Result<LogletId> loglet_of(const Question& question);
 
