@@ -175,15 +175,30 @@ void Scheduler::make_ready(Slot& slot, Director::Ready why) {
 
 // --- running ---
 
-void Scheduler::run_ready() {
+void Scheduler::run_ready() { run_ready(nullptr); }
+
+void Scheduler::run_ready(const std::function<bool()>& is_too_long) {
   const bool called_by_the_loop = running_ == nullptr && !killing_;
   CHECK(called_by_the_loop);
-  while (true) {
-    while (has_ready()) step(*find(take_next()));
-    if (at_turn_end_.empty()) break;
-    release(at_turn_end_);
+  std::vector<io::FiberId> left_over = std::exchange(postponed_, {});
+  run_until(is_too_long);
+  if (!left_over.empty()) {
+    ready_.insert(ready_.end(), left_over.begin(), left_over.end());
+    left_over = std::exchange(postponed_, {});
+    run_until(is_too_long);
+    postponed_.insert(postponed_.end(), left_over.begin(), left_over.end());
   }
   release(yielded_);
+}
+
+void Scheduler::run_until(const std::function<bool()>& is_too_long) {
+  while (has_ready() || !at_turn_end_.empty()) {
+    if (!has_ready()) release(at_turn_end_);
+    step(*find(take_next()));
+    if (!is_too_long || !is_too_long()) continue;
+    release(at_turn_end_);
+    while (has_ready()) postponed_.push_back(take_next());
+  }
 }
 
 void Scheduler::release(std::vector<io::FiberId>& waiting) {
@@ -272,7 +287,7 @@ void Scheduler::pop_alarm() {
 }
 
 std::optional<Instant> Scheduler::next_deadline() {
-  if (has_ready()) return now();
+  if (has_ready() || !postponed_.empty()) return now();
   while (!alarms_.empty() && stale(alarms_.front())) {
     pop_alarm();
     --stale_alarms_;
@@ -317,6 +332,7 @@ void Scheduler::kill_all() {
   }
   ready_.clear();
   ready_head_ = 0;
+  postponed_.clear();
   yielded_.clear();
   at_turn_end_.clear();
   alarms_.clear();

@@ -27,6 +27,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -81,6 +82,10 @@ class Scheduler : public io::Fibers {
 
   // One turn: until nothing is ready and nobody waits for the turn's end.
   void run_ready();
+  // The same, but it stops after a step if `is_too_long` returns true, so that a chain of long
+  // steps does not delay timers and sockets by its whole length. The next turn runs the fibers that
+  // the host has woken, and then, with a new allowance, those that were left.
+  void run_ready(const std::function<bool()>& is_too_long);
   bool has_ready() const { return ready_head_ < ready_.size(); }
   // When the host must come back at the latest; now() when something is ready already.
   std::optional<Instant> next_deadline();
@@ -149,6 +154,7 @@ class Scheduler : public io::Fibers {
   Slot& running() const;
   void make_ready(Slot& slot, Director::Ready why);
   void unpark(Slot& slot, io::Woken why);
+  void run_until(const std::function<bool()>& is_too_long);
   io::FiberId take_next();
   void step(Slot& slot);
   void resume(Slot& slot);
@@ -169,6 +175,7 @@ class Scheduler : public io::Fibers {
   std::vector<std::uint32_t> unused_;
   std::vector<io::FiberId> ready_;  // from ready_head_ on
   std::size_t ready_head_ = 0;
+  std::vector<io::FiberId> postponed_;  // ready, but left over from a turn that was too long
   std::vector<io::FiberId> yielded_;
   std::vector<io::FiberId> at_turn_end_;
   std::vector<Alarm> alarms_;  // a heap, the earliest in front

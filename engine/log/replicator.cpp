@@ -144,7 +144,8 @@ void Replicator::keep_time(Link& link, Instant now) {
   }
 }
 
-// The latencies of small records say nothing about a large one, and each repetition copies all of it.
+// The latencies of small records say nothing about a large one, and each repetition copies all of
+// it.
 Duration Replicator::transfer_time() const {
   return last_large_record_ > parts_.sequencer.committed() ? large_record_time_ : Duration();
 }
@@ -190,7 +191,8 @@ void Replicator::send(const Store& store) {
   if (link->unanswered.size() < unanswered_max) {
     link->unanswered.push_back({.last = store.last, .at = now});
   }
-  const bool has_large_record = store.first <= last_large_record_ && last_large_record_ <= store.last;
+  const bool has_large_record =
+      store.first <= last_large_record_ && last_large_record_ <= store.last;
   if (link->hedge_at == io::never)
     link->hedge_at = now + link->patience.hedge_after() + transfer_time();
   if (!sent) {  // too much is on its way, or no way is open: again a little later
@@ -260,7 +262,8 @@ void Replicator::stored(NodeId by, const Stored& stored) {
       break;
     case StoredStatus::busy:
       if (stored.round != link->round) break;
-      link->resend_at = parts_.fibers.now() + busy_pause + transfer_time() / busy_tries_per_transfer;
+      link->resend_at =
+          parts_.fibers.now() + busy_pause + transfer_time() / busy_tries_per_transfer;
       break;
     case StoredStatus::broken: lose(*link); break;
   }

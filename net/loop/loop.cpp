@@ -7,12 +7,16 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <functional>
 #include <limits>
 
 #include "engine/base/check.h"
 
 namespace perdure::net {
 namespace {
+
+// Well below the gossip interval, and above the turns of a saturated server with small requests.
+constexpr std::chrono::milliseconds turn_time_max(40);
 
 std::chrono::nanoseconds read_clock(clockid_t which) {
   timespec now = {};
@@ -69,10 +73,19 @@ void Loop::unwatch(int fd) {
 void Loop::run() {
   stopping_ = false;
   clock.refresh();
+  // The coarse clock is cheap enough to read after every step.
+  std::chrono::nanoseconds turn_ends{};
+  const std::function<bool()> is_too_long = [&turn_ends] {
+    const std::chrono::nanoseconds now = read_clock(CLOCK_MONOTONIC_COARSE);
+    if (now < turn_ends) return false;
+    turn_ends = now + turn_time_max;
+    return true;
+  };
   while (!stopping_) {
     ++turns_;
+    turn_ends = clock.steady().time_since_epoch() + turn_time_max;
     scheduler.fire_deadlines(clock.steady());
-    scheduler.run_ready();
+    scheduler.run_ready(is_too_long);
     wait();
     drain_inbox();
   }

@@ -49,6 +49,26 @@ TEST(Scheduler, TurnEndComesWhenNobodyElseIsReady) {
   EXPECT_EQ(order, "wakes woken flush ");
 }
 
+TEST(Scheduler, ALongTurnEndsEarlyAndNewWorkGoesFirst) {
+  ManualLoop loop;
+  std::string order;
+  const auto spawn = [&](char name) {
+    loop.scheduler.spawn_root("letter", [&order, name] { order += name; });
+  };
+  const auto was_long = [&order] { return order.back() < 'x'; };
+  spawn('a');
+  spawn('b');
+  spawn('c');
+  loop.scheduler.run_ready(was_long);
+  EXPECT_EQ(order, "a");
+  EXPECT_EQ(loop.scheduler.next_deadline(), loop.scheduler.now());
+  for (const char urgent : std::string("xy")) {
+    spawn(urgent);
+    loop.scheduler.run_ready(was_long);
+  }
+  EXPECT_EQ(order, "axbyc");
+}
+
 TEST(Scheduler, WhoYieldsLetsTheHostLookAtTheWorld) {
   ManualLoop loop;
   int rounds = 0;

@@ -67,7 +67,8 @@ class LoggedHealth {
     const auto key = [&event] { return std::pair(std::string(event.host), event.number("node")); };
     if (event.name == "node.shard.opened" && event.shard == 0) {
       std::erase_if(unhealthy_, [&event](const auto& each) { return each.first == event.host; });
-    } else if (event.name == "node.sick" || (event.name == "node.health" && event.text("is") != "alive")) {
+    } else if (event.name == "node.sick" ||
+               (event.name == "node.health" && event.text("is") != "alive")) {
       unhealthy_.insert(key());
     } else if (event.name == "node.recovered" || event.name == "node.health") {
       unhealthy_.erase(key());
@@ -85,7 +86,12 @@ class LivenessClient {
  public:
   LivenessClient(io::World& world, Experiment& experiment, const Fleet& fleet,
                  const FleetShape& shape, const LastingFault& fault, const LoggedHealth& logged)
-      : world_(world), experiment_(experiment), fleet_(fleet), shape_(shape), fault_(fault), logged_(logged) {}
+      : world_(world),
+        experiment_(experiment),
+        fleet_(fleet),
+        shape_(shape),
+        fault_(fault),
+        logged_(logged) {}
 
   void run(Duration settle, bool expects_replacement) {
     if (!sleep(settle)) return;
@@ -310,7 +316,8 @@ Nanos check_liveness(Experiment& experiment, const Fleet& fleet, const FleetShap
   const auto logged = std::make_shared<LoggedHealth>();
   universe.recorder.observe([logged](const TraceEvent& event) { logged->see(event); });
   const auto client = [=, &experiment, &fleet, &shape](io::World& world) {
-    LivenessClient(world, experiment, fleet, shape, fault, *logged).run(settle, expects_replacement);
+    LivenessClient(world, experiment, fleet, shape, fault, *logged)
+        .run(settle, expects_replacement);
   };
   universe.loop.after(
       nanos(fault.from), Life(), Kind::nemesis, 0, [=, &experiment, &universe, &fleet] {
