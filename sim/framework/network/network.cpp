@@ -47,6 +47,14 @@ Nanos Network::arrival(const Host& from, const Host& to) {
   return now + delay;
 }
 
+Nanos Network::transmission(const Host& from, const Host& to, std::size_t bytes) {
+  if (bytes_per_second_ == 0) return 0;
+  const Nanos now = universe_.loop.now();
+  Nanos& busy_until = links_[{from.number(), to.number()}].busy_until;
+  busy_until = std::max(busy_until, now) + bytes * second / bytes_per_second_;
+  return busy_until - now;
+}
+
 void Network::cut(const Host& from, const Host& to, Nanos lasts, bool both_ways, bool breaking) {
   const Nanos until = universe_.loop.now() + lasts;
   cut_one_way(from, to, until);

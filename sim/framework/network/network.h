@@ -12,7 +12,7 @@
 // does; a breaking cut also ends the connections over it.  A host without power answers
 // nothing; a host whose process is gone answers with resets.
 //
-// Not modelled: bandwidth, routing, addresses that change.
+// Not modelled: routing, addresses that change, and the bandwidth of streams.
 #pragma once
 
 #include <cstdint>
@@ -42,6 +42,10 @@ class Network {
   // --- time and trouble ---
   // When something sent now arrives.
   Nanos arrival(const Host& from, const Host& to);
+  // Frames from one host to another then share this rate, in the order of their sending. 0: none.
+  void set_bandwidth(std::uint64_t bytes_per_second) { bytes_per_second_ = bytes_per_second; }
+  // How long a frame that is sent now takes until its last byte has left.
+  Nanos transmission(const Host& from, const Host& to, std::size_t bytes);
   void cut(const Host& from, const Host& to, Nanos lasts, bool both_ways, bool breaking);
   void slow(const Host& from, const Host& to, std::uint32_t times, Nanos lasts);
   void reset_connections(const Host& a, const Host& b);
@@ -101,7 +105,8 @@ class Network {
     std::uint64_t sent = 0;
     std::uint32_t slow = 1;
     Nanos slow_until = 0, cut_since = 0, cut_until = 0;
-    Nanos held_until = 0;        // what was sent into the cut, healed or not
+    Nanos held_until = 0;  // what was sent into the cut, healed or not
+    Nanos busy_until = 0;
     std::uint32_t to_break = 0;  // cuts that have yet to end the connections over it
   };
   using Pair = std::pair<std::uint32_t, std::uint32_t>;  // hosts, ordered
@@ -115,6 +120,7 @@ class Network {
   std::map<ConduitId, std::unique_ptr<Conduit>> conduits_;
   std::unique_ptr<PeerLinks> peer_links_;
   std::uint64_t next_id_ = 1;
+  std::uint64_t bytes_per_second_ = 0;
 };
 
 }  // namespace perdure::sim

@@ -341,7 +341,9 @@ Result<void> PeerLinks::transmit(End& end, io::ShardAddress, std::string frame) 
     return {};
   }
   Nanos& last = wire.last_arrival[sender];
-  last = std::max(last, network_.arrival(*end.at.host, *to.host));
+  last = std::max(last, network_.arrival(*end.at.host, *to.host) +
+                            network_.transmission(*end.at.host, *to.host, frame.size()));
+  alive(end.at)->handle_bytes(frame.size());
   wire.in_flight[sender] += frame.size();
   const std::uint64_t payload = hash64(frame, to.shard);
   const CauseHere cause(universe().loop, alive(end.at)->tell(trace::What::send, "frame", {},
@@ -391,6 +393,7 @@ void PeerLinks::hand_over(WireId id, io::ShardAddress peer, const Place& to, std
   shard->post([this, id, to, peer, frame = std::move(frame)]() mutable {
     const End* const end = find(to, peer);
     if (!end || end->state != State::up || end->wire != id) return;
+    alive(to)->handle_bytes(frame.size());
     peers_of(*alive(to))
         .deliver({.shard = peer, .incarnation = end->incarnation, .connection = end->connection},
                  std::move(frame));

@@ -106,6 +106,9 @@ class Host {
   void pause(Nanos lasts);
   void slow_steps(std::uint32_t times) { step_factor_ = times; }
   std::uint32_t step_factor() const { return step_factor_; }
+  // For each byte of the frames that one of its shards sends to, or receives from, another host.
+  void set_cpu_per_byte(Nanos time) { cpu_per_byte_ = time; }
+  Nanos cpu_per_byte() const { return cpu_per_byte_; }
 
   HostClocks& clocks() { return clocks_; }
   DiskStore& disk() { return *disk_; }
@@ -155,6 +158,7 @@ class Host {
   bool powered_ = true;
   std::uint64_t crashes_ = 0, wipes_ = 0;
   std::uint32_t step_factor_ = 1;
+  Nanos cpu_per_byte_ = 0;
   HostClocks clocks_;
   std::unique_ptr<DiskStore> disk_;
   std::unique_ptr<TableStore> tables_;

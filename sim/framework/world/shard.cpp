@@ -259,7 +259,9 @@ void Shard::turn() {
   const Nanos cost =
       dice("turn.cost").log_between(least, std::max(least, nanos(weather.step_cost_most))) *
       host_.step_factor();
-  busy_until_ = std::max(busy_until_, loop.now() + cost * std::max<Nanos>(steps_in_turn_, 1));
+  const Nanos for_bytes = std::exchange(bytes_in_turn_, 0) * host_.cpu_per_byte();
+  busy_until_ =
+      std::max(busy_until_, loop.now() + cost * std::max<Nanos>(steps_in_turn_, 1) + for_bytes);
   loop.note(life_, Kind::turn, step_hash_);
   if (scheduler_->has_ready() || !inbox_.empty()) poke();
   arm_timer();

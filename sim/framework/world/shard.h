@@ -87,6 +87,8 @@ class Shard final : private host::Director {
   // --- for the host ---
   void spawn_root(std::string_view name, Action body);
   void pause_until(Nanos t);
+  // Makes this turn longer by the host's CPU time for so many bytes.
+  void handle_bytes(std::size_t bytes) { bytes_in_turn_ += bytes; }
   void end_pause();
   void kill_fibers();
 
@@ -119,7 +121,7 @@ class Shard final : private host::Director {
   std::uint64_t poke_ = 0;  // names the event of the pending turn
   std::optional<Nanos> timer_at_;
   Nanos busy_until_ = 0;
-  std::uint64_t turns_ = 0, steps_ = 0, steps_in_turn_ = 0, picks_ = 0;
+  std::uint64_t turns_ = 0, steps_ = 0, steps_in_turn_ = 0, bytes_in_turn_ = 0, picks_ = 0;
   std::uint64_t step_hash_ = 0;
   std::map<std::string, Dice, std::less<>> dice_;
   // Of a told run: what made each ready fiber ready, where it parked before, and what the

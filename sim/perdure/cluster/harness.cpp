@@ -374,9 +374,22 @@ class ClusterRun {
       if (backup_) backup_->configure_original(host, options);
       return !original_.is_abandoned();
     });
+    if (!feature_) draw_speeds();
     disks_go_ = !feature_ && may_lose_disks(experiment, plan_);
     if (disks_go_ && !lasting_) set_budget(experiment, fleet(), original_.shape());
     workload_.deploy(view_of(original_));
+  }
+
+  // The workloads' payloads are small, so these go far below the speeds of real machines.
+  void draw_speeds() {
+    Dice dice = experiment_->dice("cluster.speeds");
+    const std::uint64_t is_limited = dice.below(2);
+    const std::uint64_t kib_per_second = experiment_->extra(
+        "limit.link_kib_per_second", is_limited * dice.log_between(1 << 10, 128 << 10));
+    universe_.network().set_bandwidth(kib_per_second << 10);
+    const Nanos cpu_per_byte =
+        experiment_->extra("limit.cpu_ns_per_byte", is_limited * dice.log_between(1, 200));
+    for (Host* host : fleet().hosts()) host->set_cpu_per_byte(cpu_per_byte);
   }
 
   // The sick node is the one loss that the cluster must survive. So no data is lost before that

@@ -5,13 +5,17 @@
 
 #include <algorithm>
 #include <array>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "engine/node/rooms.h"
+#include "sim/framework/network/network.h"
+#include "sim/framework/world/guests.h"
 #include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/workloads/requests.h"
 #include "sim/perdure/workloads/scripts/loaded_cluster.h"
 
 namespace perdure::sim {
@@ -37,8 +41,9 @@ class FailoverRun {
     const LoadedCluster::Shape shape = draw_settings();
     if (cluster_.form(shape) &&
         cluster_.experiment().chaos({.nodes = cluster_.fleet().names()}, milliseconds(0))) {
-      for (std::uint64_t round = 0; round < rounds_ && run_round(round); ++round) {
-      }
+      std::uint64_t round = 0;
+      while (round < rounds_ && run_round(round)) ++round;
+      if (round == rounds_ && large_call_bytes_ > 0) serve_large_call();
     }
     Verdict verdict = cluster_.experiment().verdict();
     verdict.drawn += fmt::format("; {} nodes, replication {}; longest waits in ms: {}", shape.nodes,
@@ -68,6 +73,8 @@ class FailoverRun {
     stall_ = experiment.setting_ms("limit.harmless_stall_ms", milliseconds(dice.between(0, 300)));
     bound_ = experiment.setting_ms("limit.failover_within_ms", milliseconds(1200));
     only_freezes_ = setting("limit.only_freezes", 0, 0) != 0;
+    large_call_bytes_ = experiment.extra("limit.large_call_kib", shape.nodes == 3 ? 2048 : 0) << 10;
+    shape.segment_bytes = std::max(shape.segment_bytes, 2 * large_call_bytes_);
     return shape;
   }
 
@@ -120,6 +127,41 @@ class FailoverRun {
                          failure_names.at(static_cast<std::size_t>(failure)), waits_.back(),
                          faults::show(bound_))});
     return false;
+  }
+
+  // Each transfer takes longer than any that the nodes have seen.
+  void serve_large_call() {
+    if (!cluster_.wait_until("liveness.at-rest", [this] { return cluster_.is_healthy(); })) return;
+    cluster_.start_clients(clients_, nullptr);
+    if (!cluster_.run_for(milliseconds(100)) || !cluster_.stop_clients()) return;
+    Universe& universe = cluster_.universe();
+    Dice dice = universe.dice("failover.large_call", 0);
+    universe.network().set_bandwidth(dice.between(12 << 20, 48 << 20));
+    for (Host* host : cluster_.fleet().hosts()) host->set_cpu_per_byte(dice.between(5, 30));
+    const auto alarms = [&recorder = universe.recorder] {
+      return recorder.hits("node.health") + recorder.hits("raft.leads") +
+             recorder.hits("log.rewinds");
+    };
+    const std::uint64_t before = alarms();
+    std::string body(large_call_bytes_, ' ');
+    for (char& letter : body) letter = static_cast<char>(dice.between('!', '~'));
+    const Asked call{.authority = any_host(dice).name() + ":8080",
+                     .method = "POST",
+                     .target = "/Echo/echo",
+                     .headers = {{"content-type", "text/plain"}},
+                     .body = std::move(body)};
+    const auto is_served = std::make_shared<bool>(false);
+    universe.add_host({.name = "large", .helper = true}).start(on_shard_0([=](io::World& world) {
+      const Result<Answered> response = ask(world, call, io::never);
+      *is_served = response && response->body == call.body;
+    }));
+    if (!cluster_.wait_until("liveness.large-call", [&] { return *is_served; })) return;
+    universe.recorder.count("check.large_calls", 1);
+    if (alarms() == before) return;
+    cluster_.experiment().report(
+        {.check = "false-failover",
+         .subject = "large call",
+         .detail = "a large call caused a suspicion, an election or the repetition of a record"});
   }
 
   // A loaded machine stalls a process now and then, and a failover would only add to its load.
@@ -192,6 +234,7 @@ class FailoverRun {
   LoadedCluster cluster_;
   std::uint32_t clients_ = 0;
   std::uint64_t rounds_ = 0;
+  std::uint64_t large_call_bytes_ = 0;
   Duration sync_time_{0};
   Duration stall_{0};
   Duration bound_{0};

@@ -32,7 +32,7 @@ node::Options server_defaults(const LoadedCluster::Shape& shape) {
   options.ingress_address = "0.0.0.0:8080";
   options.admin_address = "0.0.0.0:9070";
   options.node_address = "0.0.0.0:5122";
-  options.segment_bytes = 1 << 20;  // simulated disks are in memory
+  options.segment_bytes = shape.segment_bytes;
   options.checkpoint_log_bytes = shape.checkpoint_log_bytes;
   return options;
 }

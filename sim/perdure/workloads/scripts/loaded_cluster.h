@@ -26,6 +26,7 @@ class LoadedCluster {
     std::uint32_t partitions = 4;
     std::uint32_t copies = 2;
     std::uint64_t checkpoint_log_bytes = node::Options().checkpoint_log_bytes;
+    std::uint64_t segment_bytes = 1 << 20;  // Simulated disks are in memory.
   };
 
   explicit LoadedCluster(const Config& config);
