@@ -187,7 +187,7 @@ class LivenessClient {
     };
     // Either end of a broken link may be the one that is not ready.
     const bool is_excused =
-        index == fault_.node || (fault_.affects(index) && !stays_unready(fault_.node));
+        fault_.hits(index) || (fault_.affects(index) && !stays_unready(fault_.node));
     if (stays_unready(index) && !is_excused)
       report("liveness.ready", fmt::format("{} is not ready: {}", fleet_.names()[index], why));
   }
@@ -196,9 +196,10 @@ class LivenessClient {
   // first call. Tables and the reserve grow with the workload, and do not count. Returns the most.
   std::uint64_t limit_log_growth() {
     std::uint64_t free_max = 0;
-    for (Host* host : fleet_.hosts()) {
+    for (std::size_t index = 0; index < fleet_.hosts().size(); ++index) {
+      Host* const host = fleet_.hosts()[index];
       const std::vector<const node::Shard::Rooms*> shards = rooms_on(*host);
-      if (host == fleet_.hosts()[fault_.node] || shards.empty() || !shards.front()->state) continue;
+      if (fault_.hits(index) || shards.empty() || !shards.front()->state) continue;
       std::uint64_t log_bytes = 0;
       for (const node::Shard::Rooms* shard : shards) {
         for (const auto& [stream, wal] : shard->wals) log_bytes += wal->disk_bytes();
@@ -252,7 +253,7 @@ class LivenessClient {
         return report("liveness.served", "there is no status: " + text_of(*response));
     }
     const nlohmann::json cluster = nlohmann::json::parse(status->body);
-    std::set<NodeId> named;
+    std::set<NodeId> named, replaced;
     std::uint32_t healthy_workers = 0;
     for (const nlohmann::json& node : cluster.at("nodes")) {
       const auto name = node.at("name").get<std::string>();
@@ -260,7 +261,10 @@ class LivenessClient {
       const auto index = std::ranges::find(fleet_.names(), name) - fleet_.names().begin();
       const bool is_named = node.at("health") != "alive";
       if (is_named) named.insert(NodeId(id));
-      if (!is_named && node.at("roles").get<std::string>().contains("worker")) ++healthy_workers;
+      const bool keeps_replicas = !is_named || node.value("defect", "") == "deployment_unreachable";
+      if (!keeps_replicas) replaced.insert(NodeId(id));
+      if (keeps_replicas && node.at("roles").get<std::string>().contains("worker"))
+        ++healthy_workers;
       if (is_named && !fault_.affects(static_cast<std::size_t>(index)))
         report("liveness.named", "status names a healthy node: " + node.dump());
       if (!metrics->body.contains(
@@ -270,13 +274,13 @@ class LivenessClient {
         report("liveness.named", "the log disagrees with the status of " + name);
     }
     // In a large cluster, two nodes may have no use for their link.
-    // A node that leads nothing has no use for a deployment, and one that does keeps its replicas.
+    // Nor has a node that leads nothing for a deployment.
     const bool cuts_deployment = fault_.kind == LastingFault::Kind::deployment_cut;
     const bool may_go_unnoticed = (fault_.cuts_link() && shape_.nodes > 4) || cuts_deployment;
-    if (named.size() > 1 || (named.empty() && !may_go_unnoticed))
+    const std::size_t faults = 1 + fault_.others.size();
+    if (named.size() > faults || named.size() < faults - (may_go_unnoticed ? 1 : 0))
       return report("liveness.named", fmt::format("status names {} nodes", named.size()));
-    if (expects_replacement && healthy_workers >= shape_.copies)
-      check_copies(cluster, cuts_deployment ? std::set<NodeId>() : named);
+    if (expects_replacement && healthy_workers >= shape_.copies) check_copies(cluster, replaced);
   }
 
   void check_copies(const nlohmann::json& cluster, const std::set<NodeId>& sick) {
@@ -325,6 +329,7 @@ Nanos check_liveness(Experiment& experiment, const Fleet& fleet, const FleetShap
         // A cut that has healed would otherwise hold back frames until its planned end.
         if (follows_faults) universe.network().reset_connections_among(universe.hosts());
         inflict(fault, universe, fleet, end);
+        for (const LastingFault& other : fault.others) inflict(other, universe, fleet, end);
         universe.add_host({.name = "liveness", .helper = true}).start(on_shard_0(client));
       });
   return end;

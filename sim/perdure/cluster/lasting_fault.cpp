@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -22,15 +23,15 @@ constexpr std::uint64_t lasting_from_ms_max = 15'000;
 constexpr Nanos hold_down_interval = 100 * millisecond;
 constexpr std::uint32_t crawl_factor = 3000;
 
-bool others_suffice(const FleetShape& shape, std::uint32_t absent) {
+bool others_suffice(const FleetShape& shape, const std::set<std::uint32_t>& absent) {
   std::vector<log::Member> servers;
   log::Nodes present;
   for (std::uint32_t i = 0; i < shape.nodes; ++i) {
     if ((shape.roles_of(i) & std::to_underlying(membership::NodeRole::log)) == 0) continue;
     servers.push_back({.node = NodeId(i + 1), .zone = shape.zone_of(i)});
-    if (i != absent) present.push_back(NodeId(i + 1));
+    if (!absent.contains(i)) present.push_back(NodeId(i + 1));
   }
-  return shape.copies > 1 && shape.voters() > 2 &&
+  return shape.copies > absent.size() && shape.voters() > 2 * absent.size() &&
          log::is_write_quorum(servers, {.copies = shape.copies, .zones = shape.zones}, present);
 }
 
@@ -49,30 +50,62 @@ void hold_down(Universe& universe, Host& host, bool freezes, Nanos until,
   });
 }
 
+void draw_second_fault(Experiment& experiment, const FleetShape& shape, LastingFault& first) {
+  std::vector<std::uint32_t> dispensable;
+  for (std::uint32_t i = 0; i < shape.nodes; ++i) {
+    if (!first.affects(i) && others_suffice(shape, {first.node, i})) dispensable.push_back(i);
+  }
+  Dice dice = experiment.dice("cluster.second_lasting_fault");
+  constexpr std::uint64_t kinds = std::to_underlying(LastingKind::disk_refuses);
+  const std::uint64_t kind =
+      experiment.extra("limit.lasting_second_fault",
+                       dispensable.empty() || dice.below(4) == 0 ? 0 : dice.between(1, kinds));
+  if (kind == 0) return;
+  if (kind > kinds || dispensable.empty()) {
+    return experiment.report(
+        {.check = "harness.plan",
+         .subject = "file",
+         .detail = fmt::format("lasting_second_fault must be 1 to {}, and the cluster must be able "
+                               "to do without two of its nodes",
+                               kinds)});
+  }
+  first.others.push_back({.kind = static_cast<LastingKind>(kind),
+                          .node = dispensable[dice.below(dispensable.size())],
+                          .refused = first.refused});
+}
+
+std::string describe_one(const LastingFault& fault, const Fleet& fleet) {
+  const std::string& name = fleet.names()[fault.node];
+  switch (fault.kind) {
+    case LastingKind::down: return name + " stays down";
+    case LastingKind::frozen: return name + " stays frozen";
+    case LastingKind::isolated: return name + " stays isolated";
+    case LastingKind::disk_hangs: return "the disk of " + name + " hangs";
+    case LastingKind::disk_crawls: return "the disk of " + name + " crawls";
+    case LastingKind::disk_refuses:
+      return fmt::format("the disk of {} refuses to {}", name,
+                         refusable_operations.at(std::to_underlying(fault.refused)));
+    case LastingKind::link_cut:
+      return name + " and " + fleet.names()[fault.peer] + " cannot reach each other";
+    case LastingKind::link_cut_one_way:
+      return name + " cannot send to " + fleet.names()[fault.peer];
+    case LastingKind::deployment_cut: return name + " cannot reach the deployment";
+  }
+  UNREACHABLE();
+}
+
 }  // namespace
 
 std::string LastingFault::describe(const Fleet& fleet) const {
-  const std::string& name = fleet.names()[node];
-  switch (kind) {
-    case Kind::down: return name + " stays down";
-    case Kind::frozen: return name + " stays frozen";
-    case Kind::isolated: return name + " stays isolated";
-    case Kind::disk_hangs: return "the disk of " + name + " hangs";
-    case Kind::disk_crawls: return "the disk of " + name + " crawls";
-    case Kind::disk_refuses:
-      return fmt::format("the disk of {} refuses to {}", name,
-                         refusable_operations.at(std::to_underlying(refused)));
-    case Kind::link_cut: return name + " and " + fleet.names()[peer] + " cannot reach each other";
-    case Kind::link_cut_one_way: return name + " cannot send to " + fleet.names()[peer];
-    case Kind::deployment_cut: return name + " cannot reach the deployment";
-  }
-  UNREACHABLE();
+  std::string text = describe_one(*this, fleet);
+  for (const LastingFault& other : others) text += ", " + describe_one(other, fleet);
+  return text;
 }
 
 std::optional<LastingFault> draw_lasting_fault(Experiment& experiment, const FleetShape& shape) {
   std::vector<std::uint32_t> dispensable;
   for (std::uint32_t i = 0; i < shape.nodes; ++i) {
-    if (others_suffice(shape, i)) dispensable.push_back(i);
+    if (others_suffice(shape, {i})) dispensable.push_back(i);
   }
   Dice dice = experiment.dice("cluster.lasting_fault");
   constexpr std::uint64_t kinds = std::to_underlying(LastingKind::deployment_cut);
@@ -99,12 +132,14 @@ std::optional<LastingFault> draw_lasting_fault(Experiment& experiment, const Fle
   }
   CHECK(shape.nodes > 1);
   const std::uint32_t victim = dispensable[node % dispensable.size()];
-  return LastingFault{
+  LastingFault fault{
       .kind = static_cast<LastingKind>(kind),
       .node = victim,
       .peer = static_cast<std::uint32_t>((victim + 1 + peer % (shape.nodes - 1)) % shape.nodes),
       .refused = static_cast<DiskStore::Operation>(refused),
       .from = std::chrono::milliseconds(from_ms)};
+  draw_second_fault(experiment, shape, fault);
+  return fault;
 }
 
 void inflict(const LastingFault& fault, Universe& universe, const Fleet& fleet, Nanos until) {
@@ -112,7 +147,7 @@ void inflict(const LastingFault& fault, Universe& universe, const Fleet& fleet, 
   const Nanos lasts = until - universe.loop.now();
   universe.recorder.count("check.lasting_faults", 1);
   if (universe.recorder.telling())
-    universe.recorder.tell_fault(host.life(), "lasting", fault.describe(fleet), lasts);
+    universe.recorder.tell_fault(host.life(), "lasting", describe_one(fault, fleet), lasts);
   switch (fault.kind) {
     case LastingKind::down:
     case LastingKind::frozen:

@@ -1,11 +1,13 @@
-// A fault that does not heal while the cluster is checked. It hits one node that the cluster can do
+// A fault that does not heal while the cluster is checked. It hits nodes that the cluster can do
 // without, by the manual; the other nodes are the core. sim/perdure/check/liveness.h has the
 // checks.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "sim/framework/disk/disk_store.h"
 #include "sim/framework/scenario.h"
@@ -33,9 +35,15 @@ struct LastingFault {
   DiskStore::Operation refused = DiskStore::Operation::write;
   Duration from = {};  // since the other faults began, which end then
 
+  // Faults of other nodes at the same time, of the kinds `down` to `disk_refuses`.
+  std::vector<LastingFault> others = {};
+
   bool cuts_link() const { return kind == Kind::link_cut || kind == Kind::link_cut_one_way; }
   // The cluster may blame either end of a link.
-  bool affects(std::size_t index) const { return index == node || (cuts_link() && index == peer); }
+  bool affects(std::size_t index) const { return hits(index) || (cuts_link() && index == peer); }
+  bool hits(std::size_t index) const {
+    return index == node || std::ranges::count(others, index, &LastingFault::node) > 0;
+  }
   std::string describe(const Fleet& fleet) const;
 };
 
