@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/node/rooms.h"
+#include "engine/wal/storage_marker.h"
 #include "sim/perdure/cluster/node_guest.h"
 
 namespace perdure::sim {
@@ -118,6 +119,45 @@ void VolumeSnapshot::spoil_one_file(Host& host, Dice dice) const {
           disk.sync_folder(slash == std::string::npos ? "" : path.substr(0, slash)));
   }
   host.replace_storage(disk, TableStore(host.tables()));
+}
+
+EmptyStarts::EmptyStarts(Experiment& experiment, std::vector<Host*> hosts, std::size_t count) {
+  Universe& universe = experiment.universe();
+  Dice dice = experiment.dice("accidents.empty_starts");
+  const Nanos first = dice.below(15 * second);
+  while (accidents_.size() < count) {
+    Host* const host = hosts[dice.below(hosts.size())];
+    std::erase(hosts, host);
+    const auto accident = accidents_.emplace_back(std::make_shared<Accident>(*host));
+    const Nanos begins = first + dice.log_between(millisecond, 8 * second);
+    universe.loop.after(begins, Life(), Kind::nemesis, 0,
+                        [accident, &universe] { accident->begin(universe); });
+    universe.loop.after(begins + dice.between(second, 12 * second), Life(), Kind::nemesis, 0,
+                        [accident] { accident->end(); });
+  }
+}
+
+void EmptyStarts::end() {
+  for (const std::shared_ptr<Accident>& accident : accidents_) accident->end();
+}
+
+void EmptyStarts::Accident::begin(Universe& universe) {
+  if (is_over || host.disk().durable(wal::marker_path) == nullptr) return;
+  universe.recorder.count("check.empty_starts", 1);
+  if (universe.recorder.telling())
+    universe.recorder.tell_fault(host.life(), "empty_start", host.name() + " starts empty", 0);
+  volume.emplace(VolumeSnapshot::take_out(host));
+  host.wipe();
+  host.restart_after(0);
+}
+
+void EmptyStarts::Accident::end() {
+  is_over = true;
+  if (volume && !host.disk().bytes(wal::marker_path)) {
+    volume->put_back(host);
+    host.restart_after(0);
+  }
+  volume.reset();
 }
 
 bool stays_refused(Experiment& experiment, Host& host) {

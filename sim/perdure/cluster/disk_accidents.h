@@ -6,6 +6,7 @@
 //     starts.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -43,6 +44,25 @@ class VolumeSnapshot {
   TableStore tables_;
   std::uint64_t wipes_;
   std::optional<std::vector<wal::LogletState>> loglets_;  // absent if the node was not serving
+};
+
+// Nodes start with empty directories, at about the same time and however many they are. Each gets
+// its volume back after some seconds, unless the cluster has admitted the empty one in its place.
+class EmptyStarts {
+ public:
+  EmptyStarts(Experiment& experiment, std::vector<Host*> hosts, std::size_t count);
+  void end();  // for all of them, now
+
+ private:
+  struct Accident {
+    Host& host;
+    std::optional<VolumeSnapshot> volume = {};  // while it is out
+    bool is_over = false;
+
+    void begin(Universe& universe);
+    void end();
+  };
+  std::vector<std::shared_ptr<Accident>> accidents_;
 };
 
 // Starts the host again and again for a while. Returns false after a finding.

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <tuple>
 
 #include "engine/node/rooms.h"
 #include "faults/catalogue.h"
@@ -39,7 +38,6 @@ constexpr Duration failover_at_most = seconds(9);  // less than the timeout of o
 // One retry. Later, the leader has trimmed what the lost node had, which hides missing copies.
 constexpr Duration copied_at_most = seconds(12);
 constexpr Duration marked_at_most = seconds(5);  // until the cluster knows of a node's last writes
-constexpr Duration replaced_at_most = seconds(10);  // a dead node, by a newcomer with its name
 constexpr Duration between_moves_at_most = milliseconds(2500);
 constexpr Duration look_again = milliseconds(100);
 // A disk's reserve grows with the segments, and a run with a lasting fault writes more than that.
@@ -238,36 +236,6 @@ bool survives_old_files(Experiment& experiment, const Fleet& fleet,
   return has_all_copies(experiment, fleet);
 }
 
-// As many nodes as there are copies start once with empty directories, which exceeds the budget. An
-// intact volume comes back unless the cluster has removed its node, and then it was not needed.
-bool survives_empty_starts(Experiment& experiment, const Fleet& fleet, std::uint32_t count) {
-  Universe& universe = experiment.universe();
-  std::vector<Host*> others = fleet.hosts();
-  std::vector<std::tuple<Host*, NodeId, VolumeSnapshot>> intact;
-  Dice dice = experiment.dice("cluster.empty_starts");
-  while (intact.size() < count) {
-    Host* const host = others[dice.below(others.size())];
-    std::erase(others, host);
-    const NodeId node = rooms_on(*host).front()->layout.node;
-    intact.emplace_back(host, node, VolumeSnapshot::take_out(*host));
-    host->wipe();
-    host->restart_after(dice.below(second));
-  }
-  universe.recorder.count("check.empty_starts", count);
-  (void)universe.run_until(universe.loop.now() + nanos(replaced_at_most), [] { return false; });
-  for (const auto& [host, node, volume] : intact) {
-    const auto has_removed_it = [node](Host* other) {
-      const std::vector<const node::Shard::Rooms*> shards = rooms_on(*other);
-      return !shards.empty() && shards.front()->state &&
-             shards.front()->state->nodes().was_removed(node);
-    };
-    if (std::ranges::any_of(others, has_removed_it)) continue;
-    volume.put_back(*host);
-    host->restart_after(0);
-  }
-  return comes_to_rest(experiment, fleet);
-}
-
 std::set<faults::Kind> excluded_faults(const std::optional<FeatureFaults>& feature) {
   if (!feature) return {};
   std::set<faults::Kind> kinds = feature->excluded;
@@ -370,14 +338,25 @@ class ClusterRun {
       restores_ = workload_.can_move() && experiment.extra("limit.restore", dice.below(2)) != 0;
       trims_.count_bucket([this](PartitionId id) { return backup_->bucket().newest_snapshot(id); });
     }
+    disks_go_ = !feature_ && may_lose_disks(experiment, plan_);
+    if (!feature_) draw_empty_starts();
     original_.start(options_, [this](Host& host, node::Options& options) {
       if (backup_) backup_->configure_original(host, options);
       return !original_.is_abandoned();
     });
     if (!feature_) draw_speeds();
-    disks_go_ = !feature_ && may_lose_disks(experiment, plan_);
     if (disks_go_ && !lasting_) set_budget(experiment, fleet(), original_.shape());
     workload_.deploy(view_of(original_));
+  }
+
+  // The cluster may replace such a node, which is a lost disk beside any other.
+  void draw_empty_starts() {
+    Dice dice = experiment_->dice("cluster.empty_starts");
+    const std::uint32_t nodes = original_.shape().nodes;
+    const bool is_drawn = dice.below(2) == 0 && !disks_go_ && !lasting_;
+    empty_starts_ = std::min<std::uint64_t>(
+        experiment_->extra("limit.empty_starts", is_drawn ? dice.between(1, nodes) : 0), nodes);
+    options_.rejoin = options_.rejoin || empty_starts_ > 0;
   }
 
   // The workloads' payloads are small, so these go far below the speeds of real machines.
@@ -445,10 +424,6 @@ class ClusterRun {
     snapshot_at_ = milliseconds(
         experiment.extra("limit.volume_snapshot_at_ms",
                          dice.below(3) != 0 && disks_go_ ? dice.between(1, 20'000) : 0));
-    const bool keeps_quorum = 2 * shape.copies < shape.voters();
-    starts_empty_ = experiment.extra("limit.empty_starts",
-                                     experiment.dice("cluster.starts_empty").below(2) == 0 &&
-                                         keeps_quorum && !operated_) != 0;
     damages_bucket_ = backup_ && experiment.extra("limit.damage_bucket", dice.below(4) != 0) != 0;
   }
 
@@ -463,7 +438,8 @@ class ClusterRun {
     Experiment& experiment = *experiment_;
     experiment.have_fair_weather(false);
     // Beside a disk that is lost this would be one loss too many.
-    const bool no_disk_goes = !operated_ && plan_.misfortunes.empty() && !disks_go_ && !lasting_;
+    const bool no_disk_goes =
+        !operated_ && plan_.misfortunes.empty() && !disks_go_ && !lasting_ && empty_starts_ == 0;
     let_tables_rot(experiment, fleet().hosts(), no_disk_goes);
     // Other damage to a disk may be beyond repair, and would then block that of the log.
     const bool may_corrupt = options_.scrub_every > Duration::zero() &&
@@ -480,6 +456,7 @@ class ClusterRun {
         snapshot_.emplace(host_that_loses_data(*experiment_, fleet()));
       });
     }
+    EmptyStarts empty_starts(experiment, fleet().hosts(), empty_starts_);
     const auto small = std::span(fleet().hosts()).first(small_disks_);
     const bool has_quotas =
         experiment.extra("limit.quotas", experiment.dice("cluster.quotas").below(3) == 0) != 0;
@@ -492,6 +469,7 @@ class ClusterRun {
                                       : 0;
     const bool survived = experiment.chaos(victims, chaos_of_servers(experiment)) &&
                           (!lasting_ || outlasts(sick_until));
+    empty_starts.end();
     for (Host* host : small) {
       if (!has_quotas) check_disk_reserve(experiment, *host);
       enlarge_disk(experiment, *host);
@@ -531,7 +509,6 @@ class ClusterRun {
     const bool has_snapshot = snapshot_ && &cluster == &original_;
     return goes_on_without_one(experiment, nodes, probe_within_) &&
            (!fills_disk_at_rest_ || goes_on_beside_full_disk(experiment, nodes)) &&
-           (!starts_empty_ || survives_empty_starts(experiment, nodes, cluster.shape().copies)) &&
            (!has_snapshot || survives_old_files(experiment, nodes, *snapshot_)) &&
            (!loses_disk_at_rest_ || restores_copies(experiment, nodes)) &&
            (!corrupts_ || repairs_latent_corruption(nodes, cluster.replicas()));
@@ -615,8 +592,8 @@ class ClusterRun {
   Duration heal_ = {}, probe_within_ = {}, loses_disk_at_ = {};
   bool restores_ = false, disks_go_ = false, forms_first_ = false, loses_disk_at_rest_ = false;
   bool operated_ = false, corrupts_ = false;
-  std::size_t small_disks_ = 0;
-  bool fills_disk_at_rest_ = false, damages_bucket_ = false, starts_empty_ = false;
+  std::size_t small_disks_ = 0, empty_starts_ = 0;
+  bool fills_disk_at_rest_ = false, damages_bucket_ = false;
   Duration snapshot_at_ = {};
   std::optional<VolumeSnapshot> snapshot_;
   std::optional<LastingFault> lasting_;
