@@ -67,8 +67,9 @@ class Core {
   Result<void> open_database();
   std::string run_path();
   Result<void> link_run(Handle family, const std::vector<std::string>& files);
-  Result<void> drop_files(Handle family, const io::Run& run);
-  bool erases_much(Handle family, const io::Run& run);
+  Result<void> drop_files(Handle family, const io::Run& run,
+                          const std::vector<io::EraseRange>& ranges);
+  bool erases_much(Handle family, const std::vector<io::EraseRange>& ranges);
   Result<void> settle_tombstones(Handle family);
   Result<rocksdb::ExportImportFilesMetaData> read_export(const std::string& path);
   Result<void> verify_sst(const std::string& path);

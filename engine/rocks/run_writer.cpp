@@ -55,6 +55,36 @@ RunWriter::RunWriter(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const
     for (StoredFile& file : stored_files()) stored.push_back(std::move(file.span));
   }
   files_ = files_of_run(run, stored, 4 * file_bytes);
+  leave_out_empty_ranges();
+}
+
+// A file that overlaps no stored key gets sequence number 0. RocksDB 7.8 aborts if a compaction
+// later makes a range tombstone with that number the first key of its output.
+void RunWriter::leave_out_empty_ranges() {
+  for (RunFile& file : files_) {
+    if (!file.ranges.empty() && is_empty(file.ranges.front().from, file.ranges.back().to))
+      file.ranges = {};
+  }
+  std::erase_if(files_,
+                [](const RunFile& file) { return file.ranges.empty() && file.changes.empty(); });
+}
+
+// False if it cannot be read.
+bool RunWriter::is_empty(std::string_view from, std::string_view to) const {
+  const rocksdb::Slice end = slice_of(to);
+  rocksdb::ReadOptions options;
+  options.iterate_upper_bound = &end;
+  options.fill_cache = false;
+  const std::unique_ptr<rocksdb::Iterator> rows(db_.NewIterator(options, family_));
+  rows->Seek(slice_of(from));
+  return !rows->Valid() && rows->status().ok();
+}
+
+std::vector<io::EraseRange> RunWriter::ranges() const {
+  std::vector<io::EraseRange> ranges;
+  for (const RunFile& file : files_)
+    ranges.insert(ranges.end(), file.ranges.begin(), file.ranges.end());
+  return ranges;
 }
 
 // Those of any level that have appended keys, sorted by their first keys.

@@ -32,6 +32,8 @@ class RunWriter {
   // may exist.
   Result<void> write(const rocksdb::Options&, const std::string& prefix);
   const std::vector<std::string>& paths() const { return paths_; }
+  // The run's ranges that the files hold. The others cover no stored row.
+  std::vector<io::EraseRange> ranges() const;
 
   // --- after the files were ingested ---
 
@@ -55,6 +57,8 @@ class RunWriter {
     std::uint64_t rows = 0, erasures = 0, largest_file_bytes = 0;  // before compression
   };
 
+  void leave_out_empty_ranges();
+  bool is_empty(std::string_view from, std::string_view to) const;
   std::vector<StoredFile> stored_files() const;
   Result<void> write_appended(rocksdb::Options, const RunFile&, const std::string& path);
   Totals totals_of(const KeySpan&) const;

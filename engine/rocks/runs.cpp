@@ -57,13 +57,14 @@ Result<void> Core::ingest(Handle family, const io::Run& run, Digests* digests) {
   RunWriter writer(*db_, family, run, options_.file_bytes);
   Result<void> done = writer.write({*database_options_, *family_options_}, run_path());
   const std::vector<std::string>& files = writer.paths();
-  if (files.empty()) return done;  // the run only erases appended keys that were never stored
-  const bool much = done && erases_much(family, run);
+  if (files.empty()) return done;  // The run only erases keys that are not stored.
+  const std::vector<io::EraseRange> ranges = writer.ranges();
+  const bool much = done && erases_much(family, ranges);
   // Compaction rests until the files are gone: drop_files() relies on the run's range
   // tombstones lying in a file that it does not drop.
   if (much) db_->PauseBackgroundWork().PermitUncheckedError();
   if (done) done = link_run(family, files);
-  if (done && much) done = drop_files(family, run);
+  if (done && much) done = drop_files(family, run, ranges);
   if (much) db_->ContinueBackgroundWork().PermitUncheckedError();
   if (!done) {
     for (const std::string& file : files) env_->DeleteFile(file).PermitUncheckedError();
@@ -85,8 +86,8 @@ Result<void> Core::link_run(Handle family, const std::vector<std::string>& files
   return {};
 }
 
-bool Core::erases_much(Handle family, const io::Run& run) {
-  for (const io::EraseRange& range : run.erase_ranges) {
+bool Core::erases_much(Handle family, const std::vector<io::EraseRange>& ranges) {
+  for (const io::EraseRange& range : ranges) {
     const rocksdb::Range asked(slice_of(range.from), slice_of(range.to));
     std::uint64_t bytes = 0;
     rocksdb::SizeApproximationOptions options;
@@ -100,8 +101,9 @@ bool Core::erases_much(Handle family, const io::Run& run) {
 // Whole files of nothing but erased keys, dropped without reading them.  What is left of
 // the ranges in other files is covered by the run's tombstones until compaction comes;
 // their own file ends at `to`, and so is not among the dropped.
-Result<void> Core::drop_files(Handle family, const io::Run& run) {
-  for (const io::EraseRange& range : run.erase_ranges) {
+Result<void> Core::drop_files(Handle family, const io::Run& run,
+                              const std::vector<io::EraseRange>& ranges) {
+  for (const io::EraseRange& range : ranges) {
     if (!only_erases(run, range)) continue;
     const rocksdb::Slice from = slice_of(range.from), to = slice_of(range.to);
     const Status status =

@@ -104,6 +104,15 @@ TEST_F(AppendedRows, NoCompactionOfOtherRowsRewritesThem) {
   EXPECT_EQ(rows_in(*family_), model_);
 }
 
+// Such a tombstone would get sequence number 0, and could abort a later compaction.
+TEST_F(AppendedRows, ARangeThatCoversNoRowIsNotStored) {
+  ingest();
+  const std::vector<std::string> before = family_->files().value();
+  ASSERT_TRUE(family_->ingest({.erase_ranges = {{.from = "b", .to = "c"}}, .changes = {}}));
+  EXPECT_EQ(family_->files().value(), before);
+  EXPECT_EQ(rows_in(*family_), model_);
+}
+
 TEST_F(AppendedRows, TheDigestIsThatOfTheFile) {
   append(1, 5 * io::FileDigest::piece_bytes / 2);
   append(1, 5000);
