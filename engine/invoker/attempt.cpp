@@ -40,6 +40,7 @@ std::uint64_t bytes_in(const Replay& replay) {
 
 constexpr std::size_t server_name_bytes_max = 100;
 constexpr std::size_t unreached_deployments_max = 8;
+constexpr Duration response_head_overdue_after = std::chrono::seconds(5);
 constexpr std::chrono::milliseconds slot_kept_for_retry = std::chrono::seconds(1);
 constexpr std::uint64_t some_state_bytes = 32;
 constexpr std::uint64_t small_message_bytes = 64 << 10;
@@ -227,11 +228,11 @@ std::optional<AttemptFailure> Attempt::prepare(Replay& replay, const wire::Deplo
 
 std::optional<AttemptFailure> Attempt::open(OutgoingRequest request) {
   io::delay_point(shared_.world.trace, shared_.world.fibers, "delay.invoker_connect");
+  is_serverless_ = static_cast<bool>(request.target.cloud);
   auto call = shared_.world.http.call(request.target, std::move(request.request),
                                       now() + shared_.options.connect);
   if (!call && live_) {
-    if (!request.target.cloud && shared_.unreached.size() < unreached_deployments_max)
-      shared_.unreached.insert(*live_->last_deployment);
+    suspect_deployment();
     AttemptFailure why = lost(call.error());
     why.message = "cannot reach " + request.target.authority + ": " + why.message;
     return why;
@@ -265,9 +266,28 @@ std::string Attempt::opening_message(Replay& replay) const {
 
 // --- the conversation ------------------------------------------------------------------
 
+void Attempt::suspect_deployment() {
+  if (live_ && !is_serverless_ && shared_.unreached.size() < unreached_deployments_max)
+    shared_.unreached.insert(*live_->last_deployment);
+}
+
+// A pooled connection whose packets are dropped accepts requests, and only the silence shows it.
+Result<io::Response> Attempt::await_response_head() {
+  const Instant overdue = now() + response_head_overdue_after;
+  Result<io::Response> head = patiently([this, overdue](Instant deadline) {
+    if (now() < overdue && overdue < deadline) {
+      Result<io::Response> early = call_->response(overdue);
+      if (early || early.error().code != Code::timed_out || now() < overdue) return early;
+      suspect_deployment();
+    }
+    return call_->response(deadline);
+  });
+  if (!head) suspect_deployment();
+  return head;
+}
+
 ConversationEnd Attempt::converse() {
-  const Result<io::Response> head =
-      patiently([this](Instant deadline) { return call_->response(deadline); });
+  const Result<io::Response> head = await_response_head();
   if (!live_) return HandlerDone();
   if (!head) return lost(head.error());
   if (const std::string* server = io::find_header(head->headers, "x-restate-server")) {

@@ -93,6 +93,8 @@ class Attempt {
   std::optional<AttemptFailure> prepare(Replay&, const wire::Deployment&, OutgoingRequest&);
   std::string opening_message(Replay&) const;
   std::optional<AttemptFailure> open(OutgoingRequest);
+  void suspect_deployment();  // see Invoker::take_unreached()
+  Result<io::Response> await_response_head();
   ConversationEnd converse();
   AttemptEnd conclude(ConversationEnd);
   AttemptEnd conclude_failure(AttemptFailure);
@@ -123,7 +125,8 @@ class Attempt {
   // Known once the journal is read.
   std::uint32_t version_ = 0;
   bool is_on_canary_ = false;  // Its deployment has only a share of new invocations.
-  bool has_slot_ = false;      // of flow control
+  bool is_serverless_ = false;
+  bool has_slot_ = false;  // of flow control
   wire::ProtocolMode mode_ = wire::ProtocolMode::bidi_stream;
   wire::EffectiveOptions handler_options_;
   std::optional<Conversation> conversation_;

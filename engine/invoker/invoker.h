@@ -115,8 +115,8 @@ class Invoker {
   // Of one partition, in order of ids, from `after` on (not included).
   std::vector<InvocationState> list(PartitionId, std::optional<wire::InvocationId> after,
                                     std::size_t limit) const;
-  // Some deployments to which an attempt could not connect since the last call, but no serverless
-  // ones.
+  // Some deployments to which an attempt could not connect since the last call, or which did not
+  // begin to respond, but no serverless ones.
   std::set<wire::DeploymentId> take_unreached() { return std::exchange(shared_.unreached, {}); }
   std::size_t in_flight() const { return running_.size(); }
   std::size_t queued() const { return queue_.size() + shared_.shares.waiting(); }

@@ -1,6 +1,6 @@
-// Finds out whether this node can reach the deployments that it or another node has failed to
-// connect to. cluster/node_health.h compares the results. It runs on shard 0, and sends nothing
-// while all connections succeed.
+// Finds out whether this node can reach the deployments that it or another node has had no
+// response from. cluster/node_health.h compares the results. It runs on shard 0, and sends nothing
+// while all deployments respond promptly.
 #pragma once
 
 #include <map>

@@ -135,7 +135,7 @@ void HealthWatch::judge() {
     if (node.state != membership::NodeState::gone && detector.is_usable(node.id))
       facts.alive[node.id] = detector.report_of(node.id);
   }
-  if (r_.invoker && r_.is(membership::NodeRole::worker)) {
+  if (r_.invoker && r_.is(membership::NodeRole::worker) && facts.alive.size() > 1) {
     for (const auto& [node, report] : facts.alive) {
       if (node != r_.layout.node) deployments_.note_report_of_peer(report);
     }
