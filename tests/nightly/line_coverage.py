@@ -11,7 +11,8 @@ SEEDS = 1000         # those of CI
 PROBE_SEEDS = 3000
 # The default seeds hardly ever reach these probes. CI does, with the scenarios in scenarios/found that name them.
 REACHED_BY_REGRESSIONS = ("probe.backup.trimmed_records_were_archived", "probe.replica.tables_still_closing",
-                          "probe.replica.trim_point_from_other_node", "probe.wal.head_repaired")
+                          "probe.replica.trim_point_from_other_node", "probe.rocks.compaction_widened",
+                          "probe.wal.head_repaired")
 EVENT = re.compile(r'\bevent\(\s*[^";]*"([a-z_]+\.[a-z_.]+)"')
 
 Counts = dict[str, dict[int, int]]  # executions, by file and line
