@@ -27,6 +27,9 @@ class CopySurvey {
     return {};
   }
   const membership::Nodes& nodes() const { return nodes_; }
+  bool may_respond(NodeId node) const {
+    return !nodes_.was_removed(node) && !needs_.rpc.is_silent(node);
+  }
 
   // Reads the placement and the chains, and calls `ask` for all partitions at the same time.
   Result<std::vector<PartitionCopies>> run(const std::function<void(PartitionCopies&)>& ask) {
@@ -91,9 +94,6 @@ class CopySurvey {
 
  private:
   Instant after(Duration timeout) const { return needs_.world.fibers.now() + timeout; }
-  bool may_respond(NodeId node) const {
-    return !nodes_.was_removed(node) && !needs_.rpc.is_silent(node);
-  }
 
   Result<void> read_chain(PartitionCopies& copies) const {
     TRY(stored, needs_.metadata.get(metadata::chain_key(copies.placement.partition),
@@ -109,7 +109,8 @@ class CopySurvey {
 
 }  // namespace
 
-Result<void> survey_dispensable(const SurveyNeeds& needs, NodeId node) {
+Result<void> survey_dispensable(const SurveyNeeds& needs, NodeId node,
+                                const std::vector<NodeId>& voters) {
   CopySurvey survey(needs);
   TRY_VOID(survey.read_nodes());
   TRY(partitions, survey.run([&](PartitionCopies& copies) {
@@ -117,7 +118,11 @@ Result<void> survey_dispensable(const SurveyNeeds& needs, NodeId node) {
     survey.ask_replicas(copies, trim_point_of(copies), /*wants_trim=*/false);
   }));
   for (const PartitionCopies& copies : partitions) TRY_VOID(check_dispensable(node, copies));
-  return {};
+  std::set<NodeId> present;
+  for (const NodeId voter : voters) {
+    if (survey.may_respond(voter)) present.insert(voter);
+  }
+  return check_vote_dispensable(node, voters, present);
 }
 
 Result<std::vector<Risk>> survey_risks(const SurveyNeeds& needs,

@@ -22,8 +22,10 @@ struct SurveyNeeds {
   log::Servers& log_servers;
 };
 
-// Error: conflict, with the first thing of which the node may hold the last copy.
-Result<void> survey_dispensable(const SurveyNeeds& needs, NodeId node);
+// Error: conflict, with the first thing of which the node may hold the last copy. With the
+// `voters` of the metadata group, its vote counts too.
+Result<void> survey_dispensable(const SurveyNeeds& needs, NodeId node,
+                                const std::vector<NodeId>& voters);
 
 Result<std::vector<Risk>> survey_risks(const SurveyNeeds& needs,
                                        std::optional<std::vector<NodeId>> voters);

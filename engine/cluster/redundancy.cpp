@@ -150,6 +150,14 @@ Result<void> check_dispensable(NodeId node, const PartitionCopies& copies) {
   return {};
 }
 
+Result<void> check_vote_dispensable(NodeId node, const std::vector<NodeId>& voters,
+                                    const std::set<NodeId>& present) {
+  if (std::ranges::count(voters, node) == 0) return {};
+  const auto remains = [&](NodeId voter) { return voter != node && present.contains(voter); };
+  if (2 * std::ranges::count_if(voters, remains) > std::ssize(voters)) return {};
+  return fail(Code::conflict, "a vote without which the metadata group has no majority");
+}
+
 std::vector<Risk> risks_of_next_loss(const RedundancyFacts& facts) {
   if (facts.replication.copies < 2) return {{Risk::Kind::configuration, "the replication is 1"}};
   std::vector<Risk> risks;

@@ -32,6 +32,11 @@ Lsn trim_point_of(const PartitionCopies& copies);
 // Whether other nodes have everything of the partition that `node` may have. Error: conflict.
 Result<void> check_dispensable(NodeId node, const PartitionCopies& copies);
 
+// Whether the metadata group keeps a majority among the nodes that are `present` without `node`.
+// A removed node exits at once, and only such a majority can take away its vote. Error: conflict.
+Result<void> check_vote_dispensable(NodeId node, const std::vector<NodeId>& voters,
+                                    const std::set<NodeId>& present);
+
 // A reason why the loss of one more node could lose data, or stop the metadata group.
 struct Risk {
   enum class Kind : std::uint8_t {

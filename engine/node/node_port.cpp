@@ -77,7 +77,7 @@ Result<void> open_node_port(Shard::Rooms& r) {
                 [&r](NodeId node) {
                   return r.pulse && r.pulse->detector().health(node) == membership::Health::dead;
                 },
-                [&r](NodeId node) { return check_dispensable(r, node); });
+                [&r](NodeId node) { return check_replaceable(r, node); });
           },
           .provision =
               [&r] {

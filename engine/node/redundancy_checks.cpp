@@ -20,11 +20,14 @@ Result<cluster::SurveyNeeds> survey_needs(Shard::Rooms& r) {
                               .log_servers = *r.log_servers};
 }
 
+std::optional<std::vector<NodeId>> known_voters(const Shard::Rooms& r) {
+  if (!r.store_of_metadata) return std::nullopt;
+  return r.store_of_metadata->raft().configuration().voters;
+}
+
 Result<std::vector<Risk>> find_risks(Shard::Rooms& r) {
   TRY(needs, survey_needs(r));
-  std::optional<std::vector<NodeId>> voters;
-  if (r.store_of_metadata) voters = r.store_of_metadata->raft().configuration().voters;
-  return cluster::survey_risks(needs, std::move(voters));
+  return cluster::survey_risks(needs, known_voters(r));
 }
 
 std::string_view reason_code(Risk::Kind kind) {
@@ -48,7 +51,13 @@ bool replaces_a_lost_disk(const Shard::Rooms& r) {
 
 Result<void> check_dispensable(Shard::Rooms& shard, NodeId node) {
   TRY(needs, survey_needs(shard));
-  return cluster::survey_dispensable(needs, node);
+  return cluster::survey_dispensable(needs, node, {});
+}
+
+Result<void> check_replaceable(Shard::Rooms& shard, NodeId node) {
+  TRY(needs, survey_needs(shard));
+  return cluster::survey_dispensable(needs, node,
+                                     known_voters(shard).value_or(std::vector<NodeId>()));
 }
 
 ops::Reasons probe_safety(Shard::Rooms& shard) {

@@ -8,6 +8,8 @@ namespace perdure::node {
 
 // Errors: conflict, if the node may hold a last copy; retry_later, while this node is starting.
 Result<void> check_dispensable(Shard::Rooms& shard, NodeId node);
+// The same for a node that is removed before it loses its vote in the metadata group.
+Result<void> check_replaceable(Shard::Rooms& shard, NodeId node);
 
 // Why it is not safe to lose another node.
 ops::Reasons probe_safety(Shard::Rooms& shard);

@@ -6,6 +6,7 @@
 //   digest n=1 loglet=1 [trimmed=4] [first=5 last=9]          loglets are numbered from 1
 //   replica n=1 [checkpoint=7] [trimmed=5] [leads]
 //   dispensable n=3
+//   vote n=3 voters=1,2,3 present=1,2                         is its vote dispensable?
 //   risks
 #include "engine/cluster/redundancy.h"
 
@@ -19,14 +20,20 @@
 namespace perdure::cluster {
 namespace {
 
+std::string verdict(const Result<void>& checked) {
+  return checked ? "yes\n" : "no: " + checked.error().detail + "\n";
+}
+
 class RedundancyDriver {
  public:
   std::string operator()(const tests::Command& c) {
     const NodeId node(tests::number(c, "n"));
     if (c.verb == "risks") return risks();
-    if (c.verb == "dispensable") {
-      const Result<void> checked = check_dispensable(node, copies_);
-      return checked ? "yes\n" : "no: " + checked.error().detail + "\n";
+    if (c.verb == "dispensable") return verdict(check_dispensable(node, copies_));
+    if (c.verb == "vote") {
+      const std::vector<NodeId> present = tests::numbers<NodeId>(c, "present");
+      return verdict(check_vote_dispensable(node, tests::numbers<NodeId>(c, "voters"),
+                                            {present.begin(), present.end()}));
     }
     if (c.verb == "cluster") {
       create(c);
