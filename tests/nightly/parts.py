@@ -235,6 +235,13 @@ def limits(run: Run) -> str:
     return str(re.findall(r"\d+ kills.*", output)[0])
 
 
+def busy(run: Run) -> str:
+    """Send large calls and a full load to three real nodes on one core, which must move no leader, once."""
+    return run.require("busy", "env", f"PYTHONPATH={ROOT}/tests/backup", sys.executable,
+                       ROOT / "tests/cluster/busy_nodes.py", run.build / "perdure", run.build / "tests/backup_bank",
+                       limit=CHAOS_HUNG_SECONDS).splitlines()[-1]
+
+
 def chaos(run: Run) -> str:
     """Inject faults into clusters of real processes, and check their histories with Porcupine."""
     source = ROOT / "tests/cluster/porcupine"
@@ -365,6 +372,7 @@ PARTS = [
     Part("mutants", "2h", "release", ("perdure-sim",), mutants),
     Part("sample", "1h", "release", ("perdure-sim",), sample),
     Part("limits", "5m", "release", ("perdure",), limits),
+    Part("busy", "1m", "release", ("perdure", "backup_bank"), busy),
     Part("chaos", "30m", "release", ("perdure",), chaos, packages=("golang-go",)),
     Part("sql", "2m", "release", ("perdure",), sql, packages=("npm", "iproute2")),
     Part("kafka", "3m", "release", ("perdure", "kafka_service"), kafka, packages=("maven", "openjdk-17-jdk-headless")),
