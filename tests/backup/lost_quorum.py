@@ -9,7 +9,9 @@ import pathlib
 import shutil
 import sys
 
-from bank import PATIENT, Bank, Site, insist, request, run, wait_until
+from bank import PATIENT, Bank, Site, insist, is_formed, metric, request, run, wait_until
+
+LEADERS = 'perdure_partitions{mode="leader"}'
 
 
 def digest(folder):
@@ -22,9 +24,18 @@ def is_trimmed(nodes, partition):
     return any(status == 200 and text and json.loads(text)["lsn"] > 1 for status, text in answers)
 
 
-def lose_two(site, bank, *arguments, until=None):
+def with_late_third_node(site, *arguments):
+    """A node keeps the tables of replicas that have moved away. Only one that joins last has just its share."""
+    nodes = site.cluster(2, *arguments)
+    wait_until(lambda: all(metric(node, LEADERS) for node in nodes), PATIENT, "both nodes lead")
+    nodes.append(site.node(*arguments, "--join", f"127.0.0.1:{nodes[0].ports['node']}"))
+    nodes[2].start()
+    wait_until(lambda: is_formed(nodes) and metric(nodes[2], LEADERS), PATIENT, "the third node leads")
+    return nodes
+
+
+def lose_two(site, bank, nodes, until=None):
     """Returns the stopped survivor."""
-    nodes = site.cluster(3, *arguments)
     site.register(nodes[0])
     with bank.load(nodes):
         bank.wait_for_more(150)
@@ -45,7 +56,7 @@ def recover(site, survivor, *arguments):
 def three_copies(binary, folder):
     with Site(binary, folder) as site:
         bank = Bank()
-        survivor = lose_two(site, bank, "--replication", "3")
+        survivor = lose_two(site, bank, site.cluster(3, "--replication", "3"))
         before = digest(survivor.folder)
         node, (code, out, _) = recover(site, survivor)
         yield "with three copies nothing is lost, and it says so", \
@@ -73,9 +84,9 @@ def two_copies(binary, folder):
             site.create(nodes[0])
             bank.wait_for_more(50)
 
-        survivor = lose_two(site, bank, "--replication", "2", "--snapshot-destination", bucket,
-                            "--checkpoint-every", "1s", "--archive-interval", "200ms",
-                            until=trimmed_and_backed_up)
+        nodes = with_late_third_node(site, "--replication", "2", "--snapshot-destination", bucket,
+                                     "--checkpoint-every", "1s", "--archive-interval", "200ms")
+        survivor = lose_two(site, bank, nodes, until=trimmed_and_backed_up)
         _, (code, _, err) = recover(site, survivor)
         yield "partitions without a surviving replica are named", code == 65 and "no survivor has the tables" in err
 
