@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <array>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "engine/io/fibers.h"
 #include "engine/io/trace.h"
+#include "engine/node/opening.h"
+#include "engine/node/rooms.h"
 #include "engine/wal/frame.h"
 
 namespace perdure::node {
@@ -22,14 +25,21 @@ constexpr std::array<wal::Sector, wal::usual_physical_sector_bytes / wal::sector
 
 }  // namespace
 
+DiskProbe::DiskProbe(Shard::Rooms& shard) : r_(shard), world_(shard.world) {}
+
+void DiskProbe::start() {
+  if (entry_of(r_).is_stateless() || std::exchange(is_started_, true)) return;
+  r_.errands.start("node.disk_probe", [this] { run(); });
+}
+
 void DiskProbe::run() {
   for (std::uint64_t count = 1;; ++count) {
-    while (state_.is_alone()) {
+    while (r_.state && r_.state->is_alone()) {
       failures_ = 0;
-      if (!state_.wait_for_nodes(state_.nodes_version() + 1)) return;
+      if (!r_.state->wait_for_nodes(r_.state->nodes_version() + 1)) return;
     }
     const Instant next = world_.fibers.now() + disk_probe_interval;
-    if (count % probes_per_thorough_probe == 0 || state_.disk().is_over_quota)
+    if (count % probes_per_thorough_probe == 0 || (r_.state && r_.state->disk().is_over_quota))
       is_thorough_due_ = true;
     probe();
     if (!world_.fibers.sleep_until(next)) return;
@@ -47,8 +57,9 @@ void DiskProbe::probe() {
     if (latencies_.size() > probe_latencies_kept) latencies_.pop_front();
   }
   // A disk that shows no free space is full, which has remedies of its own (cluster/disk_space.h).
-  const bool shows_no_space = state_.disk().is_full() && !state_.disk().is_over_quota;
-  if (done || (done.error().code == Code::full && shows_no_space)) {
+  const bool may_be_full =
+      !r_.disk_watch || (r_.state->disk().is_full() && !r_.state->disk().is_over_quota);
+  if (done || (done.error().code == Code::full && may_be_full)) {
     failures_ = 0;
   } else if (++failures_ == probe_failures_max) {
     world_.trace.event(io::Level::warn, "node.disk.failing", {{"why", done.error().detail}});

@@ -3,6 +3,9 @@
 //
 // Most probes overwrite and sync one sector. A thorough probe also creates, allocates, reads,
 // renames, lists and removes a file. It runs at first, every 20 s, and after any disk error.
+//
+// Probing begins while the node still opens its logs. The first gossip of a node with a slow disk
+// then reports that, and the cluster gives it no work.
 #pragma once
 
 #include <chrono>
@@ -10,18 +13,18 @@
 #include <memory>
 #include <optional>
 
-#include "engine/cluster/cluster_state.h"
 #include "engine/io/disk.h"
 #include "engine/io/world.h"
+#include "engine/node/shard.h"
 
 namespace perdure::node {
 
 class DiskProbe {
  public:
-  DiskProbe(io::World& world, cluster::ClusterState& state) : world_(world), state_(state) {}
+  explicit DiskProbe(Shard::Rooms& shard);
 
-  // Returns when the fiber is cancelled. A node that is alone is not probed.
-  void run();
+  // A second call does nothing. A node that is alone, or stores no data, is not probed.
+  void start();
   void suspect_errors() { is_thorough_due_ = true; }
 
   Duration age() const;  // of the probe in flight
@@ -30,12 +33,14 @@ class DiskProbe {
   bool is_failing() const;
 
  private:
+  void run();
   void probe();
   Result<void> try_every_operation();
   Result<void> overwrite(io::File& file);
 
+  Shard::Rooms& r_;
   io::World& world_;
-  cluster::ClusterState& state_;
+  bool is_started_ = false;
   std::unique_ptr<io::File> file_;
   std::optional<Instant> begun_;
   std::deque<Duration> latencies_;

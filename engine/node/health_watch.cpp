@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/node/opening.h"
 #include "engine/node/rooms.h"
 
 namespace perdure::node {
@@ -25,7 +24,7 @@ milliseconds reported(Duration latency) {
 HealthWatch::HealthWatch(Shard::Rooms& shard)
     : r_(shard),
       shards_(shard.world.peers.shards()),
-      probe_(shard.world, *shard.state),
+      probe_(shard),
       deployments_(shard.world),
       tracker_(shard.options.replace_after) {}
 
@@ -39,7 +38,7 @@ void HealthWatch::start() {
       Result<ShardHealth> health = wire::decode<ShardHealth>(bytes);
       if (from.connection == 0 && health) receive(from.shard.shard, *std::move(health));
     });
-    if (!entry_of(r_).is_stateless()) r_.errands.start("node.disk_probe", [this] { probe_.run(); });
+    probe_.start();
   }
   r_.errands.start("node.health_watch", [this] { run(); });
 }

@@ -25,6 +25,7 @@ class HealthWatch {
  public:
   explicit HealthWatch(Shard::Rooms& shard);
 
+  void start_disk_probe() { probe_.start(); }  // on shard 0, before start()
   void start();
   const cluster::NodeVerdicts& verdicts() const { return verdicts_; }  // on shard 0
 

@@ -21,6 +21,7 @@
 #include "engine/node/ballast.h"
 #include "engine/node/budgets.h"
 #include "engine/node/departure.h"
+#include "engine/node/health_watch.h"
 #include "engine/node/knobs.h"
 #include "engine/node/rollback_watch.h"
 #include "engine/node/rooms.h"
@@ -235,6 +236,7 @@ Result<void> open_first(Rooms& r) {
       std::min<std::uint64_t>(wal::Options().first_segment_bytes, r.options.segment_bytes);
   spend_ballast_if_needed(r.world.disk, (r.world.peers.shards() + 2) * small_segment_bytes);
   TRY_VOID(find_identity(r));
+  if (r.known.nodes.size() > 1) r.health_watch->start_disk_probe();
   TRY_VOID(give_each_shard_a_stream(r));
   const auto marks = std::make_shared<MarksAtStart>(r.world.fibers);
   r.rpc.serve(rpc::Verb::hello, [&r, marks](std::string_view request) -> Result<std::string> {

@@ -209,9 +209,9 @@ void report_features(Shard::Rooms& r) {
 
 Result<void> open_rooms(Shard::Rooms& r) {
   if (r.first()) TRY_VOID(open_node_port(r));
+  r.health_watch = std::make_shared<HealthWatch>(r);
   TRY_VOID(open_storage(r));
   TRY_VOID(open_cluster(r));
-  r.health_watch = std::make_shared<HealthWatch>(r);
   r.health_watch->start();
   report_features(r);
 
