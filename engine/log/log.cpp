@@ -8,6 +8,9 @@
 namespace perdure::log {
 namespace {
 
+// Enough for the largest record on a slow link. Gossip ends the wait for a node that is down.
+constexpr Duration fetch_time_per_node = std::chrono::seconds(5);
+
 SequencerOptions sequencer_options(const Options& options, const Chain& chain) {
   const Loglet& open = chain.loglets.back();
   return {.loglet = open.id,
@@ -234,7 +237,7 @@ Result<std::vector<Log::Record>> Log::read(Lsn from, std::size_t bytes_max) {
       reach_.fetch(
           loglet.nodeset,
           {.loglet = loglet.id, .first = spot->offset, .last = last_offset, .bytes_max = bytes_max},
-          fibers_.now() + std::chrono::seconds(5)));
+          fibers_.now() + fetch_time_per_node * std::ssize(loglet.nodeset)));
   if (fetched.records.empty()) {
     PROBE("log.trimmed_on_another_node");
     trim_point_ = std::max(trim_point_, std::min(lsn_of(loglet, fetched.trim_point), committed_));

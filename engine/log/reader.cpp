@@ -253,12 +253,14 @@ Result<void> Reader::pump_once() {
 }
 
 Result<void> Reader::fetch(const Loglet& loglet, Offset first, Offset last) {
-  TRY(fetched, reach().fetch(loglet.nodeset,
-                             {.loglet = loglet.id,
-                              .first = first,
-                              .last = last,
-                              .bytes_max = knob("log.read_bytes", options_.read_bytes)},
-                             parts_.fibers.now() + one_read));
+  const ReadAsk request{.loglet = loglet.id,
+                        .first = first,
+                        .last = last,
+                        .bytes_max = knob("log.read_bytes", options_.read_bytes)};
+  const auto from_any_node = [&](Instant deadline) {
+    return reach().fetch(loglet.nodeset, request, deadline);
+  };
+  TRY(fetched, fetch_timeout_.run(parts_.fibers, from_any_node));
   if (fetched.records.empty()) {
     put_gap(lsn_of(loglet, std::min(fetched.trim_point, last)));
     return {};

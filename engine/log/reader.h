@@ -39,6 +39,7 @@
 #include "engine/io/trace.h"
 #include "engine/log/chains.h"
 #include "engine/log/reach.h"
+#include "engine/log/transfer_timeout.h"
 
 namespace perdure::log {
 
@@ -105,6 +106,7 @@ class Reader {
   Lsn fetched_, handed_out_;  // the next of either
   std::deque<Batch> ahead_;
   std::size_t ahead_bytes_ = 0;
+  TransferTimeout fetch_timeout_;
   std::optional<Error> broken_;
   io::Event changed_;  // for the pump and the watcher of the tail
   io::Event ready_;    // for next()

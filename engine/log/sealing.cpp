@@ -5,6 +5,7 @@
 #include "engine/base/knob.h"
 #include "engine/base/match.h"
 #include "engine/base/probe.h"
+#include "engine/log/transfer_timeout.h"
 
 namespace perdure::log {
 namespace {
@@ -84,7 +85,11 @@ class Journey {
       scrubbed.records += end - first + 1;
       for (const CopyOrder& order : plan.orders) {
         // All of it is committed, so every node may take it in any order.
-        TRY_VOID(carry_out(order, order.last));
+        Result<void> copied = carry_out(order, order.last);
+        // The timeout has grown meanwhile, and the next scrub would start with a short one again.
+        if (!copied && copied.error().code == Code::timed_out)
+          copied = carry_out(order, order.last);
+        TRY_VOID(copied);
         scrubbed.copied += (order.last - order.first + 1) * order.to.size();
       }
       first = end.next();
@@ -253,12 +258,15 @@ class Journey {
       TRY(records, read(order, first));
       const Offset last = first + (records.size() - 1);
       for (const NodeId to : order.to) {
-        TRY_VOID(reach_.repair(to,
+        const auto write = [&](Instant deadline) {
+          return reach_.repair(to,
                                {.loglet = loglet_.id,
                                 .first = first,
                                 .committed = std::max(committed, first.prev()),
                                 .records = records},
-                               soon()));
+                               std::min(deadline, deadline_));
+        };
+        TRY_VOID(transfer_timeout_.run(reach_.fibers, write));
       }
       first = last.next();
     }
@@ -271,12 +279,13 @@ class Journey {
   Result<std::vector<std::string>> read(const CopyOrder& order, Offset first) {
     std::optional<Error> why;
     for (const NodeId from : order.from) {
-      auto reply = reach_.read(from,
-                               {.loglet = loglet_.id,
-                                .first = first,
-                                .last = order.last,
-                                .bytes_max = knob("log.copy_bytes", copy_bytes)},
-                               soon());
+      const ReadAsk request{.loglet = loglet_.id,
+                            .first = first,
+                            .last = order.last,
+                            .bytes_max = knob("log.copy_bytes", copy_bytes)};
+      auto reply = transfer_timeout_.run(reach_.fibers, [&](Instant deadline) {
+        return reach_.read(from, request, std::min(deadline, deadline_));
+      });
       if (reply && !reply->records.empty()) return std::move(reply->records);
       if (!reply) why = reply.error();
       if (why && why->code == Code::cancelled) break;
@@ -291,6 +300,7 @@ class Journey {
   const Loglet& loglet_;
   const Instant deadline_;
   Doubtful doubtful_ = Doubtful::kept;
+  TransferTimeout transfer_timeout_;
   Instant uses_spares_from_ = io::never;
   std::optional<Relocation> relocation_;  // if the latest answers need one
   Duration digest_patience_ = ask_anew;   // with who may hold what no other does; grows

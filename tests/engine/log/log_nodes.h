@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -65,6 +66,8 @@ class SharedChains final : public Chains {
 
 class LogNodes {
  public:
+  static constexpr std::size_t large_bytes = 4000;
+
   struct Node final : Servers {
     Node(LogNodes& all, std::uint64_t n)
         : nodes(all), id(n), disk(all.loop.fibers, n), serving(all.loop.fibers) {}
@@ -78,6 +81,11 @@ class LogNodes {
       }
       auto answer = nodes.at(to).server->answer(question);
       if (!nodes.connected(to, id)) return fail(Code::timed_out, "no answer");
+      if (answer && question.size() + answer->size() >= large_bytes) {
+        const Instant arrives = nodes.loop.in(nodes.large_transfer_time);
+        TRY_VOID(nodes.loop.fibers.sleep_until(std::min(arrives, deadline)));
+        if (arrives > deadline) return fail(Code::timed_out, "the transfer is too slow");
+      }
       return answer;
     }
     Result<void> tell(NodeId to, PartitionId, std::string frame) override {
@@ -243,6 +251,7 @@ class LogNodes {
                            .read_windows = 2};
   Replication replication{.copies = 2};
   Duration one_way = std::chrono::milliseconds(1);
+  Duration large_transfer_time = {};  // of a request and its response, from large_bytes on
   SharedChains chains;
   std::vector<Candidate> members;
   std::vector<std::unique_ptr<Node>> nodes, retired;

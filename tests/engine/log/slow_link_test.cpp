@@ -1,0 +1,54 @@
+// A record that takes longer to transfer than any small request may.
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "tests/engine/log/log_nodes.h"
+
+namespace perdure::log {
+namespace {
+
+constexpr Duration slow_transfer = std::chrono::seconds(3);
+
+std::string large_record() {
+  std::string record(LogNodes::large_bytes, 'x');
+  return record;
+}
+
+TEST(SlowLink, AReaderWithoutACopyGetsALargeRecord) {
+  LogNodes nodes(4);
+  nodes.members.pop_back();  // Node 4 has no log role.
+  nodes.large_transfer_time = slow_transfer;
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& log = *nodes.must_open(1);
+    ASSERT_TRUE(nodes.commits(log, large_record()));
+    const auto reader = nodes.reader(4);
+    EXPECT_EQ(nodes.read_up_to(*reader, Lsn(1)).size(), LogNodes::large_bytes + 1);
+    reader->stop();
+    log.stop();
+  }));
+}
+
+TEST(SlowLink, ASuccessorRepairsAndReadsALargeRecord) {
+  LogNodes nodes(4);
+  nodes.members.pop_back();
+  nodes.large_transfer_time = slow_transfer;
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& first = *nodes.must_open(1);
+    ASSERT_TRUE(nodes.commits(first, large_record()));
+    nodes.isolate(1);  // before the other copy hears that the record is committed
+    nodes.members.front().alive = false;
+    Log* const second = nodes.must_open(4);
+    first.stop();
+    ASSERT_NE(second, nullptr);
+    const auto records = second->read(Lsn(1), 1);
+    second->stop();
+    ASSERT_TRUE(records) << records.error().detail;
+    EXPECT_EQ(records->size(), 1U);
+  }));
+}
+
+}  // namespace
+}  // namespace perdure::log
