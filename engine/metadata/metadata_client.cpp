@@ -30,6 +30,13 @@ bool goes_on(Code code) {
 
 }  // namespace
 
+Result<MemberView> ask_for_view(Members& members, NodeId member, std::string key,
+                                Instant deadline) {
+  const MetadataQuestion request{.is = ViewRequest{.key = std::move(key)}};
+  TRY(response, members.ask(member, wire::encode(request), deadline));
+  return wire::decode<MemberView>(response);
+}
+
 MetadataClient::MetadataClient(io::Fibers& fibers, Members& members, Candidates candidates,
                                Options options)
     : fibers_(fibers), members_(members), candidates_(std::move(candidates)), options_(options) {}

@@ -40,6 +40,9 @@ class Members {
   virtual bool is_silent(NodeId /*member*/) const { return false; }
 };
 
+// Errors: those of Members::ask().
+Result<MemberView> ask_for_view(Members& members, NodeId member, std::string key, Instant deadline);
+
 class MetadataClient final : public Metadata {
  public:
   struct Options {

@@ -112,6 +112,14 @@ std::string MetadataState::entry_of(const Proposal& proposal) {
   return wire::encode(MetadataEntry{.is = std::move(entry)});
 }
 
+std::optional<std::string> MetadataState::value_in(std::string_view entry, std::string_view key) {
+  const MetadataEntry decoded = wire::decode<MetadataEntry>(entry).value_or(MetadataEntry());
+  const auto* const proposal = std::get_if<ProposalEntry>(&decoded.is);
+  if (proposal == nullptr) return std::nullopt;
+  const auto write = std::ranges::find(proposal->writes, key, &ObjectRow::key);
+  return write == proposal->writes.end() ? std::nullopt : std::optional(write->value);
+}
+
 std::string MetadataState::snapshot() const {
   SnapshotEntry entry;
   for (const auto& [key, object] : objects_) {

@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,6 +42,7 @@ class MetadataState {
 
   // Log entries.
   static std::string entry_of(const Proposal&);
+  static std::optional<std::string> value_in(std::string_view entry, std::string_view key);
   std::string snapshot() const;
   // Error: corrupt.  Nothing has changed then.
   Result<void> apply(std::string_view entry);

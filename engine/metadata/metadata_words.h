@@ -59,11 +59,23 @@ struct ActWords {
   static constexpr auto fields =
       wire::list(wire::field(1, "act", &ActWords::act), wire::field(2, "node", &ActWords::node));
 };
+// Any member responds with its own MemberView. Before release 0.3.0, the error is `invalid`.
+struct ViewRequest {
+  std::string key;
+  static constexpr auto fields = wire::list(wire::field(1, "key", &ViewRequest::key));
+};
+struct MemberView {
+  std::vector<NodeId> voters;
+  // Of the key: the applied value, and those of later log entries, which may never commit.
+  std::vector<std::string> values;
+  static constexpr auto fields = wire::list(wire::field(1, "voters", &MemberView::voters),
+                                            wire::field(2, "values", &MemberView::values));
+};
 struct MetadataQuestion {
-  std::variant<std::monostate, GetWords, WatchWords, SwapWords, ActWords> is;
+  std::variant<std::monostate, GetWords, WatchWords, SwapWords, ActWords, ViewRequest> is;
   bool may_relay = false;  // A follower passes it on to the leader, from release 0.3.0 on.
   static constexpr auto fields =
-      wire::list(wire::one_of("is", &MetadataQuestion::is, 1, 2, 3, 4),
+      wire::list(wire::one_of("is", &MetadataQuestion::is, 1, 2, 3, 4, 6),
                  wire::field(5, "may_relay", &MetadataQuestion::may_relay));
 };
 struct FoundObject {

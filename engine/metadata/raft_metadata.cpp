@@ -192,7 +192,22 @@ Result<std::string> RaftMetadata::answer(const MetadataQuestion& question, Insta
       [&](const GetWords& get) { return object(lead_get(get.key, deadline)); },
       [&](const WatchWords& wanted) { return object(watch(wanted.key, wanted.seen, deadline)); },
       [&](const SwapWords& swap) { return nothing(lead_swap(proposal_of(swap), deadline)); },
-      [&](const ActWords& act) { return nothing(lead_act(act, deadline)); });
+      [&](const ActWords& act) { return nothing(lead_act(act, deadline)); },
+      [&](const ViewRequest& request) -> Result<std::string> {
+        return wire::encode(view(request.key));
+      });
+}
+
+// After a restart, a member applies nothing behind its snapshot until it has heard a leader.
+MemberView RaftMetadata::view(std::string_view key) const {
+  MemberView seen{.voters = raft_.configuration().voters, .values = {state_.get(key).value}};
+  for (Index index = applied_.next(); index <= raft_.last(); index = index.next()) {
+    const raft::Entry* const entry = raft_.entry_at(index);
+    if (entry == nullptr || entry->kind != raft::EntryKind::command) continue;
+    if (auto value = MetadataState::value_in(entry->bytes, key))
+      seen.values.push_back(*std::move(value));
+  }
+  return seen;
 }
 
 void RaftMetadata::Everybody::send(NodeId to, std::string message) {

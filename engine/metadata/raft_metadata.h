@@ -88,6 +88,7 @@ class RaftMetadata final : public Metadata, private wal::Listener {
   void on_role(std::function<void()> changed) { role_changed_ = std::move(changed); }
 
   const MetadataState& state() const { return state_; }  // applied here
+  MemberView view(std::string_view key) const;
   const raft::Raft& raft() const { return raft_; }
   bool leads() const { return raft_.role() == raft::Role::leader; }
   bool works() const { return !failure_; }

@@ -25,6 +25,7 @@
 #include "engine/node/knobs.h"
 #include "engine/node/rollback_watch.h"
 #include "engine/node/rooms.h"
+#include "engine/node/vote_gate.h"
 #include "engine/reshard/reshard.h"
 #include "engine/wal/storage_marker.h"
 
@@ -138,7 +139,7 @@ bool is_member_of_the_group(const Rooms& r) {
 }
 
 // A cluster of one is a cluster: a metadata group with one voter, which others join.
-Result<void> open_metadata(Rooms& r) {
+Result<void> open_metadata(Rooms& r, const std::shared_ptr<MarksAtStart>& marks) {
   if (!r.is(membership::NodeRole::metadata)) {
     // Its vote would still count, and nobody would cast it.
     if (is_member_of_the_group(r)) {
@@ -171,12 +172,15 @@ Result<void> open_metadata(Rooms& r) {
   }
   raft::Configuration first;
   if (r.layout.node == cluster::founder) first.voters = {cluster::founder};
+  auto owned_gate = std::make_unique<VoteGate>(r, marks);
+  VoteGate& gate = *owned_gate;
+  r.vote_gate = std::move(owned_gate);
   TRY(metadata,
       metadata::RaftMetadata::open({.fibers = r.world.fibers,
                                     .random = r.world.random,
                                     .trace = r.world.trace,
                                     .wal = *r.wals.at(0),
-                                    .members = r.group_members},
+                                    .members = gate},
                                    {.self = r.layout.node,
                                     .group = r.layout.fingerprint,
                                     .first_members = std::move(first),
@@ -187,7 +191,11 @@ Result<void> open_metadata(Rooms& r) {
                                     .snapshot_after_bytes = r.options.metadata_log_bytes}));
   r.store_of_metadata = std::move(metadata);
   r.metadata = r.store_of_metadata.get();
+  gate.set_only_voter(r.store_of_metadata->raft().configuration().voters.size() == 1);
   metadata::serve_group(r.rpc, *r.store_of_metadata);
+  r.rpc.hear(rpc::Verb::group, [&gate](const io::Origin& from, std::string_view message) {
+    gate.receive(from.shard.node, message);
+  });
   if (r.layout.node != cluster::founder) {
     r.errands.start("node.join_group", [&r] { cluster::ask_to_be_a_member(voter_needs(r)); });
   }
@@ -247,7 +255,7 @@ Result<void> open_first(Rooms& r) {
   TRY_VOID(open_wals(r));
   identify(r);
   cluster::tell_addresses(r.world.peers, r.known);
-  TRY_VOID(open_metadata(r));
+  TRY_VOID(open_metadata(r, marks));
   stop_when_a_later_node_connects(r);
   if (r.known.nodes.size() > 1) {
     r.errands.start(

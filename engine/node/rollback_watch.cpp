@@ -58,17 +58,22 @@ ShardMarks marks_of_shard(const Shard::Rooms& r) {
   return marks;
 }
 
+Result<void> refuse_if_outdated(Shard::Rooms& r, const cluster::StreamMarks& held,
+                                const WriteMarks& known) {
+  const std::optional<cluster::WriteMark> missing = cluster::missing_mark(held, known);
+  if (!missing) return {};
+  PROBE("node.log_older_than_cluster");
+  return std::unexpected(cluster::refuse_directory(
+      r.world.disk, "the data directory is an outdated copy: " + describe(*missing, held)));
+}
+
 Result<void> compare_with_published(Shard::Rooms& r,
                                     const std::vector<cluster::StreamMarks>& streams) {
   TRY(stored, r.metadata->get(cluster::write_marks_key(r.layout.node),
                               cluster::patience_of(r.world, r.known)));
   TRY(published, wire::decode<WriteMarks>(stored.value));
   for (const cluster::StreamMarks& held : streams) {
-    if (const std::optional<cluster::WriteMark> missing = cluster::missing_mark(held, published)) {
-      PROBE("node.log_older_than_cluster");
-      return std::unexpected(cluster::refuse_directory(
-          r.world.disk, "the data directory is an outdated copy: " + describe(*missing, held)));
-    }
+    TRY_VOID(refuse_if_outdated(r, held, published));
     if (!cluster::has_lost_marks(published, held)) continue;
     r.is_ahead_of_metadata = true;
     TRY_VOID(
@@ -272,13 +277,27 @@ void MarksAtStart::receive(std::string_view report) {
   received_.notify_all();
 }
 
-Result<void> MarksAtStart::check(Shard::Rooms& r) {
+Result<std::vector<cluster::StreamMarks>> MarksAtStart::wait_for_all(const Shard::Rooms& r) {
   receive(report_of(r));
   while (streams_.size() < r.layout.streams) TRY_VOID(received_.wait());
   std::vector<cluster::StreamMarks> all;
   all.reserve(streams_.size());
   for (const auto& [stream, marks] : streams_) all.push_back(marks);
-  return compare_with_published(r, all);
+  return all;
+}
+
+Result<void> MarksAtStart::check(Shard::Rooms& r) {
+  TRY(all, wait_for_all(r));
+  TRY_VOID(compare_with_published(r, all));
+  has_passed_ = true;
+  return {};
+}
+
+Result<void> MarksAtStart::check_against(Shard::Rooms& r, const WriteMarks& known) {
+  TRY(streams, wait_for_all(r));
+  if (has_passed_) streams = marks_of_shard(r).streams;
+  for (const cluster::StreamMarks& held : streams) TRY_VOID(refuse_if_outdated(r, held, known));
+  return {};
 }
 
 Result<void> check_write_marks(Shard::Rooms& r) {

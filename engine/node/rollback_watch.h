@@ -6,6 +6,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/cluster/write_marks.h"
 #include "engine/io/fibers.h"
@@ -28,8 +29,15 @@ class MarksAtStart {
   void receive(std::string_view report);
   // Waits for all streams. Errors: as check_write_marks().
   Result<void> check(Shard::Rooms& r);
+  bool has_passed() const { return has_passed_; }
+  // The same for the marks that another node knows, at any time. Once check() has passed, the other
+  // shards raise their marks, so only those of shard 0 are compared.
+  Result<void> check_against(Shard::Rooms& r, const cluster::WriteMarks& known);
 
  private:
+  Result<std::vector<cluster::StreamMarks>> wait_for_all(const Shard::Rooms& r);
+
+  bool has_passed_ = false;
   std::map<std::uint32_t, cluster::StreamMarks> streams_;
   io::Event received_;
 };

@@ -244,6 +244,10 @@ Index Raft::commit() const { return state_->commit; }
 Index Raft::last() const { return state_->log.last(); }
 Index Raft::durable_last() const { return state_->on_disk; }
 std::optional<Term> Raft::term_of(Index index) const { return state_->log.term_of(index); }
+const Entry* Raft::entry_at(Index index) const {
+  const bool is_held = state_->log.base() < index && index <= state_->log.last();
+  return is_held ? &state_->log.at(index) : nullptr;
+}
 const Configuration& Raft::configuration() const { return state_->log.configuration(); }
 Index Raft::configured_at() const { return state_->log.configured_at(); }
 bool Raft::change_is_open() const { return configured_at() > commit(); }

@@ -140,6 +140,7 @@ class Raft {
   Index last() const;
   Index durable_last() const;
   std::optional<Term> term_of(Index) const;  // nothing when it is not in memory
+  const Entry* entry_at(Index) const;        // null when it is not in memory
   const Configuration& configuration() const;
   Index configured_at() const;  // of its entry
   bool change_is_open() const;  // the configuration in force is not committed
