@@ -52,7 +52,7 @@ struct RedundancyFacts {
   const membership::Nodes& nodes;
   log::Replication replication;
   std::set<NodeId> usable;
-  std::optional<std::vector<NodeId>> voters;  // Only a member of the metadata group knows them.
+  std::optional<std::vector<NodeId>> voters;  // absent if no member has named them
   std::vector<PartitionCopies> partitions;
 };
 

@@ -4,12 +4,15 @@
 #include <utility>
 
 #include "engine/cluster/copy_survey.h"
+#include "engine/cluster/voting.h"
 #include "engine/node/rooms.h"
 
 namespace perdure::node {
 namespace {
 
 using cluster::Risk;
+
+constexpr Duration voters_timeout = std::chrono::seconds(1);
 
 Result<cluster::SurveyNeeds> survey_needs(Shard::Rooms& r) {
   if (!r.log_servers) return fail(Code::retry_later, "this node is starting");
@@ -20,9 +23,16 @@ Result<cluster::SurveyNeeds> survey_needs(Shard::Rooms& r) {
                               .log_servers = *r.log_servers};
 }
 
-std::optional<std::vector<NodeId>> known_voters(const Shard::Rooms& r) {
-  if (!r.store_of_metadata) return std::nullopt;
-  return r.store_of_metadata->raft().configuration().voters;
+// Empty if no member responds, or if all run an earlier release.
+std::optional<std::vector<NodeId>> known_voters(Shard::Rooms& r) {
+  if (r.store_of_metadata) return r.store_of_metadata->raft().configuration().voters;
+  for (const NodeId member : cluster::members_of(r.state->nodes(), NodeId(0))) {
+    if (!r.state->is_usable(member)) continue;
+    Result<metadata::MemberView> view =
+        metadata::ask_for_view(r.group_members, member, {}, r.world.fibers.now() + voters_timeout);
+    if (view && !view->voters.empty()) return std::move(view->voters);
+  }
+  return std::nullopt;
 }
 
 Result<std::vector<Risk>> find_risks(Shard::Rooms& r) {
@@ -56,8 +66,8 @@ Result<void> check_dispensable(Shard::Rooms& shard, NodeId node) {
 
 Result<void> check_replaceable(Shard::Rooms& shard, NodeId node) {
   TRY(needs, survey_needs(shard));
-  return cluster::survey_dispensable(needs, node,
-                                     known_voters(shard).value_or(std::vector<NodeId>()));
+  const std::vector<NodeId> members = cluster::members_of(shard.state->nodes(), NodeId(0));
+  return cluster::survey_dispensable(needs, node, known_voters(shard).value_or(members));
 }
 
 ops::Reasons probe_safety(Shard::Rooms& shard) {

@@ -45,6 +45,15 @@ def two_of_five_start_empty(binary, folder):
         yield "the intact directories are accepted, with every key", keys_of(other) == keys
 
 
+def node_without_metadata_role_knows_the_voters(binary, folder):
+    with Site(binary, folder) as site:
+        first = three_nodes(site)[0]
+        worker = site.node("--join", f"127.0.0.1:{first.ports['node']}", "--roles", "log,worker,ingress,admin")
+        worker.start()
+        code, _, err = wait_safe(site, worker)
+        yield f"it can tell that the cluster is safe: {err}", code == 0
+
+
 def only_copy_is_given_up(binary, folder):
     with Site(binary, folder) as site:
         first, _, last = site.cluster(3)
@@ -75,4 +84,5 @@ def three_disks_in_turn(binary, folder):
 
 
 if __name__ == "__main__":
-    sys.exit(run(two_of_five_start_empty, only_copy_is_given_up, three_disks_in_turn))
+    sys.exit(run(two_of_five_start_empty, node_without_metadata_role_knows_the_voters, only_copy_is_given_up,
+                 three_disks_in_turn))
