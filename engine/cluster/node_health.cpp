@@ -46,6 +46,17 @@ bool others_suffice(const HealthFacts& facts, const std::set<NodeId>& absent) {
          log::is_write_quorum(log_servers, facts.replication, present_servers);
 }
 
+// By at least half of the other live nodes. One that has restarted has forgotten what it saw.
+bool is_reported_as_flapping(const HealthFacts& facts, NodeId node) {
+  std::size_t others = 0, reports = 0;
+  for (const auto& [reporter, report] : facts.alive) {
+    if (reporter == node) continue;
+    ++others;
+    reports += std::ranges::count(report.flapping, node) > 0 ? 1 : 0;
+  }
+  return reports > 0 && 2 * reports >= others;
+}
+
 }  // namespace
 
 std::string_view name_of(Defect defect) {
@@ -55,6 +66,7 @@ std::string_view name_of(Defect defect) {
     case Defect::disk_failing: return "disk_failing";
     case Defect::unreachable: return "unreachable";
     case Defect::deployment_unreachable: return "deployment_unreachable";
+    case Defect::flapping: return "flapping";
   }
   UNREACHABLE();
 }
@@ -66,6 +78,7 @@ std::string describe(const NodeVerdict& verdict) {
     case Defect::disk_failing: return "its disk refuses operations although it shows free space";
     case Defect::deployment_unreachable:
       return "it cannot reach deployment " + verdict.deployment + ", which other nodes can";
+    case Defect::flapping: return "it keeps crashing, freezing or losing its connections";
     case Defect::unreachable: break;
   }
   std::string text = "it cannot exchange messages with";
@@ -87,9 +100,15 @@ NodeVerdicts HealthTracker::observe(const HealthFacts& facts, Instant now) {
   blame_links(facts, now, evidence);
   blame_lost_deployments(facts, now, evidence);
   for (auto& [node, history] : nodes_) {
+    count_failures(history, facts, node, now);
+    std::optional<Defect>& defect = history.verdict.defect;
+    // The reporters already wait until the node is stable, so this defect has no probation.
+    if (defect == Defect::flapping) defect.reset();
     const auto found = evidence.find(node);
     update_defect(history, found == evidence.end() ? nullptr : &found->second, now);
-    if (!facts.alive.contains(node)) history.verdict.defect.reset();
+    const bool is_otherwise_usable = !defect || defect == Defect::deployment_unreachable;
+    if (is_otherwise_usable && is_reported_as_flapping(facts, node)) defect = Defect::flapping;
+    if (!facts.alive.contains(node)) defect.reset();
   }
   exclude_sick(facts);
   NodeVerdicts verdicts;
@@ -100,8 +119,36 @@ NodeVerdicts HealthTracker::observe(const HealthFacts& facts, Instant now) {
     IMPLIES(history.verdict.is_excluded, history.verdict.defect.has_value());
     IMPLIES(history.verdict.is_overdue, !is_usable);
     verdicts[node] = history.verdict;
+    // It would otherwise get work between its return and the next verdict.
+    if (!facts.alive.contains(node) && is_reported_as_flapping(facts, node))
+      verdicts[node].is_excluded = true;
   }
   return verdicts;
+}
+
+std::vector<NodeId> HealthTracker::flapping_nodes() const {
+  std::vector<NodeId> flapping;
+  for (const auto& [node, history] : nodes_) {
+    if (history.failures >= flapping_failures) flapping.push_back(node);
+  }
+  return flapping;
+}
+
+void HealthTracker::count_failures(History& history, const HealthFacts& facts, NodeId node,
+                                   Instant now) {
+  if (facts.alive.contains(node)) {
+    if (!history.alive_since) history.alive_since = now;
+    if (now - *history.alive_since >= stable_after) history.failures = 0;
+    return;
+  }
+  if (std::exchange(history.alive_since, std::nullopt) && !facts.stopping.contains(node)) {
+    ++history.failures;
+    history.failed_at = now;
+    PROBE_IF(history.failures == flapping_failures, "cluster.node_flaps");
+  }
+  // If no node is alive, it is this one that is cut off.
+  if (facts.alive.empty() || now - history.failed_at.value_or(now) >= relapse_within)
+    history.failures = 0;
 }
 
 std::optional<Defect> HealthTracker::disk_defect(const HealthFacts& facts, NodeId node) const {
@@ -193,23 +240,26 @@ void HealthTracker::update_defect(History& history, const NodeVerdict* evidence,
 }
 
 // A slow node is better than no quorum. The nodes with the latest evidence are excluded first,
-// because those on probation may have recovered.
+// because those on probation may have recovered. Flapping nodes come last: they work for now.
 void HealthTracker::exclude_sick(const HealthFacts& facts) {
   std::vector<NodeId> sick;
   for (auto& [node, history] : nodes_) {
     const std::optional<Defect> defect = history.verdict.defect;
     if (defect && defect != Defect::deployment_unreachable) sick.push_back(node);
   }
-  std::ranges::stable_sort(sick, std::greater(), [this](NodeId node) {
+  const auto urgency = [this](NodeId node) {
     const History& history = nodes_.at(node);
-    return std::pair(history.last_evidence, history.verdict.is_excluded);
+    return history.verdict.defect == Defect::flapping ? std::nullopt : history.last_evidence;
+  };
+  std::ranges::stable_sort(sick, std::greater(), [&](NodeId node) {
+    return std::pair(urgency(node), nodes_.at(node).verdict.is_excluded);
   });
   // An exclusion must not leave the work to nodes that are just as sick.
   std::set<NodeId> excluded;
   for (const NodeId node : sick) {
     std::set<NodeId> absent = excluded;
     for (const NodeId other : sick) {
-      if (nodes_.at(other).last_evidence == nodes_.at(node).last_evidence) absent.insert(other);
+      if (urgency(other) == urgency(node)) absent.insert(other);
     }
     if (others_suffice(facts, absent)) excluded.insert(node);
   }

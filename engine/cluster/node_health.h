@@ -13,6 +13,9 @@
 // link between two live nodes is blamed on as few of its ends as possible. A node that cannot reach
 // a deployment that another can reach is never excluded: it only avoids leading.
 //
+// A node that keeps failing and returning would cost two failovers each time. It cannot report that
+// itself, so the other nodes do.
+//
 // Fixtures: tests/engine/cluster/node_health.
 #pragma once
 
@@ -38,7 +41,8 @@ enum class Defect : std::uint8_t {
   disk_slow,
   disk_failing,
   unreachable,
-  deployment_unreachable
+  deployment_unreachable,
+  flapping
 };
 std::string_view name_of(Defect defect);
 
@@ -46,7 +50,7 @@ struct NodeVerdict {
   std::optional<Defect> defect;  // only of a live node
   std::set<NodeId> peers;        // with `unreachable`: the other ends of its broken links
   std::string deployment = {};   // with `deployment_unreachable`
-  bool is_excluded = false;
+  bool is_excluded = false;          // also while a flapping node is away
   bool is_overdue = false;
   friend bool operator==(const NodeVerdict&, const NodeVerdict&) = default;
 };
@@ -60,6 +64,7 @@ struct HealthFacts {
   log::Replication replication;
   std::map<NodeId, membership::HealthReport> alive;  // by gossip, and not shutting down
   bool is_log_short_of_space = false;
+  std::set<NodeId> stopping = {};  // have announced their stop, and not started again
 };
 
 class HealthTracker {
@@ -74,6 +79,9 @@ class HealthTracker {
   static constexpr Duration probation_min = std::chrono::seconds(5);
   static constexpr Duration probation_max = std::chrono::seconds(30);
   static constexpr Duration relapse_within = std::chrono::minutes(10);
+  // A node flaps after this many failures, until it has been alive for `stable_after`.
+  static constexpr int flapping_failures = 4;
+  static constexpr Duration stable_after = std::chrono::seconds(30);
   static constexpr Duration overdue_when_short_of_space = std::chrono::seconds(1);
 
   // With a `replace_after` of zero, no node is ever overdue.
@@ -81,6 +89,8 @@ class HealthTracker {
 
   // Returns a verdict for each node that has not been removed.
   NodeVerdicts observe(const HealthFacts& facts, Instant now);
+  // By this tracker's own observations, for its node's report.
+  std::vector<NodeId> flapping_nodes() const;
 
  private:
   using Link = std::pair<NodeId, NodeId>;  // the lower id first
@@ -88,8 +98,11 @@ class HealthTracker {
     NodeVerdict verdict;
     std::optional<Instant> last_evidence, unusable_since, deployment_lost_since;
     Duration probation = probation_min;
+    std::optional<Instant> alive_since, failed_at;
+    int failures = 0;  // since it was last stable
   };
 
+  static void count_failures(History& history, const HealthFacts& facts, NodeId node, Instant now);
   std::optional<Defect> disk_defect(const HealthFacts& facts, NodeId node) const;
   void blame_links(const HealthFacts& facts, Instant now, NodeVerdicts& evidence);
   void blame_lost_deployments(const HealthFacts& facts, Instant now, NodeVerdicts& evidence);

@@ -175,6 +175,12 @@ bool FailureDetector::is_usable(NodeId node) const {
   return !peers_.at(node).leaving;
 }
 
+bool FailureDetector::has_announced_stop(NodeId node) const {
+  if (node == self_) return leaving_;
+  const auto found = peers_.find(node);
+  return found != peers_.end() && found->second.leaving;
+}
+
 bool FailureDetector::is_silent(NodeId node) const {
   const auto found = peers_.find(node);
   if (found == peers_.end() || is_lonely()) return false;

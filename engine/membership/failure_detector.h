@@ -102,6 +102,7 @@ class FailureDetector {
 
   Health health(NodeId) const;
   bool is_usable(NodeId) const;  // alive, and not leaving
+  bool has_announced_stop(NodeId) const;  // in its latest known incarnation
   // Suspect or dead, and not heard again since. A lonely node cannot tell, and says false.
   bool is_silent(NodeId) const;
   bool is_lonely() const;

@@ -19,6 +19,7 @@ struct HealthReport {
   // Deployments, by the text of their ids: those that it cannot connect to, and those of the other
   // nodes' lists that it can.
   std::vector<std::string> lost_deployments = {}, reached_deployments = {};
+  std::vector<NodeId> flapping = {};  // nodes that it has seen fail several times in a row
   friend bool operator==(const HealthReport&, const HealthReport&) = default;
   static constexpr auto fields =
       wire::list(wire::field(1, "stalled", &HealthReport::stalled),
@@ -27,7 +28,8 @@ struct HealthReport {
                  wire::field(4, "is_failing", &HealthReport::is_failing),
                  wire::field(5, "unreachable", &HealthReport::unreachable),
                  wire::field(6, "lost_deployments", &HealthReport::lost_deployments),
-                 wire::field(7, "reached_deployments", &HealthReport::reached_deployments));
+                 wire::field(7, "reached_deployments", &HealthReport::reached_deployments),
+                 wire::field(8, "flapping", &HealthReport::flapping));
 };
 
 }  // namespace perdure::membership

@@ -111,7 +111,8 @@ void HealthWatch::receive(std::uint32_t shard, ShardHealth health) {
 membership::HealthReport HealthWatch::own_report() const {
   membership::HealthReport report{.typical = reported(probe_.typical()),
                                   .slowest = reported(probe_.slowest()),
-                                  .is_failing = probe_.is_failing()};
+                                  .is_failing = probe_.is_failing(),
+                                  .flapping = tracker_.flapping_nodes()};
   std::set<NodeId> unreachable;
   for (const ShardHealth& shard : shards_) {
     report.stalled = std::max(report.stalled, shard.stalled);
@@ -133,6 +134,7 @@ void HealthWatch::judge() {
   for (const membership::NodeEntry& node : facts.nodes.nodes) {
     if (node.state != membership::NodeState::gone && detector.is_usable(node.id))
       facts.alive[node.id] = detector.report_of(node.id);
+    if (detector.has_announced_stop(node.id)) facts.stopping.insert(node.id);
   }
   if (r_.invoker && r_.is(membership::NodeRole::worker) && facts.alive.size() > 1) {
     for (const auto& [node, report] : facts.alive) {

@@ -30,8 +30,9 @@ ops::NodeFacts facts_of(Shard::Rooms& r) {
   }
   const ops::SickNodes sick = sick_nodes(r);
   const auto own = sick.find(r.layout.node);
-  // Without a deployment, a node still passes every request on to its leader.
-  if (own != sick.end() && own->second.defect != name_of(cluster::Defect::deployment_unreachable))
+  // With these defects, a node still passes every request on to its leader.
+  if (own != sick.end() && own->second.defect != name_of(cluster::Defect::deployment_unreachable) &&
+      own->second.defect != name_of(cluster::Defect::flapping))
     facts.sickness = own->second;
   return facts;
 }

@@ -162,6 +162,27 @@ def unreachable_deployment(binary, folder):
         yield "it leads nothing, but is ready", in_time(lambda: cut_id not in leaders(nodes[0]) and is_ready(cut))
 
 
+def crash_loop(binary, folder):
+    with three_nodes(binary, folder) as ((first, _, looping), _):
+        looping_id = Operator(binary, first, None).node_named("n3")["id"]
+
+        def crashes_until_named():
+            looping.kill()
+            in_time(lambda: unhealthy(first).get("n3") == "dead")
+            looping.start()
+            in_time(lambda: unhealthy(first).get("n3") in (None, "flapping"))
+            return in_time(lambda: unhealthy(first).get("n3") == "flapping", 1)
+
+        def serves_without_leading():
+            return (is_ready(looping) and serves_everything(looping) and looping_id not in leaders(first)
+                    and unhealthy(first).get("n3") == "flapping")
+
+        # An overloaded machine makes the others flap too, and they then cannot do without it.
+        yield "a node in a crash loop is named, and serves but leads nothing", \
+            in_time(lambda: crashes_until_named() and in_time(serves_without_leading, 10), 150)
+        yield "it leads again once it has stayed up", in_time(lambda: looping_id in leaders(first), 90)
+
+
 def absent_node(binary, folder):
     with three_nodes(binary, folder, "--replace-after", "2s") as ((first, second, third), _):
         def replicas():
@@ -224,5 +245,5 @@ def garbled_sector(binary, folder):
 
 
 if __name__ == "__main__":
-    sys.exit(run(hung_disk, crawling_disk, equally_slow_disks, broken_link, unreachable_deployment, absent_node,
-                 one_copy, garbled_sector))
+    sys.exit(run(hung_disk, crawling_disk, equally_slow_disks, broken_link, unreachable_deployment, crash_loop,
+                 absent_node, one_copy, garbled_sector))

@@ -3,13 +3,15 @@
 //   cluster nodes=3 copies=2 [zones=2] [replace_after=60000] [stateless=4]
 //                                          odd and even nodes are in two zones
 //   report n=1 [stalled=3000] [typical=600] [slowest=900] [failing] [unreachable=2,3]
-//          [lost=dp_a] [reached=dp_a]
-//   dead n=1                               until its next report
+//          [lost=dp_a] [reached=dp_a] [flapping=3]
+//   dead n=1 [stopped]                     until its next report
+//   seen                                   prints the nodes that this tracker has seen flapping
 //   observe at=1000 [short_of_space]       prints the nodes that are sick or overdue
 #include "engine/cluster/node_health.h"
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "tests/support/script_fields.h"
@@ -24,16 +26,20 @@ class HealthDriver {
   std::string operator()(const tests::Command& c) {
     const NodeId node(tests::number(c, "n"));
     if (c.verb == "observe") return observe(c);
+    if (c.verb == "seen") return seen();
     if (c.verb == "cluster") {
       create(c);
     } else if (c.verb == "dead") {
       alive_.erase(node);
+      if (tests::has_word(c, "stopped")) stopping_.insert(node);
     } else if (c.verb == "report") {
+      stopping_.erase(node);
       alive_[node] = {.stalled = milliseconds(tests::number(c, "stalled")),
                       .typical = milliseconds(tests::number(c, "typical")),
                       .slowest = milliseconds(tests::number(c, "slowest")),
                       .is_failing = tests::has_word(c, "failing"),
-                      .unreachable = tests::numbers<NodeId>(c, "unreachable")};
+                      .unreachable = tests::numbers<NodeId>(c, "unreachable"),
+ .flapping = tests::numbers<NodeId>(c, "flapping")};
       if (c.fields.contains("lost")) alive_[node].lost_deployments = {c.fields.at("lost")};
       if (c.fields.contains("reached")) alive_[node].reached_deployments = {c.fields.at("reached")};
     } else {
@@ -63,11 +69,12 @@ class HealthDriver {
     const HealthFacts facts{.nodes = nodes_,
                             .replication = replication_,
                             .alive = alive_,
-                            .is_log_short_of_space = tests::has_word(c, "short_of_space")};
+                            .is_log_short_of_space = tests::has_word(c, "short_of_space"),
+ .stopping = stopping_};
     std::string text;
     for (const auto& [node, verdict] :
          tracker_->observe(facts, Instant() + milliseconds(tests::number(c, "at")))) {
-      if (!verdict.defect && !verdict.is_overdue) continue;
+      if (!verdict.defect && !verdict.is_excluded && !verdict.is_overdue) continue;
       text.append("n").append(std::to_string(node.raw()));
       if (verdict.defect) text.append(" ").append(name_of(*verdict.defect));
       text.append(verdict.is_excluded ? " excluded" : "")
@@ -76,7 +83,15 @@ class HealthDriver {
     return text.empty() ? "healthy\n" : text;
   }
 
+  std::string seen() const {
+    std::string text;
+    for (const NodeId node : tracker_->flapping_nodes())
+      text.append("n").append(std::to_string(node.raw())).append("\n");
+    return text.empty() ? "none\n" : text;
+  }
+
   membership::Nodes nodes_;
+  std::set<NodeId> stopping_;
   log::Replication replication_;
   std::map<NodeId, membership::HealthReport> alive_;
   std::shared_ptr<HealthTracker> tracker_;
