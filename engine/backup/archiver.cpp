@@ -347,6 +347,7 @@ replica::Archive::Limits Archiver::trim_limits(PartitionId id, std::uint64_t log
     if (state.newest_snapshot()) limits.snapshot = state.newest_snapshot()->lsn;
   }
   if (log_bytes > parts_.options.backlog_bytes_max) limits.archived.reset();
+  limits.delay = std::max(lag() - parts_.options.archive_every, Duration());
   return limits;
 }
 

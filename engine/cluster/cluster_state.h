@@ -58,7 +58,8 @@ class ClusterState {
   std::vector<log::Candidate> log_servers() const;
   bool is_alone() const;  // in the cluster
 
-  const DiskSpace& disk() const { return disk_; }                                 // of this node
+  const DiskSpace& disk() const { return disk_; }  // of this node
+  bool has_full_disks() const { return disk_.is_full() || usable_.has_full_disks(); }
   bool is_log_short_of_space() const { return usable_.is_log_short_of_space(); }  // on any node
   void set_disk(const DiskSpace& disk);
   // The level of the fullest disk that the partition cannot do without, of a replica or the log.
@@ -67,7 +68,6 @@ class ClusterState {
  private:
   void take_nodes();
   DiskLevel disk_of(NodeId) const;
-  bool has_full_disks() const { return disk_.is_full() || usable_.has_full_disks(); }
   bool can_log_avoid(DiskLevel) const;
 
   io::World& world_;

@@ -6,6 +6,7 @@
 
 #include "engine/base/ids.h"
 #include "engine/base/result.h"
+#include "engine/base/time.h"
 #include "engine/tables/snapshots.h"
 
 namespace perdure::replica {
@@ -15,6 +16,7 @@ class Archive {
   struct Limits {
     std::optional<Lsn> archived;  // later records must be kept; absent if too many have piled up
     Lsn snapshot;                 // of the newest verified snapshot in the bucket, or 0
+    Duration delay = {};          // of the archive, beyond its interval
   };
 
   virtual ~Archive() = default;

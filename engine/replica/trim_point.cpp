@@ -8,9 +8,16 @@
 
 namespace perdure::replica {
 
+bool waits_for_archive(const TrimFacts& facts) {
+  // Each change of leader starts the delay anew, and a full disk causes one.
+  const Duration delay_max = std::chrono::seconds(facts.is_any_disk_full ? 1 : 10);
+  const bool would_fill_a_disk = facts.is_short_of_space && facts.archive_delay > delay_max;
+  PROBE_IF(would_fill_a_disk, "replica.trim_leaves_stalled_archive");
+  return facts.archived && !facts.log_is_full && !would_fill_a_disk;
+}
+
 Lsn safe_trim_point(const TrimFacts& facts) {
-  const bool waits_for_archive = facts.archived && !facts.log_is_full;
-  const Lsn wanted = waits_for_archive ? std::min(facts.unneeded, *facts.archived) : facts.unneeded;
+  const Lsn wanted = waits_for_archive(facts) ? std::min(facts.unneeded, *facts.archived) : facts.unneeded;
   if (facts.copies <= 1) return wanted;
   // Replicas that are new or slow fetch a snapshot if a full log leaves them behind.
   const std::size_t staying = facts.log_is_full ? facts.checkpoints.size() + 1 : facts.copies;

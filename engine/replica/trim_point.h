@@ -6,7 +6,7 @@
 //     trim point <= the LSN that the leader's snapshots make unnecessary
 //     copies > 1  =>  trim point <= the checkpoint of another replica, or a snapshot in the bucket
 //     a short log =>  the same for every other replica, so that no copy is lost by a trim
-//     backups on  =>  trim point <= the archived LSN, unless the log is full
+//     backups on  =>  trim point <= the archived LSN, unless space is running out
 //
 // While a replica moves there are more replicas than copies, and the second rule must hold
 // whichever of them is removed (cluster/removal.h).  A full log does not wait for the extra ones.
@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "engine/base/ids.h"
+#include "engine/base/time.h"
 #include "engine/log/chain.h"
 #include "engine/membership/nodes.h"
 
@@ -36,8 +37,12 @@ struct TrimFacts {
   Lsn in_bucket = {};                // the newest verified snapshot there
   std::uint64_t log_bytes = 0;       // live in the WAL stream
   bool is_short_of_space = false;    // The log threatens to fill the disk of some node.
+  bool is_any_disk_full = false;
+  Duration archive_delay = {};
 };
 
+// A bucket that is down must not fill a disk, which would move leaders or refuse work.
+bool waits_for_archive(const TrimFacts&);
 Lsn safe_trim_point(const TrimFacts&);
 
 // Whether trimming to `safe` changes anything in a log that is trimmed to `current`.

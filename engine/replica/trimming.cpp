@@ -37,11 +37,13 @@ Result<void> Replica::trim(Lsn last) {
     const auto limits = needs_.archive->trim_limits(id_, facts.log_bytes);
     facts.archived = limits.archived;
     facts.in_bucket = limits.snapshot;
+    facts.is_any_disk_full = needs_.state.has_full_disks();
+    if (!needs_.state.is_alone()) facts.archive_delay = limits.delay;
   }
   const Lsn safe = safe_trim_point(facts);
   if (!needs_trim(safe, log->trim_point(), log->chain())) return {};
   CHECK(safe <= last);
-  IMPLIES(facts.archived && !facts.log_is_full, safe <= *facts.archived);
+  IMPLIES(waits_for_archive(facts), safe <= *facts.archived);
   return log->trim(safe);
 }
 

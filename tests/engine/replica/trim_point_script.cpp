@@ -1,7 +1,7 @@
 // Drives the decisions of trim_point.h from text.
 //
 //   safe unneeded=50 copies=2 [others=40,10] [full] [archived=30] [in_bucket=20] [log_bytes=9]
-//        [short_of_space]                                prints the trim point
+//        [short_of_space] [any_full] [late_ms=5000]      prints the trim point
 //   loglet base=1 nodes=1,2                              appends a loglet to the chain
 //   node n=2 active|draining|gone
 //   needed safe=10 current=5                             whether a trim changes anything
@@ -22,17 +22,19 @@ class Driver {
  public:
   std::string operator()(const tests::Command& c) {
     if (c.verb == "safe") {
-      return lsn_line(
-          safe_trim_point({.unneeded = Lsn(tests::number(c, "unneeded")),
-                           .copies = static_cast<std::uint32_t>(tests::number(c, "copies")),
-                           .log_is_full = tests::has_word(c, "full"),
-                           .checkpoints = tests::numbers<Lsn>(c, "others"),
-                           .archived = c.fields.contains("archived")
-                                           ? std::optional(Lsn(tests::number(c, "archived")))
-                                           : std::nullopt,
-                           .in_bucket = Lsn(tests::number(c, "in_bucket")),
-                           .log_bytes = tests::number(c, "log_bytes"),
-                           .is_short_of_space = tests::has_word(c, "short_of_space")}));
+      return lsn_line(safe_trim_point(
+          {.unneeded = Lsn(tests::number(c, "unneeded")),
+           .copies = static_cast<std::uint32_t>(tests::number(c, "copies")),
+           .log_is_full = tests::has_word(c, "full"),
+           .checkpoints = tests::numbers<Lsn>(c, "others"),
+           .archived = c.fields.contains("archived")
+                           ? std::optional(Lsn(tests::number(c, "archived")))
+                           : std::nullopt,
+           .in_bucket = Lsn(tests::number(c, "in_bucket")),
+           .log_bytes = tests::number(c, "log_bytes"),
+           .is_short_of_space = tests::has_word(c, "short_of_space"),
+           .is_any_disk_full = tests::has_word(c, "any_full"),
+           .archive_delay = std::chrono::milliseconds(tests::number(c, "late_ms"))}));
     }
     if (c.verb == "needed") {
       return tests::yes_or_no(
