@@ -50,7 +50,7 @@ struct NodeVerdict {
   std::optional<Defect> defect;  // only of a live node
   std::set<NodeId> peers;        // with `unreachable`: the other ends of its broken links
   std::string deployment = {};   // with `deployment_unreachable`
-  bool is_excluded = false;          // also while a flapping node is away
+  bool is_excluded = false;      // also while a flapping node is away
   bool is_overdue = false;
   friend bool operator==(const NodeVerdict&, const NodeVerdict&) = default;
 };

@@ -101,7 +101,7 @@ class FailureDetector {
   std::vector<HealthChange> take_changes();   // in the order in which they came about
 
   Health health(NodeId) const;
-  bool is_usable(NodeId) const;  // alive, and not leaving
+  bool is_usable(NodeId) const;           // alive, and not leaving
   bool has_announced_stop(NodeId) const;  // in its latest known incarnation
   // Suspect or dead, and not heard again since. A lonely node cannot tell, and says false.
   bool is_silent(NodeId) const;

@@ -94,7 +94,7 @@ struct Shard::Rooms {
   std::map<std::uint32_t, std::unique_ptr<wal::Wal>> wals;             // by stream
   std::map<std::uint32_t, std::unique_ptr<log::LogletStore>> loglets;  // over each of them
   metadata::GroupMembers group_members;
-  std::unique_ptr<metadata::Members> vote_gate;  // between those and store_of_metadata
+  std::unique_ptr<metadata::Members> vote_gate;               // between those and store_of_metadata
   std::unique_ptr<metadata::RaftMetadata> store_of_metadata;  // shard 0's, of a member
   std::unique_ptr<metadata::MetadataClient> metadata_client;  // shard 0's, of who is none
   std::unique_ptr<metadata::RemoteMetadata> remote_metadata;  // of the other shards

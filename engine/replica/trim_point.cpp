@@ -17,7 +17,8 @@ bool waits_for_archive(const TrimFacts& facts) {
 }
 
 Lsn safe_trim_point(const TrimFacts& facts) {
-  const Lsn wanted = waits_for_archive(facts) ? std::min(facts.unneeded, *facts.archived) : facts.unneeded;
+  const Lsn wanted =
+      waits_for_archive(facts) ? std::min(facts.unneeded, *facts.archived) : facts.unneeded;
   if (facts.copies <= 1) return wanted;
   // Replicas that are new or slow fetch a snapshot if a full log leaves them behind.
   const std::size_t staying = facts.log_is_full ? facts.checkpoints.size() + 1 : facts.copies;

@@ -5,11 +5,8 @@
 #include <algorithm>
 #include <optional>
 
-#include "engine/node/rooms.h"
 #include "faults/catalogue.h"
 #include "sim/framework/network/network.h"
-#include "sim/perdure/check/at_rest.h"
-#include "sim/perdure/check/failover_probe.h"
 #include "sim/perdure/check/idle_cluster.h"
 #include "sim/perdure/check/latent_corruption.h"
 #include "sim/perdure/check/liveness.h"
@@ -17,8 +14,8 @@
 #include "sim/perdure/check/trims.h"
 #include "sim/perdure/cluster/checked_cluster.h"
 #include "sim/perdure/cluster/disk_accidents.h"
+#include "sim/perdure/cluster/faults_at_rest.h"
 #include "sim/perdure/cluster/fleet.h"
-#include "sim/perdure/cluster/node_guest.h"
 #include "sim/perdure/cluster/serving.h"
 #include "sim/perdure/workloads/backup/cluster_backup.h"
 #include "sim/perdure/workloads/backup/migration.h"
@@ -31,15 +28,6 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr Duration form_at_most = seconds(60);
-constexpr Duration rest_at_most = seconds(60);
-constexpr Duration connected_at_most = seconds(10);
-constexpr Duration unled_at_most = seconds(60);
-constexpr Duration failover_at_most = seconds(9);  // less than the timeout of one submission
-// One retry. Later, the leader has trimmed what the lost node had, which hides missing copies.
-constexpr Duration copied_at_most = seconds(12);
-constexpr Duration marked_at_most = seconds(5);  // until the cluster knows of a node's last writes
-constexpr Duration between_moves_at_most = milliseconds(2500);
-constexpr Duration look_again = milliseconds(100);
 // A disk's reserve grows with the segments, and a run with a lasting fault writes more than that.
 constexpr std::uint64_t lasting_segment_bytes_max = 128 << 10;
 
@@ -56,79 +44,6 @@ const std::vector<std::string> crash_marks = {"node.joined",
                                               "node.health",
                                               "node.replica.leads_no_longer",
                                               "node.checkpoint.done"};
-
-// What one look shows is true when nothing is left to say; asked now and then, as it is dear.
-bool comes_to_be(Experiment& experiment, Duration within, std::string_view check,
-                 const std::function<std::string()>& still_wrong) {
-  Universe& universe = experiment.universe();
-  const Nanos latest = universe.loop.now() + nanos(within);
-  std::string wrong = still_wrong();
-  while (!wrong.empty() && !universe.loop.stopped()) {
-    if (universe.loop.now() >= latest) {
-      experiment.report({.check = std::string(check), .subject = "cluster", .detail = wrong});
-      break;
-    }
-    (void)universe.run_until(universe.loop.now() + nanos(look_again), [] { return false; });
-    wrong = still_wrong();
-  }
-  return wrong.empty() && !universe.loop.stopped();
-}
-
-bool comes_to_rest(Experiment& experiment, const Fleet& fleet) {
-  return comes_to_be(experiment, rest_at_most, "liveness.at-rest",
-                     [&fleet] { return fleet.unrest(); });
-}
-
-// Replicas return to a disk that was full one by one, and the cluster is at rest between two moves.
-bool stops_moving_replicas(Experiment& experiment, const Fleet& fleet) {
-  const auto& loop = experiment.universe().loop;
-  Nanos rests_since = loop.now();
-  return comes_to_be(experiment, rest_at_most, "liveness.at-rest", [&]() -> std::string {
-    const std::string unformed = fleet.unformed();
-    if (!unformed.empty()) rests_since = loop.now();
-    return loop.now() - rests_since >= nanos(between_moves_at_most)
-               ? fleet.unrest()
-               : "replicas keep moving: " + unformed;
-  });
-}
-
-// What a cut has held back comes when the cut would have ended, and all later frames of that
-// connection behind it: so long two nodes that are well may not hear each other.
-void connect_anew(Universe& universe, const Fleet& fleet) {
-  universe.network().reset_connections_among(fleet.hosts());
-  (void)universe.run_until(universe.loop.now() + nanos(connected_at_most), [] { return false; });
-}
-
-// One that leads goes, and does not come back before others lead: the healing of the world would
-// hide that nobody took over.
-bool goes_on_without_one(Experiment& experiment, const Fleet& fleet, Duration probe_within) {
-  if (fleet.leaders_to_spare().empty()) return true;
-  connect_anew(experiment.universe(), fleet);
-  if (!comes_to_rest(experiment, fleet)) return false;
-  const std::vector<Host*> spare = fleet.leaders_to_spare();
-  if (spare.empty()) return true;
-  Dice dice = experiment.dice("cluster.failover");
-  Host& away = *spare[dice.below(spare.size())];
-  experiment.universe().recorder.count("check.failovers", 1);
-  const Death death = dice.below(2) == 0 ? Death::power_loss : Death::process_crash;
-  Universe& universe = experiment.universe();
-  std::shared_ptr<const std::uint32_t> waiting;
-  if (probe_within > Duration()) {
-    std::vector<std::string> others = fleet.names();
-    std::erase(others, away.name());
-    waiting = start_failover_probe(universe, std::move(others), probe_within);
-    (void)universe.run_until(universe.loop.now() + dice.below(5 * millisecond),
-                             [] { return false; });
-  }
-  away.crash(death);
-  const Nanos crashed_at = universe.loop.now();
-  const bool led = comes_to_be(experiment, unled_at_most, "liveness.failover", [&] {
-    return waiting && *waiting > 0 ? "requests are still waiting" : fleet.unled();
-  });
-  universe.recorder.count("check.failover_ms", (universe.loop.now() - crashed_at) / millisecond);
-  away.restart_after(0);
-  return led && comes_to_rest(experiment, fleet);
-}
 
 // In half of the seeds, and where a scenario asks for it.  The others have what would be one loss
 // too many beside a disk: tables that rot, chaos before the cluster has formed.
@@ -150,90 +65,6 @@ void set_budget(Experiment& experiment, const Fleet& fleet, const FleetShape& sh
   if (disks == 0) return;
   experiment.budget().add_set("the cluster of " + fleet.names().front(),
                               {fleet.names().begin(), fleet.names().end()}, disks);
-}
-
-Host& host_that_loses_data(Experiment& experiment, const Fleet& fleet) {
-  return *fleet.hosts()[experiment.dice("cluster.lost_disk").below(fleet.hosts().size())];
-}
-
-// Between events.  False if the run may not lose another disk.
-bool lose_a_disk(Experiment& experiment, const Fleet& fleet) {
-  Host& host = host_that_loses_data(experiment, fleet);
-  if (!experiment.budget().spend(faults::WipeDisk{.host = host.name()})) return false;
-  experiment.universe().recorder.count("check.disks_lost", 1);
-  if (host.up()) host.crash(Death::power_loss);
-  host.wipe();
-  host.restart_after(nanos(look_again));
-  return true;
-}
-
-// In an idle cluster, where no trim hides that the lost records are not copied again.
-bool has_all_copies(Experiment& experiment, const Fleet& fleet) {
-  return comes_to_rest(experiment, fleet) &&
-         comes_to_be(experiment, copied_at_most, "work-remains",
-                     [&fleet] { return missing_copies(fleet.hosts()); });
-}
-
-bool restores_copies(Experiment& experiment, const Fleet& fleet) {
-  return !lose_a_disk(experiment, fleet) || has_all_copies(experiment, fleet);
-}
-
-bool counts_disk_as_full(Host& host) {
-  return std::ranges::any_of(rooms_on(host), [](const node::Shard::Rooms* rooms) {
-    return rooms->state && rooms->state->disk().is_full();
-  });
-}
-
-// Another program takes all the space of one node's disk, and gives it back only after the other
-// nodes have taken over.
-bool goes_on_beside_full_disk(Experiment& experiment, const Fleet& fleet) {
-  const std::vector<Host*> spare = fleet.leaders_to_spare();
-  if (spare.empty()) return true;
-  Host& full = *spare[experiment.dice("cluster.full_disk").below(spare.size())];
-  experiment.universe().recorder.count("check.full_disks", 1);
-  full.disk().leave_free(0);
-  if (!comes_to_be(experiment, rest_at_most, "liveness.full-disk", [&] {
-        // The node may free space by deleting replicas that moved earlier.
-        if (!counts_disk_as_full(full)) full.disk().leave_free(0);
-        return replicated_on(full).empty() ? fleet.unled() : full.name() + " keeps its partitions";
-      }))
-    return false;
-  std::vector<std::string> others = fleet.names();
-  std::erase(others, full.name());
-  const auto waiting = start_failover_probe(experiment.universe(), std::move(others),
-                                            failover_at_most, "full_disk_probe");
-  if (!comes_to_be(experiment, rest_at_most, "liveness.full-disk",
-                   [&] { return *waiting > 0 ? "requests are still waiting" : ""; }))
-    return false;
-  enlarge_disk(experiment, full);
-  return stops_moving_replicas(experiment, fleet);
-}
-
-// The node refuses the whole snapshot, and still accepts its current volume. It may refuse a single
-// file, or do without it.
-bool survives_old_files(Experiment& experiment, const Fleet& fleet,
-                        const VolumeSnapshot& snapshot) {
-  Host& host = host_that_loses_data(experiment, fleet);
-  const bool is_outdated = snapshot.is_outdated_on(host) &&
-                           rooms_on(host).front()->state->nodes().features >= wire::release_7;
-  if (!experiment.budget().spend(faults::WipeDisk{.host = host.name()})) return true;
-  Universe& universe = experiment.universe();
-  (void)universe.run_until(universe.loop.now() + nanos(marked_at_most), [] { return false; });
-  Dice dice = experiment.dice("cluster.old_files");
-  if (is_outdated && dice.below(2) == 0) {
-    const VolumeSnapshot current = VolumeSnapshot::take_out(host);
-    snapshot.put_back(host);
-    if (!stays_refused(experiment, host)) return false;
-    if (dice.below(2) == 0) return restores_copies(experiment, fleet);
-    universe.recorder.count("check.volumes_returned", 1);
-    current.put_back(host);
-    host.restart_after(0);
-    return comes_to_rest(experiment, fleet);
-  }
-  universe.recorder.count("check.spoiled_files", 1);
-  snapshot.spoil_one_file(host, dice);
-  host.restart_after(0);
-  return has_all_copies(experiment, fleet);
 }
 
 std::set<faults::Kind> excluded_faults(const std::optional<FeatureFaults>& feature) {

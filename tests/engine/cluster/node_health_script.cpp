@@ -39,7 +39,7 @@ class HealthDriver {
                       .slowest = milliseconds(tests::number(c, "slowest")),
                       .is_failing = tests::has_word(c, "failing"),
                       .unreachable = tests::numbers<NodeId>(c, "unreachable"),
- .flapping = tests::numbers<NodeId>(c, "flapping")};
+                      .flapping = tests::numbers<NodeId>(c, "flapping")};
       if (c.fields.contains("lost")) alive_[node].lost_deployments = {c.fields.at("lost")};
       if (c.fields.contains("reached")) alive_[node].reached_deployments = {c.fields.at("reached")};
     } else {
@@ -70,7 +70,7 @@ class HealthDriver {
                             .replication = replication_,
                             .alive = alive_,
                             .is_log_short_of_space = tests::has_word(c, "short_of_space"),
- .stopping = stopping_};
+                            .stopping = stopping_};
     std::string text;
     for (const auto& [node, verdict] :
          tracker_->observe(facts, Instant() + milliseconds(tests::number(c, "at")))) {
