@@ -57,8 +57,10 @@ template <class T>
 Result<T> SimObjects::request(std::uint64_t payload, Instant deadline,
                               std::move_only_function<Result<T>(Bucket&, Nanos)> effect) {
   if (shard_.dead()) return fail(Code::cancelled, "the process is gone");
-  if (!shard_.effect()) shard_.park_until_death();
   Universe& universe = shard_.universe();
+  while (universe.loop.now() < universe.bucket().hangs_until())
+    TRY_VOID(shard_.fibers().sleep_until(shard_.fibers().now() + std::chrono::seconds(1)));
+  if (!shard_.effect()) shard_.park_until_death();
   const faults::Weather& weather = universe.weather;
   Dice& dice = shard_.dice("bucket");
   const double before = weather.bucket_error_before, after = weather.bucket_error_after;

@@ -35,6 +35,9 @@ class Bucket {
 
   void out_until(Nanos t) { out_until_ = t; }
   bool out(Nanos now) const { return now < out_until_; }
+  // As on a hung mount, requests wait until then whatever their deadline is.
+  void hang_until(Nanos t) { hangs_until_ = t; }
+  Nanos hangs_until() const { return hangs_until_; }
 
  private:
   struct Stored {
@@ -43,7 +46,7 @@ class Bucket {
   };
   std::map<std::string, Stored, std::less<>> objects_;
   std::uint64_t versions_ = 0;
-  Nanos out_until_ = 0;
+  Nanos out_until_ = 0, hangs_until_ = 0;
   Watcher watcher_;
 };
 

@@ -11,6 +11,7 @@
 
 #include "engine/io/fibers.h"
 #include "engine/node/rooms.h"
+#include "engine/wire/features.h"
 #include "sim/framework/network/network.h"
 #include "sim/framework/world/guests.h"
 #include "sim/perdure/cluster/disk_accidents.h"
@@ -277,10 +278,25 @@ class LivenessClient {
     // Nor has a node that leads nothing for a deployment.
     const bool cuts_deployment = fault_.kind == LastingFault::Kind::deployment_cut;
     const bool may_go_unnoticed = (fault_.cuts_link() && shape_.nodes > 4) || cuts_deployment;
-    const std::size_t faults = 1 + fault_.others.size();
+    const std::size_t faults = (fault_.hits_bucket() ? 0 : 1) + fault_.others.size();
+    if (fault_.hits_bucket()) check_backup_status(cluster.at("backup"));
     if (named.size() > faults || named.size() < faults - (may_go_unnoticed ? 1 : 0))
       return report("liveness.named", fmt::format("status names {} nodes", named.size()));
     if (expects_replacement && healthy_workers >= shape_.copies) check_copies(cluster, replaced);
+  }
+
+  // Backups begin only once every node supports them.
+  void check_backup_status(const nlohmann::json& backup) {
+    const auto has_backups = [](Host* host) {
+      const std::vector<const node::Shard::Rooms*> shards = rooms_on(*host);
+      return !shards.empty() && shards.front()->state &&
+             shards.front()->state->nodes().features >= wire::release_3;
+    };
+    const bool names_cause = backup.is_object() && backup.contains("error") &&
+                             backup.at("error").is_string() &&
+                             !backup.at("error").get<std::string>().empty();
+    if (!names_cause && std::ranges::any_of(fleet_.hosts(), has_backups))
+      report("liveness.named", "the status of the backup has no error: " + backup.dump());
   }
 
   void check_copies(const nlohmann::json& cluster, const std::set<NodeId>& sick) {

@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 
+#include "engine/node/health_watch.h"
 #include "engine/node/rooms.h"
 #include "sim/perdure/cluster/close_trace.h"
 #include "sim/perdure/cluster/node_guest.h"
@@ -256,6 +257,10 @@ std::string Fleet::unrest() const {
   for (const Seen& server : look()) {
     const cluster::ClusterState& state = *server.first().state;
     if (state.disk().is_full()) return server.host->name() + " counts its disk as full";
+    for (const auto& [node, sick] : node::sick_nodes(server.first())) {
+      if (sick.defect == name_of(cluster::Defect::flapping))
+        return fmt::format("{} counts n{} as flapping", server.host->name(), node.raw());
+    }
   }
   struct Applied {
     Lsn lsn;

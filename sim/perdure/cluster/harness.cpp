@@ -163,7 +163,9 @@ class ClusterRun {
     if (!feature_) draw_lasting_settings();
     workload_.configure(experiment, original_.shape(), options_);
     Dice dice = experiment.dice("cluster.backups");
-    if (!feature_ && experiment.extra("limit.backups", dice.below(3) == 0) != 0) {
+    const bool needs_bucket = lasting_ && lasting_->hits_bucket();
+    const bool draws_backups = dice.below(3) == 0;
+    if (!feature_ && (experiment.extra("limit.backups", draws_backups) != 0 || needs_bucket)) {
       backup_.emplace(experiment);
       migration_.emplace(experiment, backup_->bucket());
       restores_ = workload_.can_move() && experiment.extra("limit.restore", dice.below(2)) != 0;

@@ -10,6 +10,7 @@
 
 #include "engine/base/check.h"
 #include "engine/log/quorum.h"
+#include "sim/framework/bucket/bucket.h"
 #include "sim/framework/network/network.h"
 
 namespace perdure::sim {
@@ -22,6 +23,8 @@ constexpr std::array<std::string_view, 8> refusable_operations = {
 constexpr std::uint64_t lasting_from_ms_max = 15'000;
 constexpr Nanos hold_down_interval = 100 * millisecond;
 constexpr std::uint32_t crawl_factor = 3000;
+// The node is then up while its status is checked, but does not count as stable yet.
+constexpr Nanos steady_at_the_end = 22 * second;
 
 bool others_suffice(const FleetShape& shape, const std::set<std::uint32_t>& absent) {
   std::vector<log::Member> servers;
@@ -48,6 +51,20 @@ void hold_down(Universe& universe, Host& host, bool freezes, Nanos until,
   universe.loop.after(hold_down_interval, Life(), Kind::nemesis, 0, [=, &universe, &host] {
     hold_down(universe, host, freezes, until, frozen_life);
   });
+}
+
+void flap(Universe& universe, Host& host, Dice dice, Nanos until) {
+  if (universe.loop.now() >= until) return;
+  const Nanos away = dice.between(800 * millisecond, 3 * second);
+  if (host.up() && dice.below(3) == 0) {
+    host.pause(away);
+  } else if (host.up()) {
+    host.crash(dice.below(2) == 0 ? Death::power_loss : Death::process_crash);
+    host.restart_after(away);
+  }
+  const Nanos next = away + dice.between(3 * second, 6 * second);
+  universe.loop.after(next, Life(), Kind::nemesis, 0,
+                      [=, &universe, &host] { flap(universe, host, dice, until); });
 }
 
 void draw_second_fault(Experiment& experiment, const FleetShape& shape, LastingFault& first) {
@@ -90,6 +107,9 @@ std::string describe_one(const LastingFault& fault, const Fleet& fleet) {
     case LastingKind::link_cut_one_way:
       return name + " cannot send to " + fleet.names()[fault.peer];
     case LastingKind::deployment_cut: return name + " cannot reach the deployment";
+    case LastingKind::flaps: return name + " keeps failing and returning";
+    case LastingKind::bucket_down: return "the bucket stays down";
+    case LastingKind::bucket_hangs: return "the bucket hangs";
   }
   UNREACHABLE();
 }
@@ -108,7 +128,7 @@ std::optional<LastingFault> draw_lasting_fault(Experiment& experiment, const Fle
     if (others_suffice(shape, {i})) dispensable.push_back(i);
   }
   Dice dice = experiment.dice("cluster.lasting_fault");
-  constexpr std::uint64_t kinds = std::to_underlying(LastingKind::deployment_cut);
+  constexpr std::uint64_t kinds = std::to_underlying(LastingKind::bucket_hangs);
   // There are eight operations to refuse, so that kind is drawn more often.
   std::uint64_t drawn = dice.between(1, kinds + 2);
   if (drawn > kinds) drawn = std::to_underlying(LastingKind::disk_refuses);
@@ -173,6 +193,10 @@ void inflict(const LastingFault& fault, Universe& universe, const Fleet& fleet, 
         if (other->name() == "handlers") universe.network().cut(host, *other, lasts, true, false);
       }
       return;
+    case LastingKind::flaps:
+      return flap(universe, host, universe.dice("lasting.flaps", 0), until - steady_at_the_end);
+    case LastingKind::bucket_down: return universe.bucket().out_until(until);
+    case LastingKind::bucket_hangs: return universe.bucket().hang_until(until);
   }
 }
 

@@ -27,6 +27,9 @@ struct LastingFault {
     link_cut = 7,
     link_cut_one_way = 8,
     deployment_cut = 9,  // from the host "handlers"
+    flaps = 10,          // It crashes or freezes every few seconds.
+    bucket_down = 11,    // These two hit no node.
+    bucket_hangs = 12,
   };
 
   Kind kind = Kind::down;
@@ -39,10 +42,12 @@ struct LastingFault {
   std::vector<LastingFault> others = {};
 
   bool cuts_link() const { return kind == Kind::link_cut || kind == Kind::link_cut_one_way; }
+  bool hits_bucket() const { return kind == Kind::bucket_down || kind == Kind::bucket_hangs; }
   // The cluster may blame either end of a link.
   bool affects(std::size_t index) const { return hits(index) || (cuts_link() && index == peer); }
   bool hits(std::size_t index) const {
-    return index == node || std::ranges::count(others, index, &LastingFault::node) > 0;
+    return (index == node && !hits_bucket()) ||
+           std::ranges::count(others, index, &LastingFault::node) > 0;
   }
   std::string describe(const Fleet& fleet) const;
 };
