@@ -132,7 +132,7 @@ room(sdk/serve         ON sdk net net/loop net/sockets host engine/http engine/i
 if(PERDURE_SIMULATOR)
 # The second layer of the simulator: Perdure's simulation.
 room(sim/perdure       ON sim/framework build_info host faults sdk engine/node engine/backup engine/migration engine/processor
-                          engine/tables engine/metadata engine/http engine/rocks engine/log engine/s3 engine/serverless
+                          engine/cluster engine/tables engine/metadata engine/http engine/rocks engine/log engine/s3 engine/serverless
                           engine/wal engine/raft engine/rpc engine/wire engine/io engine/base
                        USES fmt cli11 json rocksdb)  # modules below node: each without the rest of a node
 texts(${CMAKE_BINARY_DIR}/scenario_texts.cpp scenarios)

@@ -12,7 +12,7 @@ constexpr std::uint64_t unseen = 0;  // for a term
 }  // namespace
 
 void RaftGroup::see(const TraceEvent& event) {
-  if (!event.name.starts_with("raft.")) return;
+  if (!event.name.starts_with("raft.") || ignored_.contains(event.host)) return;
   if (event.name == "raft.leads") leads(event);
   if (event.name == "raft.kept") kept(event);
   if (event.name == "raft.appended") appended(event);

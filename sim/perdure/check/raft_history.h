@@ -20,6 +20,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,6 +35,7 @@ class RaftGroup {
  public:
   explicit RaftGroup(History::Report report) : report_(std::move(report)) {}
   void see(const TraceEvent& event);
+  void ignore(std::string member) { ignored_.insert(std::move(member)); }
 
   // A read is answered from no less than what anybody had when it was asked (T6.4).
   struct AnsweredRead {
@@ -78,6 +80,7 @@ class RaftGroup {
   };
   std::map<std::uint64_t, Applied> committed_;
   std::map<std::string, Member, std::less<>> members_;
+  std::set<std::string, std::less<>> ignored_;
 };
 
 // What clients did to registers: reads, and writes under the condition of a version.

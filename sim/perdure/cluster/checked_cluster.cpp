@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "sim/perdure/cluster/close_trace.h"
 #include "sim/perdure/cluster/serving.h"
 
 namespace perdure::sim {
@@ -31,6 +32,10 @@ void CheckedCluster::start(const node::Options& options, const Fleet::Prepare& p
   fleet_.emplace(experiment_, shape_, options, replicas_, group_, prepare);
   if (!leaders_) return;
   for (Host* host : fleet_->hosts()) keep_looking_inside(experiment_.universe(), *host, &*leaders_);
+}
+
+void CheckedCluster::ignore_raft_member_on(const Host& host) {
+  group_.ignore(raft_member_name(host));
 }
 
 }  // namespace perdure::sim

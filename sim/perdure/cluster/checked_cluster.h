@@ -34,6 +34,8 @@ class CheckedCluster {
   // The cluster is lost for good. Later events are those of another, so it reports nothing more.
   void abandon() { is_abandoned_ = true; }
   bool is_abandoned() const { return is_abandoned_; }
+  // The host's present volume has a metadata group of its own.
+  void ignore_raft_member_on(const Host& host);
 
   const FleetShape& shape() const { return shape_; }
   const Fleet& fleet() const { return fleet_.value(); }  // after start()

@@ -4,14 +4,18 @@
 
 namespace perdure::sim {
 
+std::string raft_member_name(const Host& host) {
+  return host.wipes() == 0 ? host.name()
+                           : fmt::format("{} with disk {}", host.name(), host.wipes());
+}
+
 CloseTrace::CloseTrace(Universe& universe, Host& host, RaftGroup& group, io::Trace& below,
                        std::function<void()> then)
     : universe_(universe),
       host_(host),
       group_(group),
       below_(below),
-      member_(host.wipes() == 0 ? host.name()
-                                : fmt::format("{} with disk {}", host.name(), host.wipes())),
+      member_(raft_member_name(host)),
       then_(std::move(then)) {}
 
 void CloseTrace::event(io::Level level, std::string_view name,

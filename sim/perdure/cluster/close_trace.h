@@ -37,4 +37,6 @@ class CloseTrace final : public io::Trace {
   const std::function<void()> then_;
 };
 
+std::string raft_member_name(const Host& host);  // Each of its volumes is another member.
+
 }  // namespace perdure::sim

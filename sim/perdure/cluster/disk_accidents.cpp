@@ -2,18 +2,14 @@
 
 #include <algorithm>
 
+#include "engine/cluster/identity.h"
 #include "engine/node/rooms.h"
+#include "engine/wal/mark_loglet.h"
 #include "engine/wal/storage_marker.h"
 #include "sim/perdure/cluster/node_guest.h"
 
 namespace perdure::sim {
 namespace {
-
-bool is_serving(Host& host) {
-  const std::vector<const node::Shard::Rooms*> shards = rooms_on(host);
-  return !shards.empty() &&
-         std::ranges::all_of(shards, [](const auto* shard) { return shard->ingress != nullptr; });
-}
 
 std::vector<wal::LogletState> loglets_on(Host& host) {
   std::vector<wal::LogletState> all;
@@ -25,6 +21,19 @@ std::vector<wal::LogletState> loglets_on(Host& host) {
     return log::partition_of(one.loglet).raw() >= UINT32_MAX;
   });
   return all;
+}
+
+cluster::WriteMarks marks_on(Host& host) {
+  cluster::WriteMarks marks;
+  for (const node::Shard::Rooms* shard : rooms_on(host)) {
+    for (const auto& [stream, wal] : shard->wals) {
+      for (std::uint32_t number = 0; number <= shard->first_stream + stream; ++number) {
+        if (const auto held = wal->find(wal::mark_loglet(number)))
+          marks.raise({.stream = number, .count = held->trim_point.raw()});
+      }
+    }
+  }
+  return marks;
 }
 
 std::vector<std::string> all_files(const DiskStore& disk) {
@@ -43,12 +52,19 @@ std::vector<std::string> all_files(const DiskStore& disk) {
 
 void overwrite(DiskStore& disk, const std::string& path, const std::string& bytes) {
   const DiskStore::Inode file = disk.open(path, io::Open::existing).value();
-  CHECK(disk.truncate(file, 0) && disk.write(file, 0, bytes) &&
-        disk.sync(file, disk.write_number()));
+  CHECK(disk.truncate(file, 0).has_value());
+  (void)disk.write(file, 0, bytes);  // A full disk leaves the file cut short instead.
+  CHECK(disk.sync(file, disk.write_number()).has_value());
   disk.release(file);
 }
 
 }  // namespace
+
+bool is_serving(Host& host) {
+  const std::vector<const node::Shard::Rooms*> shards = rooms_on(host);
+  return !shards.empty() &&
+         std::ranges::all_of(shards, [](const auto* shard) { return shard->ingress != nullptr; });
+}
 
 void shrink_disk(Experiment& experiment, Host& host, std::uint64_t segment_bytes) {
   const std::uint64_t reserve = (4 * host.shards() + 8) * segment_bytes;
@@ -77,7 +93,18 @@ VolumeSnapshot::VolumeSnapshot(Host& host)
     : disk_(host.disk()), tables_(host.tables()), wipes_(host.wipes()) {
   disk_.power_loss();
   disk_.heal();
-  if (is_serving(host)) loglets_ = loglets_on(host);
+  const std::vector<const node::Shard::Rooms*> shards = rooms_on(host);
+  if (shards.empty()) return;
+  const cluster::Layout& layout = shards.front()->layout;
+  const metadata::RaftMetadata* const member = shards.front()->store_of_metadata.get();
+  const std::size_t voters = member == nullptr ? 0 : member->raft().configuration().voters.size();
+  node_ = layout.node;
+  is_own_cluster_ = node_ == cluster::founder && (layout.incarnation == 1 || member) && voters <= 1;
+  is_from_first_start_ = layout.incarnation == 1 && (!is_serving(host) || is_own_cluster_);
+  if (!is_serving(host)) return;
+  loglets_ = loglets_on(host);
+  marks_ = marks_on(host);
+  voters_ = voters;
 }
 
 VolumeSnapshot VolumeSnapshot::take_out(Host& host) {
@@ -86,11 +113,26 @@ VolumeSnapshot VolumeSnapshot::take_out(Host& host) {
 }
 
 bool VolumeSnapshot::is_outdated_on(Host& host) const {
-  if (!loglets_ || host.wipes() != wipes_ || host.disk().damaged()) return false;
+  if (host.wipes() != wipes_ || host.disk().damaged()) return false;
+  if (is_from_first_start_) return true;
+  if (!loglets_) return false;
   return std::ranges::any_of(loglets_on(host), [&then = *loglets_](const wal::LogletState& now) {
     const auto before = std::ranges::find(then, now.loglet, &wal::LogletState::loglet);
     return now.last > now.trim_point && (before == then.end() || before->last < now.last);
   });
+}
+
+bool VolumeSnapshot::is_known_as_outdated_by(Host& member) const {
+  const std::vector<const node::Shard::Rooms*> shards = rooms_on(member);
+  if (!loglets_ || shards.empty() || !shards.front()->store_of_metadata) return false;
+  const metadata::RaftMetadata& store = *shards.front()->store_of_metadata;
+  const auto known =
+      wire::decode<cluster::WriteMarks>(store.state().get(cluster::write_marks_key(node_)).value);
+  const auto is_later = [this](const cluster::WriteMark& mark) {
+    return mark.count > marks_.count_of(mark.stream);
+  };
+  return store.raft().durable_last() >= store.raft().commit() &&
+         std::ranges::any_of(known.value().marks, is_later);
 }
 
 void VolumeSnapshot::put_back(Host& host) const {
@@ -121,45 +163,6 @@ void VolumeSnapshot::spoil_one_file(Host& host, Dice dice) const {
   host.replace_storage(disk, TableStore(host.tables()));
 }
 
-EmptyStarts::EmptyStarts(Experiment& experiment, std::vector<Host*> hosts, std::size_t count) {
-  Universe& universe = experiment.universe();
-  Dice dice = experiment.dice("accidents.empty_starts");
-  const Nanos first = dice.below(15 * second);
-  while (accidents_.size() < count) {
-    Host* const host = hosts[dice.below(hosts.size())];
-    std::erase(hosts, host);
-    const auto accident = accidents_.emplace_back(std::make_shared<Accident>(*host));
-    const Nanos begins = first + dice.log_between(millisecond, 8 * second);
-    universe.loop.after(begins, Life(), Kind::nemesis, 0,
-                        [accident, &universe] { accident->begin(universe); });
-    universe.loop.after(begins + dice.between(second, 12 * second), Life(), Kind::nemesis, 0,
-                        [accident] { accident->end(); });
-  }
-}
-
-void EmptyStarts::end() {
-  for (const std::shared_ptr<Accident>& accident : accidents_) accident->end();
-}
-
-void EmptyStarts::Accident::begin(Universe& universe) {
-  if (is_over || host.disk().durable(wal::marker_path) == nullptr) return;
-  universe.recorder.count("check.empty_starts", 1);
-  if (universe.recorder.telling())
-    universe.recorder.tell_fault(host.life(), "empty_start", host.name() + " starts empty", 0);
-  volume.emplace(VolumeSnapshot::take_out(host));
-  host.wipe();
-  host.restart_after(0);
-}
-
-void EmptyStarts::Accident::end() {
-  is_over = true;
-  if (volume && !host.disk().bytes(wal::marker_path)) {
-    volume->put_back(host);
-    host.restart_after(0);
-  }
-  volume.reset();
-}
-
 bool stays_refused(Experiment& experiment, Host& host) {
   Universe& universe = experiment.universe();
   universe.recorder.count("check.old_copies", 1);
@@ -169,6 +172,20 @@ bool stays_refused(Experiment& experiment, Host& host) {
     experiment.report({.check = "old-copy",
                        .subject = "node",
                        .detail = host.name() + " serves from an old copy of its data directory"});
+  }
+  return !universe.loop.stopped();
+}
+
+bool is_refused_soon(Experiment& experiment, Host& host) {
+  Universe& universe = experiment.universe();
+  universe.recorder.count("check.old_first_nodes", 1);
+  host.restart_after(0);
+  const auto is_refused = [&host] { return host.disk().durable("refused") != nullptr; };
+  (void)universe.run_until(universe.loop.now() + 5 * second, is_refused);
+  if (!is_refused()) {
+    experiment.report({.check = "old-copy",
+                       .subject = "node",
+                       .detail = host.name() + " stays a second cluster beside the real one"});
   }
   return !universe.loop.stopped();
 }

@@ -6,16 +6,18 @@
 //     starts.
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <vector>
 
+#include "engine/cluster/write_marks.h"
 #include "engine/wal/loglets.h"
 #include "sim/framework/disk/disk_store.h"
 #include "sim/framework/scenario.h"
 #include "sim/framework/tables/tables.h"
 
 namespace perdure::sim {
+
+bool is_serving(Host& host);
 
 // Leaves so little free that the workload may use up all that is not reserved.
 void shrink_disk(Experiment& experiment, Host& host, std::uint64_t segment_bytes);
@@ -33,6 +35,12 @@ class VolumeSnapshot {
 
   // Whether `host` still has that volume, and has stored log records since.
   bool is_outdated_on(Host& host) const;
+  // Whether that running member of the metadata group has stored a later write mark of the node.
+  bool is_known_as_outdated_by(Host& member) const;
+  // Of the metadata group, as the node knew it. 0 if it was not serving, or is no member.
+  std::size_t voters() const { return voters_; }
+  // It is of the first node, from before it had a second voter. It is then a cluster by itself.
+  bool is_own_cluster() const { return is_own_cluster_; }
 
   // These take the host down.
   void put_back(Host& host) const;
@@ -44,28 +52,15 @@ class VolumeSnapshot {
   TableStore tables_;
   std::uint64_t wipes_;
   std::optional<std::vector<wal::LogletState>> loglets_;  // absent if the node was not serving
-};
-
-// Nodes start with empty directories, at about the same time and however many they are. Each gets
-// its volume back after some seconds, unless the cluster has admitted the empty one in its place.
-class EmptyStarts {
- public:
-  EmptyStarts(Experiment& experiment, std::vector<Host*> hosts, std::size_t count);
-  void end();  // for all of them, now
-
- private:
-  struct Accident {
-    Host& host;
-    std::optional<VolumeSnapshot> volume = {};  // while it is out
-    bool is_over = false;
-
-    void begin(Universe& universe);
-    void end();
-  };
-  std::vector<std::shared_ptr<Accident>> accidents_;
+  NodeId node_;
+  cluster::WriteMarks marks_;
+  std::size_t voters_ = 0;
+  bool is_from_first_start_ = false, is_own_cluster_ = false;
 };
 
 // Starts the host again and again for a while. Returns false after a finding.
 bool stays_refused(Experiment& experiment, Host& host);
+// The same for a snapshot that is its own cluster, which may serve until another node connects.
+bool is_refused_soon(Experiment& experiment, Host& host);
 
 }  // namespace perdure::sim

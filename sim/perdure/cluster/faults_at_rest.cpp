@@ -149,8 +149,9 @@ bool goes_on_beside_full_disk(Experiment& experiment, const Fleet& fleet) {
   return stops_moving_replicas(experiment, fleet);
 }
 
-bool survives_old_files(Experiment& experiment, const Fleet& fleet,
+bool survives_old_files(Experiment& experiment, CheckedCluster& cluster,
                         const VolumeSnapshot& snapshot) {
+  const Fleet& fleet = cluster.fleet();
   Host& host = host_that_loses_data(experiment, fleet);
   const bool is_outdated = snapshot.is_outdated_on(host) &&
                            rooms_on(host).front()->state->nodes().features >= wire::release_7;
@@ -161,7 +162,9 @@ bool survives_old_files(Experiment& experiment, const Fleet& fleet,
   if (is_outdated && dice.below(2) == 0) {
     const VolumeSnapshot current = VolumeSnapshot::take_out(host);
     snapshot.put_back(host);
-    if (!stays_refused(experiment, host)) return false;
+    if (snapshot.is_own_cluster()) cluster.ignore_raft_member_on(host);
+    if (!(snapshot.is_own_cluster() ? is_refused_soon : stays_refused)(experiment, host))
+      return false;
     if (dice.below(2) == 0) return restores_copies(experiment, fleet);
     universe.recorder.count("check.volumes_returned", 1);
     current.put_back(host);

@@ -1,5 +1,5 @@
-// Faults that the harness injects one at a time, after the workload has finished. Each function runs
-// between events until the cluster has recovered, and returns false after a finding.
+// Faults that the harness injects one at a time, after the workload has finished. Each function
+// runs between events until the cluster has recovered, and returns false after a finding.
 #pragma once
 
 #include <chrono>
@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "sim/framework/scenario.h"
+#include "sim/perdure/cluster/checked_cluster.h"
 #include "sim/perdure/cluster/disk_accidents.h"
 #include "sim/perdure/cluster/fleet.h"
 
@@ -38,6 +39,7 @@ bool goes_on_beside_full_disk(Experiment& experiment, const Fleet& fleet);
 
 // The node refuses the whole snapshot, and still accepts its current volume. It may refuse a single
 // file, or do without it.
-bool survives_old_files(Experiment& experiment, const Fleet& fleet, const VolumeSnapshot& snapshot);
+bool survives_old_files(Experiment& experiment, CheckedCluster& cluster,
+                        const VolumeSnapshot& snapshot);
 
 }  // namespace perdure::sim

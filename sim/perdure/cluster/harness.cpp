@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "engine/wal/storage_marker.h"
 #include "faults/catalogue.h"
 #include "sim/framework/network/network.h"
 #include "sim/perdure/check/idle_cluster.h"
@@ -17,6 +18,7 @@
 #include "sim/perdure/cluster/faults_at_rest.h"
 #include "sim/perdure/cluster/fleet.h"
 #include "sim/perdure/cluster/serving.h"
+#include "sim/perdure/cluster/wrong_volumes.h"
 #include "sim/perdure/workloads/backup/cluster_backup.h"
 #include "sim/perdure/workloads/backup/migration.h"
 #include "sim/perdure/workloads/operator.h"
@@ -172,7 +174,7 @@ class ClusterRun {
       trims_.count_bucket([this](PartitionId id) { return backup_->bucket().newest_snapshot(id); });
     }
     disks_go_ = !feature_ && may_lose_disks(experiment, plan_);
-    if (!feature_) draw_empty_starts();
+    if (!feature_) draw_wrong_volumes();
     original_.start(options_, [this](Host& host, node::Options& options) {
       if (backup_) backup_->configure_original(host, options);
       return !original_.is_abandoned();
@@ -182,14 +184,22 @@ class ClusterRun {
     workload_.deploy(view_of(original_));
   }
 
-  // The cluster may replace such a node, which is a lost disk beside any other.
-  void draw_empty_starts() {
+  // The cluster may replace a node that starts empty, which is a lost disk beside any other.
+  void draw_wrong_volumes() {
     Dice dice = experiment_->dice("cluster.empty_starts");
-    const std::uint32_t nodes = original_.shape().nodes;
+    std::uint64_t left = original_.shape().nodes;
+    const auto count = [&](std::string_view limit, std::uint64_t drawn) {
+      const std::uint64_t nodes = std::min(experiment_->extra(limit, drawn), left);
+      left -= nodes;
+      return nodes;
+    };
     const bool is_drawn = dice.below(2) == 0 && !disks_go_ && !lasting_;
-    empty_starts_ = std::min<std::uint64_t>(
-        experiment_->extra("limit.empty_starts", is_drawn ? dice.between(1, nodes) : 0), nodes);
-    options_.rejoin = options_.rejoin || empty_starts_ > 0;
+    const std::uint64_t all = is_drawn ? dice.between(1, left) : 0, old = dice.below(all + 1);
+    wrong_volumes_.empty = count("limit.empty_starts", dice.below(3) == 0 ? all : all - old);
+    wrong_volumes_.old = count("limit.old_starts", old);
+    wrong_volumes_.spoiled =
+        count("limit.spoiled_starts", dice.below(3) == 0 && disks_go_ && !lasting_);
+    options_.rejoin = options_.rejoin || wrong_volumes_.empty > 0;
   }
 
   // The workloads' payloads are small, so these go far below the speeds of real machines.
@@ -257,7 +267,20 @@ class ClusterRun {
     snapshot_at_ = milliseconds(
         experiment.extra("limit.volume_snapshot_at_ms",
                          dice.below(3) != 0 && disks_go_ ? dice.between(1, 20'000) : 0));
+    Dice early = experiment.dice("cluster.early_snapshot");
+    const milliseconds early_snapshot_at(
+        experiment.extra("limit.early_volume_snapshot_at_ms",
+                         early.below(3) == 0 && disks_go_ ? early.log_between(5, 1000) : 0));
+    if (early_snapshot_at > Duration()) take_snapshot_after(early_snapshot_at);
     damages_bucket_ = backup_ && experiment.extra("limit.damage_bucket", dice.below(4) != 0) != 0;
+  }
+
+  // The first one counts. A volume without a storage marker would be just an empty one.
+  void take_snapshot_after(Duration delay) {
+    universe_.loop.after(nanos(delay), Life(), Kind::nemesis, 0, [this] {
+      Host& host = host_that_loses_data(*experiment_, fleet());
+      if (!snapshot_ && host.disk().durable(wal::marker_path) != nullptr) snapshot_.emplace(host);
+    });
   }
 
   bool forms() {
@@ -271,8 +294,8 @@ class ClusterRun {
     Experiment& experiment = *experiment_;
     experiment.have_fair_weather(false);
     // Beside a disk that is lost this would be one loss too many.
-    const bool no_disk_goes =
-        !operated_ && plan_.misfortunes.empty() && !disks_go_ && !lasting_ && empty_starts_ == 0;
+    const bool no_disk_goes = !operated_ && plan_.misfortunes.empty() && !disks_go_ && !lasting_ &&
+                              wrong_volumes_.empty + wrong_volumes_.old == 0;
     let_tables_rot(experiment, fleet().hosts(), no_disk_goes);
     // Other damage to a disk may be beyond repair, and would then block that of the log.
     const bool may_corrupt = options_.scrub_every > Duration::zero() &&
@@ -284,12 +307,8 @@ class ClusterRun {
       universe_.loop.after(nanos(loses_disk_at_), Life(), Kind::nemesis, 0,
                            [this] { lose_a_disk(*experiment_, fleet()); });
     }
-    if (snapshot_at_ > Duration()) {
-      universe_.loop.after(nanos(snapshot_at_), Life(), Kind::nemesis, 0, [this] {
-        snapshot_.emplace(host_that_loses_data(*experiment_, fleet()));
-      });
-    }
-    EmptyStarts empty_starts(experiment, fleet().hosts(), empty_starts_);
+    if (snapshot_at_ > Duration()) take_snapshot_after(snapshot_at_);
+    WrongVolumes wrong_volumes(experiment, fleet(), original_.shape(), wrong_volumes_);
     const auto small = std::span(fleet().hosts()).first(small_disks_);
     const bool has_quotas =
         experiment.extra("limit.quotas", experiment.dice("cluster.quotas").below(3) == 0) != 0;
@@ -302,7 +321,7 @@ class ClusterRun {
                                       : 0;
     const bool survived = experiment.chaos(victims, chaos_of_servers(experiment)) &&
                           (!lasting_ || outlasts(sick_until));
-    empty_starts.end();
+    wrong_volumes.end();
     for (Host* host : small) {
       if (!has_quotas) check_disk_reserve(experiment, *host);
       enlarge_disk(experiment, *host);
@@ -342,7 +361,7 @@ class ClusterRun {
     const bool has_snapshot = snapshot_ && &cluster == &original_;
     return goes_on_without_one(experiment, nodes, probe_within_) &&
            (!fills_disk_at_rest_ || goes_on_beside_full_disk(experiment, nodes)) &&
-           (!has_snapshot || survives_old_files(experiment, nodes, *snapshot_)) &&
+           (!has_snapshot || survives_old_files(experiment, cluster, *snapshot_)) &&
            (!loses_disk_at_rest_ || restores_copies(experiment, nodes)) &&
            (!corrupts_ || repairs_latent_corruption(nodes, cluster.replicas()));
   }
@@ -425,7 +444,8 @@ class ClusterRun {
   Duration heal_ = {}, probe_within_ = {}, loses_disk_at_ = {};
   bool restores_ = false, disks_go_ = false, forms_first_ = false, loses_disk_at_rest_ = false;
   bool operated_ = false, corrupts_ = false;
-  std::size_t small_disks_ = 0, empty_starts_ = 0;
+  std::size_t small_disks_ = 0;
+  WrongVolumes::Counts wrong_volumes_;
   bool fills_disk_at_rest_ = false, damages_bucket_ = false;
   Duration snapshot_at_ = {};
   std::optional<VolumeSnapshot> snapshot_;
