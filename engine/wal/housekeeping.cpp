@@ -1,6 +1,8 @@
 // The housekeeper: keeps one segment ready, retires those that nobody wants, and moves
 // the few frames that keep a file alive to the front of the stream.
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 #include "engine/base/check.h"
 #include "engine/base/probe.h"
@@ -27,13 +29,16 @@ void Wal::keep_house_forever() {
   rest_after_opening();
   prepare_pause_ = options_.retry_prepare;
   while (!stopping_ && !failure_) {
-    auto kept = keep_house();
+    const auto before = std::pair(segments_.at(0).number, segments_.current().number);
+    // A full disk is freed a file at a time, and a move ends when it needs the next segment.
+    const bool went_well =
+        keep_house() || before != std::pair(segments_.at(0).number, segments_.current().number);
     Instant again = next_spare_expiry();
-    if (!kept) {
+    if (!went_well) {
       again = fibers_.now() + prepare_pause_;
       prepare_pause_ = std::min(2 * prepare_pause_, options_.retry_prepare_max);
     }
-    if (stopping_ || failure_ || house_has_work(kept.has_value())) continue;
+    if (stopping_ || failure_ || house_has_work(went_well)) continue;
     auto woken = house_.wait(again);
     if (!woken && woken.error().code == Code::cancelled) return;
   }
@@ -193,7 +198,13 @@ Result<void> Wal::move_survivors() {
   const std::uint32_t oldest = segments_.at(0).number;
   if (is_full()) {
     const std::uint32_t wanted = bytes_to_move(oldest);
-    if (bytes_left(wanted) < wanted + held_back(Admission::freeing)) return no_room();
+    const auto fits = [&] { return bytes_left(wanted) >= wanted + held_back(Admission::freeing); };
+    // Otherwise a few frames would keep every later file, and the disk would stay full for ever.
+    if (!fits() && !segments_.has_ready() && wanted <= options_.first_segment_bytes / 2) {
+      PROBE("wal.survivors_need_the_reserve");
+      (void)segments_.prepare_from_reserve(options_.first_segment_bytes);
+    }
+    if (!fits()) return no_room();
     moving_ = oldest;
   }
   auto moved = move_each(oldest);
@@ -202,9 +213,23 @@ Result<void> Wal::move_survivors() {
   return moved;
 }
 
+// A read ends the batch that gathers, and each batch is padded. So a whole batch is read first.
 Result<void> Wal::move_each(std::uint32_t segment) {
-  for (const Loglets::Found& found : loglets_.found_in(segment)) TRY_VOID(move_one(found));
-  return {};
+  std::vector<Survivor> batch;
+  std::size_t bytes = 0;
+  const auto move_batch = [&]() -> Result<void> {
+    for (const Survivor& survivor : std::exchange(batch, {})) TRY_VOID(move_one(survivor));
+    bytes = 0;
+    return {};
+  };
+  for (const Loglets::Found& found : loglets_.found_in(segment)) {
+    if (loglets_.place_of(found.loglet, found.offset) != found.place) continue;
+    TRY(frame, fetch(found.place));
+    batch.push_back({.found = found, .kind = frame.kind, .bytes = std::string(frame.bytes)});
+    bytes += frame_bytes(found.place.length);
+    if (bytes >= options_.batch_bytes_max) TRY_VOID(move_batch());
+  }
+  return move_batch();
 }
 
 // Of what is wanted of it, with what is lost where it has to be read and so a batch may end.
@@ -218,43 +243,37 @@ std::uint32_t Wal::bytes_to_move(std::uint32_t segment) const {
 // In one turn, so that nobody takes the room meanwhile: it frees the file, and may take the last.
 Result<void> Wal::move_rest_at_once(std::uint32_t segment) {
   if (loglets_.live_in(segment).bytes > bytes_left(0)) return no_room();
-  struct Copied {
-    Loglets::Found found;
-    Kind kind;
-    std::string bytes;
-  };
-  std::vector<Copied> rest;
+  std::vector<Survivor> rest;
   for (const Loglets::Found& found : loglets_.found_in(segment)) {
     TRY(frame, fetch(found.place));
     rest.push_back({.found = found, .kind = frame.kind, .bytes = std::string(frame.bytes)});
   }
-  std::erase_if(rest, [this](const Copied& copied) {  // gone meanwhile
+  std::erase_if(rest, [this](const Survivor& copied) {  // gone meanwhile
     const Loglets::Found& found = copied.found;
     return loglets_.place_of(found.loglet, found.offset) != found.place;
   });
   std::uint32_t wanted = 0;
-  for (const Copied& copied : rest) wanted += frame_bytes(copied.found.place.length);
+  for (const Survivor& copied : rest) wanted += frame_bytes(copied.found.place.length);
   wanted += wanted / options_.batch_bytes_max * options_.physical_sector_bytes;  // for padding
   if (!fits_here(wanted) && !fits_in_a_ready_one(wanted)) return no_room();
   if (bytes_left(wanted) < wanted + held_back(Admission::freeing)) return no_room();
-  for (const Copied& copied : rest) {
+  for (const Survivor& copied : rest) {
     TRY_VOID(admit(copied.bytes.size(), Admission::freeing));
     move(copied.found, copied.kind, copied.bytes);
   }
   return {};
 }
 
-Result<void> Wal::move_one(const Loglets::Found& found) {
-  if (loglets_.place_of(found.loglet, found.offset) != found.place) return {};
+Result<void> Wal::move_one(const Survivor& survivor) {
+  const Loglets::Found& found = survivor.found;
   const Admission admission = moving_ ? Admission::freeing : Admission::finishing;
   if (auto room = admit(found.place.length, admission);
       !room && room.error().code == Code::retry_later) {
     TRY_VOID(wait_durable(freed_at_));
   }
-  TRY(frame, fetch(found.place));
   if (loglets_.place_of(found.loglet, found.offset) != found.place) return {};  // gone meanwhile
-  TRY_VOID(admit(frame.bytes.size(), admission));
-  move(found, frame.kind, frame.bytes);
+  TRY_VOID(admit(survivor.bytes.size(), admission));
+  move(found, survivor.kind, survivor.bytes);
   return {};
 }
 

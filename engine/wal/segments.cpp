@@ -163,7 +163,7 @@ Result<void> Segments::prepare(std::uint32_t capacity) {
       std::ranges::find(spares_.rbegin(), spares_.rend(), capacity, &Spare::capacity);
   const bool fits = fitting != spares_.rend();
   if (fits) std::rotate(std::prev(fitting.base()), fitting.base(), spares_.end());
-  auto made = fits ? recycle() : make_new(capacity);
+  auto made = fits ? recycle() : make_new(capacity, reserve_bytes());
   if (!made && made.error().code == Code::full && !spares_.empty()) {
     TRY_VOID(sweep());
     made = recycle();
@@ -171,16 +171,27 @@ Result<void> Segments::prepare(std::uint32_t capacity) {
   return made;
 }
 
+Result<void> Segments::prepare_from_reserve(std::uint32_t capacity) {
+  TRY_VOID(sweep());
+  return make_new(capacity, reserve_bytes() / 2);
+}
+
+// What is left to others lets the tables be checkpointed, which is what frees the log.
+std::uint64_t Segments::reserve_bytes() const {
+  return std::max(options_.left_to_others_bytes, left_free_);
+}
+
 Result<void> Segments::check_space(std::uint64_t capacity) {
+  return check_space(capacity, reserve_bytes());
+}
+
+Result<void> Segments::check_space(std::uint64_t capacity, std::uint64_t reserve) {
   if (bytes() + capacity > options_.bytes_max) {
     PROBE("wal.size_limit_reached");
     return fail(Code::full, options_.folder + " holds " + std::to_string(bytes()) +
                                 " bytes; another segment would exceed its limit of " +
                                 std::to_string(options_.bytes_max));
   }
-  // A disk that is full is not filled to the brim with each try.  What is left to others lets
-  // the tables be laid down, which is what frees the log.
-  const std::uint64_t reserve = std::max(options_.left_to_others_bytes, left_free_);
   if (const auto free = disk_.bytes_free(); free && *free < capacity + reserve) {
     return fail(Code::full, "the disk has " + std::to_string(*free) +
                                 " bytes free, too few for a new segment of " +
@@ -190,8 +201,8 @@ Result<void> Segments::check_space(std::uint64_t capacity) {
   return {};
 }
 
-Result<void> Segments::make_new(std::uint32_t capacity) {
-  TRY_VOID(check_space(capacity));
+Result<void> Segments::make_new(std::uint32_t capacity, std::uint64_t reserve) {
+  TRY_VOID(check_space(capacity, reserve));
   const std::uint32_t number = next_number_++;
   const std::string raw = path(number, ".new");
   const auto allocate = [&]() -> Result<void> {

@@ -80,6 +80,8 @@ class Segments {
 
   // Makes one more ready.  Error: full, when the disk is or bytes_max is reached.
   Result<void> prepare(std::uint32_t capacity);
+  // The same, but the file may take half of the space that is left to others.
+  Result<void> prepare_from_reserve(std::uint32_t capacity);
   // Checks whether a new file of this size could be made. Parks. Error: full.
   Result<void> check_space(std::uint64_t capacity);
   void leave_free(std::uint64_t bytes) {
@@ -105,7 +107,9 @@ class Segments {
   std::vector<Spare>::const_iterator first_to_expire(std::uint32_t kept_capacity) const;
   Result<void> make_folders();
   Result<void> load_segment(const std::string& name, std::uint32_t number);
-  Result<void> make_new(std::uint32_t capacity);
+  std::uint64_t reserve_bytes() const;
+  Result<void> check_space(std::uint64_t capacity, std::uint64_t reserve);
+  Result<void> make_new(std::uint32_t capacity, std::uint64_t reserve);
   Result<void> recycle();
   Result<void> finish(std::unique_ptr<io::File> file, const std::string& raw, std::uint32_t number,
                       std::uint32_t capacity, std::uint32_t written);

@@ -305,10 +305,15 @@ class Wal {
     return oldest_is_dead() && (!retirement_needs_roster() || can_tell());
   }
   Result<void> retire_oldest();
+  struct Survivor {
+    Loglets::Found found;
+    Kind kind;
+    std::string bytes;
+  };
   Result<void> move_survivors();
   Result<void> move_each(std::uint32_t segment);
   std::uint32_t bytes_to_move(std::uint32_t segment) const;
-  Result<void> move_one(const Loglets::Found& found);
+  Result<void> move_one(const Survivor& survivor);
   Result<void> move_rest_at_once(std::uint32_t segment);
   void move(const Loglets::Found& found, Kind kind, std::string_view bytes);
   Result<void> prepare_next();
