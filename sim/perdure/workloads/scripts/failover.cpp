@@ -140,7 +140,7 @@ class FailoverRun {
     for (Host* host : cluster_.fleet().hosts()) host->set_cpu_per_byte(dice.between(5, 30));
     const auto alarms = [&recorder = universe.recorder] {
       return recorder.hits("node.health") + recorder.hits("raft.leads") +
-             recorder.hits("log.rewinds");
+             recorder.hits("log.rewinds") + recorder.hits("log.hedged");
     };
     const std::uint64_t before = alarms();
     std::string body(large_call_bytes_, ' ');
