@@ -21,6 +21,8 @@ constexpr Duration unled_at_most = std::chrono::seconds(60);
 constexpr Duration copied_at_most = std::chrono::seconds(12);
 // Until the cluster knows of a node's last writes.
 constexpr Duration marked_at_most = std::chrono::seconds(5);
+// Until a node has taken back the reserve that it spent under an earlier quota.
+constexpr Duration reserved_at_most = std::chrono::seconds(5);
 constexpr Duration between_moves_at_most = std::chrono::milliseconds(2500);
 constexpr Duration look_again = std::chrono::milliseconds(100);
 
@@ -42,6 +44,19 @@ bool counts_disk_as_full(Host& host) {
   return std::ranges::any_of(rooms_on(host), [](const node::Shard::Rooms* rooms) {
     return rooms->state && rooms->state->disk().is_full();
   });
+}
+
+bool stores_more_than_a_few_log_files(Host* host) {
+  if (!is_serving(*host)) return false;
+  std::uint64_t bytes = 0;
+  for (const node::Shard::Rooms* shard : rooms_on(*host)) {
+    for (const auto& [stream, wal] : shard->wals) bytes += wal->disk_bytes();
+    for (const auto& [partition, replica] : shard->replicas->all()) {
+      if (replica->partition() == nullptr || replica->snapshots()->kept().empty()) continue;
+      for (const auto& file : replica->snapshots()->kept().back().files) bytes += file.size;
+    }
+  }
+  return bytes > rooms_on(*host).front()->state->disk().floor_bytes;
 }
 
 }  // namespace
@@ -146,6 +161,25 @@ bool goes_on_beside_full_disk(Experiment& experiment, const Fleet& fleet) {
                    [&] { return *waiting > 0 ? "requests are still waiting" : ""; }))
     return false;
   enlarge_disk(experiment, full);
+  return stops_moving_replicas(experiment, fleet);
+}
+
+bool starts_under_quota(Experiment& experiment, const Fleet& fleet) {
+  const auto found = std::ranges::find_if(fleet.hosts(), stores_more_than_a_few_log_files);
+  if (found == fleet.hosts().end()) return true;
+  Host& host = **found;
+  Universe& universe = experiment.universe();
+  (void)universe.run_until(universe.loop.now() + nanos(reserved_at_most), [] { return false; });
+  universe.recorder.count("check.starts_under_quota", 1);
+  host.crash(Death::process_crash);
+  host.disk().leave_free(0);
+  host.disk().overstate_free(universe.weather.disk_bytes);
+  host.restart_after(0);
+  if (!comes_to_be(experiment, rest_at_most, "liveness.quota", [&host] {
+        return is_serving(host) ? "" : host.name() + " does not start under its quota";
+      }))
+    return false;
+  enlarge_disk(experiment, host);
   return stops_moving_replicas(experiment, fleet);
 }
 

@@ -37,6 +37,10 @@ bool restores_copies(Experiment& experiment, const Fleet& fleet);  // after lose
 // nodes have taken over.
 bool goes_on_beside_full_disk(Experiment& experiment, const Fleet& fleet);
 
+// A quota that the file system does not show leaves a node no byte, and the node must still start.
+// The manual promises that once it stores more than a few log files.
+bool starts_under_quota(Experiment& experiment, const Fleet& fleet);
+
 // The node refuses the whole snapshot, and still accepts its current volume. It may refuse a single
 // file, or do without it.
 bool survives_old_files(Experiment& experiment, CheckedCluster& cluster,

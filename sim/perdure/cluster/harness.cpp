@@ -267,6 +267,9 @@ class ClusterRun {
     snapshot_at_ = milliseconds(
         experiment.extra("limit.volume_snapshot_at_ms",
                          dice.below(3) != 0 && disks_go_ ? dice.between(1, 20'000) : 0));
+    has_quota_at_rest_ =
+        experiment.extra("limit.quota_at_rest",
+                         experiment.dice("cluster.quota_at_rest").below(3) == 0) != 0;
     Dice early = experiment.dice("cluster.early_snapshot");
     const milliseconds early_snapshot_at(
         experiment.extra("limit.early_volume_snapshot_at_ms",
@@ -361,6 +364,7 @@ class ClusterRun {
     const bool has_snapshot = snapshot_ && &cluster == &original_;
     return goes_on_without_one(experiment, nodes, probe_within_) &&
            (!fills_disk_at_rest_ || goes_on_beside_full_disk(experiment, nodes)) &&
+           (!has_quota_at_rest_ || starts_under_quota(experiment, nodes)) &&
            (!has_snapshot || survives_old_files(experiment, cluster, *snapshot_)) &&
            (!loses_disk_at_rest_ || restores_copies(experiment, nodes)) &&
            (!corrupts_ || repairs_latent_corruption(nodes, cluster.replicas()));
@@ -446,7 +450,7 @@ class ClusterRun {
   bool operated_ = false, corrupts_ = false;
   std::size_t small_disks_ = 0;
   WrongVolumes::Counts wrong_volumes_;
-  bool fills_disk_at_rest_ = false, damages_bucket_ = false;
+  bool fills_disk_at_rest_ = false, has_quota_at_rest_ = false, damages_bucket_ = false;
   Duration snapshot_at_ = {};
   std::optional<VolumeSnapshot> snapshot_;
   std::optional<LastingFault> lasting_;
