@@ -103,7 +103,8 @@ class Network(Carrier):
             pass  # close()
 
     async def _serve(self, target, target_port, reader, writer):
-        source = self._who_made(writer)
+        # This takes long, and the peers of a dead node keep dialling. On the loop it would stall all links.
+        source = await asyncio.to_thread(self._who_made, writer)
         near = (source, target, writer)
         self._links.add(near)
         far = None

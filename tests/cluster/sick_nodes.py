@@ -84,17 +84,24 @@ def get(node, path):
     return request(node.ports["node"], "GET", path)
 
 
+def get_json(node, path):
+    response = get(node, path)
+    if response.status != 200:
+        raise RuntimeError(f"{path}: {response.status} {response.text}")
+    return response.json()
+
+
 def is_ready(node):
     return get(node, "/health/ready").status == 200
 
 
 def unhealthy(node):
     return {each["name"]: each.get("defect", each["health"])
-            for each in get(node, "/cluster/status").json()["nodes"] if each["health"] != "alive"}
+            for each in get_json(node, "/cluster/status")["nodes"] if each["health"] != "alive"}
 
 
 def leaders(node):
-    return {line["leader"] for line in get(node, "/cluster/partitions").json()["partitions"]}
+    return {line["leader"] for line in get_json(node, "/cluster/partitions")["partitions"]}
 
 
 def serves_everything(node):
@@ -114,7 +121,7 @@ def sick_disk(binary, folder, sync_time, defects):
         yield "so does the command", "sick: node n1: its disk" in Operator(binary, others[0], None)("status")[1]
         yield "so does a metric", 'perdure_node_unhealthy{node="N1"} 1' in get(others[0], "/metrics").text
         yield "so does the log", log_says(others[0], "node.sick", "name=n1")
-        yield "it does not lead the metadata group", get(others[0], "/cluster/status").json()["metadata"]["leader"] != 1
+        yield "it does not lead the metadata group", get_json(others[0], "/cluster/status")["metadata"]["leader"] != 1
         set_sync_time(sick, 0)
         yield "it leads again once it has recovered", in_time(lambda: is_ready(sick) and 1 in leaders(sick), 90)
 
@@ -186,7 +193,7 @@ def crash_loop(binary, folder):
 def absent_node(binary, folder):
     with three_nodes(binary, folder, "--replace-after", "2s") as ((first, second, third), _):
         def replicas():
-            return [line["replicas"] for line in get(second, "/cluster/partitions").json()["partitions"]]
+            return [line["replicas"] for line in get_json(second, "/cluster/partitions")["partitions"]]
 
         counts = [add(second, f"k{key}") for key in range(24)]
         first.kill()
@@ -208,7 +215,7 @@ def one_copy(binary, folder):
         second.start()
 
         def replicas():
-            return sorted(line["replicas"] for line in get(first, "/cluster/partitions").json()["partitions"])
+            return sorted(line["replicas"] for line in get_json(first, "/cluster/partitions")["partitions"])
 
         yield "with one copy, a new node gets its share", in_time(lambda: replicas() == [[1], [1], [2], [2]])
         yield "the state has moved with it", [add(second, f"k{key}") - 1 for key in range(24)] == counts
