@@ -72,6 +72,8 @@ void draw_second_fault(Experiment& experiment, const FleetShape& shape, LastingF
   for (std::uint32_t i = 0; i < shape.nodes; ++i) {
     if (!first.affects(i) && others_suffice(shape, {first.node, i})) dispensable.push_back(i);
   }
+  // After earlier faults, one node and the bucket may have the only copies of trimmed records.
+  if (first.hits_bucket() && first.from > Duration()) dispensable.clear();
   Dice dice = experiment.dice("cluster.second_lasting_fault");
   constexpr std::uint64_t kinds = std::to_underlying(LastingKind::disk_refuses);
   const std::uint64_t kind =
