@@ -35,7 +35,7 @@ Result<Admitted> Request::submit_once(Submission submission, wire::Record record
                                             .low = random.draw("ingress.request"),
                                             .first_attempt = time};
     TRY(admitted, submit(submission, std::move(record)));
-    if (!admitted.refused_at) return admitted;
+    if (!admitted.refused_at) return std::move(admitted);
     TRY(again, wire::decode<wire::Record>(submission.record));
     record = std::move(again);
     needs_.trace.event(io::Level::info, "ingress.request.renamed",

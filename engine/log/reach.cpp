@@ -76,7 +76,7 @@ Result<ReadReply> Reach::read(NodeId node, const ReadAsk& ask, Instant deadline)
   // Records beyond may never be committed.
   const std::uint64_t wanted = ask.last - ask.first + 1;
   if (reply.records.size() > wanted) reply.records.resize(wanted);
-  return reply;
+  return std::move(reply);
 }
 
 Result<Reach::Fetched> Reach::fetch(const std::vector<Member>& nodeset, const ReadAsk& ask,

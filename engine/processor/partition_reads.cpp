@@ -46,7 +46,7 @@ Result<InvocationStatus> Partition::await_completion(const wire::InvocationId& i
   if (!reader_.is_known_to_live(id)) {
     TRY(now, status(id));
     if (now.state == State::absent) return fail(Code::not_found, "there is no such invocation");
-    if (now.state == State::completed) return now;
+    if (now.state == State::completed) return std::move(now);
   }
   if (!leads()) return std::unexpected(elsewhere());
   return leader_->await_completion(id, deadline);

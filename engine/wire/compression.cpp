@@ -100,7 +100,7 @@ Result<Record> decode_from_log(std::string_view bytes) {
     TRY_VOID(decompress_to(*payload, compressed.block, compressed.size));
     next = at + 1;
   }
-  return record;
+  return std::move(record);
 }
 
 std::size_t uncompressed_size(std::string_view bytes) {
