@@ -92,6 +92,20 @@ class CopySurvey {
     }
   }
 
+  // Gossip still shows a node that has just failed. Shard 0 of every release responds to a hello.
+  std::set<NodeId> find_unresponsive(std::set<NodeId> nodes) const {
+    io::Group asking(needs_.world.fibers);
+    for (const NodeId node : std::vector(nodes.begin(), nodes.end())) {
+      asking.start("cluster.survey", [this, node, &nodes] {
+        if (needs_.rpc.ask({.node = node, .shard = 0}, rpc::Verb::hello, {},
+                           after(survey_node_timeout)))
+          nodes.erase(node);
+      });
+    }
+    asking.join();
+    return nodes;
+  }
+
  private:
   Instant after(Duration timeout) const { return needs_.world.fibers.now() + timeout; }
 
@@ -122,6 +136,7 @@ Result<void> survey_dispensable(const SurveyNeeds& needs, NodeId node,
   for (const NodeId voter : voters) {
     if (survey.may_respond(voter)) present.insert(voter);
   }
+  for (const NodeId voter : survey.find_unresponsive(present)) present.erase(voter);
   return check_vote_dispensable(node, voters, present);
 }
 
@@ -141,6 +156,11 @@ Result<std::vector<Risk>> survey_risks(const SurveyNeeds& needs,
   for (const membership::NodeEntry& node : facts.nodes.nodes) {
     if (needs.state.is_usable(node.id)) facts.usable.insert(node.id);
   }
+  std::set<NodeId> members = facts.usable;
+  std::erase_if(members, [&facts](NodeId node) {
+    return facts.nodes.was_removed(node) || facts.nodes.find(node)->is_stateless();
+  });
+  facts.unresponsive = survey.find_unresponsive(std::move(members));
   return risks_of_next_loss(facts);
 }
 

@@ -162,6 +162,11 @@ std::vector<Risk> risks_of_next_loss(const RedundancyFacts& facts) {
   if (facts.replication.copies < 2) return {{Risk::Kind::configuration, "the replication is 1"}};
   std::vector<Risk> risks;
   add_risks_of_nodes(facts, risks);
+  for (const NodeId node : facts.unresponsive) {
+    CHECK(facts.usable.contains(node));
+    risks.push_back(
+        {Risk::Kind::restoring, "node " + facts.nodes.find(node)->name + " has not responded"});
+  }
   if (facts.partitions.empty())
     risks.push_back({Risk::Kind::restoring, "the partitions have no placement yet"});
   for (const PartitionCopies& copies : facts.partitions) {

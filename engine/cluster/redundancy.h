@@ -54,6 +54,7 @@ struct RedundancyFacts {
   std::set<NodeId> usable;
   std::optional<std::vector<NodeId>> voters;  // absent if no member has named them
   std::vector<PartitionCopies> partitions;
+  std::set<NodeId> unresponsive = {};  // usable by gossip, which notices a failure only later
 };
 
 // Empty if any one node may be lost. A partition has at most one risk.

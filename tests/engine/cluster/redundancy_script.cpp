@@ -7,7 +7,7 @@
 //   replica n=1 [checkpoint=7] [trimmed=5] [leads]
 //   dispensable n=3
 //   vote n=3 voters=1,2,3 present=1,2                         is its vote dispensable?
-//   risks
+//   risks [unresponsive=2]
 #include "engine/cluster/redundancy.h"
 
 #include <algorithm>
@@ -28,7 +28,7 @@ class RedundancyDriver {
  public:
   std::string operator()(const tests::Command& c) {
     const NodeId node(tests::number(c, "n"));
-    if (c.verb == "risks") return risks();
+    if (c.verb == "risks") return risks(c);
     if (c.verb == "dispensable") return verdict(check_dispensable(node, copies_));
     if (c.verb == "vote") {
       const std::vector<NodeId> present = tests::numbers<NodeId>(c, "present");
@@ -82,14 +82,17 @@ class RedundancyDriver {
     copies_.digests[LogletId(tests::number(c, "loglet"))].push_back(std::move(digest));
   }
 
-  std::string risks() const {
+  std::string risks(const tests::Command& c) const {
     constexpr std::array kinds = {"configuration", "node down", "restoring"};
+    const std::vector<NodeId> unresponsive = tests::numbers<NodeId>(c, "unresponsive");
     std::string text;
-    for (const Risk& risk : risks_of_next_loss({.nodes = nodes_,
-                                                .replication = replication_,
-                                                .usable = usable_,
-                                                .voters = voters_,
-                                                .partitions = {copies_}})) {
+    for (const Risk& risk :
+         risks_of_next_loss({.nodes = nodes_,
+                             .replication = replication_,
+                             .usable = usable_,
+                             .voters = voters_,
+                             .partitions = {copies_},
+                             .unresponsive = {unresponsive.begin(), unresponsive.end()}})) {
       text.append(kinds.at(std::to_underlying(risk.kind))).append(": " + risk.why + "\n");
     }
     if (text.empty()) return "safe\n";
