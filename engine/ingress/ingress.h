@@ -21,6 +21,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -172,6 +173,8 @@ struct Needs {
   Reads* reads = nullptr;                     // null: every call becomes an invocation
   telemetry::Telemetry* telemetry = nullptr;  // null: no spans, and no metrics by handler
   io::Memory* memory = nullptr;               // null: only the options limit memory
+  // Receives the size of a body as it grows, before the shard copies it.
+  std::function<void(std::size_t bytes)> note_size = nullptr;
 };
 
 class Ingress {

@@ -42,6 +42,7 @@ std::variant<Request::Body, std::optional<Reply>> Request::read_body(std::size_t
     if (!hold_body(piece->size())) {
       return MaybeReply(shed("too many large requests are here, retry later"));
     }
+    if (needs_.note_size) needs_.note_size(body_bytes_);
     if (body.bytes.empty()) {
       body.bytes = std::move(*piece);
     } else {

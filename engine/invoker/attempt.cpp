@@ -312,6 +312,7 @@ ConversationEnd Attempt::converse() {
     if (lacks_memory_for_incoming()) {
       return uncounted("", "too many large messages arrive from handlers at once; raise --memory");
     }
+    if (shared_.options.note_size) shared_.options.note_size(incoming_bytes_);
     const Surroundings around{.schema = shared_.schemas.current(),
                               .defaults = shared_.options.defaults,
                               .now = shared_.world.clock.wall(),

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 
 #include "engine/base/time.h"
 #include "engine/io/http.h"
@@ -46,6 +47,8 @@ struct Options {
   // and is retried. It cannot just stop reading: it shares a flow-control window with them.
   std::uint64_t incoming_bytes_max = UINT64_MAX;
   io::Memory* memory = nullptr;  // While it is short, an attempt begins only if none runs.
+  // Receives the size of a handler's message as it grows, before the shard copies it.
+  std::function<void(std::size_t bytes)> note_size = nullptr;
 };
 
 }  // namespace perdure::invoker

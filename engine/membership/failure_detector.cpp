@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/probe.h"
+
 namespace perdure::membership {
 namespace {
 
@@ -42,6 +44,8 @@ void FailureDetector::tick(std::uint32_t intervals) {
   // Whoever stood still that long has its mail to read first.
   if (intervals > options_.suspect_after) listening_ = options_.listen_first;
   silence_ = add(silence_, intervals);
+  own_grace_left_ -= std::min(own_grace_left_, intervals);
+  if (own_grace_left_ == 0) own_grace_ = 0;
   for (auto& [node, peer] : peers_) {
     peer.age = add(peer.age, intervals);
     if (peer.lost_for) peer.lost_for = add(*peer.lost_for, intervals);
@@ -54,11 +58,17 @@ void FailureDetector::tick(std::uint32_t intervals) {
   // still detect failures, so it skips only every second tick.
   skipped_judging_ = intervals >= stall_ticks && !skipped_judging_;
   if (skipped_judging_) return;
-  for (auto& [node, peer] : peers_) judge(node, peer, intervals);
+  const std::uint32_t extra = grace();
+  for (auto& [node, peer] : peers_) judge(node, peer, intervals, extra);
 }
 
-void FailureDetector::judge(NodeId node, Peer& peer, std::uint32_t intervals) {
+void FailureDetector::judge(NodeId node, Peer& peer, std::uint32_t intervals, std::uint32_t extra) {
   const bool lost = peer.lost_for && *peer.lost_for >= options_.lost_after;
+  // Grace keeps a node alive, but brings none back.
+  if (peer.health == Health::alive && !lost && peer.age <= add(options_.suspect_after, extra)) {
+    PROBE_IF(peer.age > options_.suspect_after, "gossip.late_within_grace");
+    return;
+  }
   const bool silent = lost || peer.age > options_.suspect_after;
   peer.steady = !silent && peer.heard ? add(peer.steady, intervals) : 0;
   switch (peer.health) {
@@ -68,8 +78,7 @@ void FailureDetector::judge(NodeId node, Peer& peer, std::uint32_t intervals) {
       return;
     case Health::alive:
       if (peer.age > options_.dead_after) return become(node, peer, Health::dead);
-      if (silent) become(node, peer, Health::suspect);
-      return;
+      return become(node, peer, Health::suspect);
     case Health::suspect:
       if (peer.age > options_.dead_after) return become(node, peer, Health::dead);
       if (peer.steady >= options_.steady_after) become(node, peer, Health::alive);
@@ -101,13 +110,15 @@ void FailureDetector::hear(const Gossip& gossip) {
     Peer& peer = found->second;
     if (heard.life < peer.life) continue;  // of an earlier life
     const bool newer = heard.life > peer.life;
-    if (!newer && peer.heard && heard.age >= peer.age) continue;  // we know better
+    if (heard.age == peer.age) peer.grace = std::max(peer.grace, heard.grace);  // between ticks
+    if (!newer && peer.heard && heard.age >= peer.age) continue;                // we know better
     peer.life = heard.life;
     peer.age = newer ? heard.age : std::min(peer.age, heard.age);
     peer.leaving = heard.leaving || (peer.leaving && !newer);
     peer.heard = true;
     if (heard.disk || newer) peer.disk = heard.disk;
     peer.report = heard.report;
+    peer.grace = heard.grace;
     if (peer.lost_for && heard.age < *peer.lost_for) peer.lost_for.reset();  // it lives on
   }
 }
@@ -131,7 +142,8 @@ Gossip FailureDetector::gossip() const {
                             .age = 0,
                             .leaving = leaving_,
                             .disk = disk_,
-                            .report = report_});
+                            .report = report_,
+                            .grace = own_grace_});
   }
   for (const auto& [node, peer] : peers_) {
     if (!peer.heard) continue;
@@ -140,7 +152,8 @@ Gossip FailureDetector::gossip() const {
                             .age = peer.age,
                             .leaving = peer.leaving,
                             .disk = peer.disk,
-                            .report = peer.report});
+                            .report = peer.report,
+                            .grace = peer.grace});
   }
   return gossip;
 }
@@ -189,7 +202,22 @@ bool FailureDetector::is_silent(NodeId node) const {
 }
 
 bool FailureDetector::is_lonely() const {
-  return !peers_.empty() && silence_ > options_.dead_after;
+  return !peers_.empty() && silence_ > add(options_.dead_after, grace());
+}
+
+bool FailureDetector::ask_for_grace(std::uint32_t ticks) {
+  if (ticks < own_grace_) return false;
+  own_grace_left_ = add(ticks, ticks);
+  return std::exchange(own_grace_, ticks) < ticks;
+}
+
+// A node that failed while it asked for grace never takes that back.
+std::uint32_t FailureDetector::grace() const {
+  std::uint32_t most = own_grace_;
+  for (const auto& [node, peer] : peers_) {
+    if (peer.age <= add(options_.suspect_after, peer.grace)) most = std::max(most, peer.grace);
+  }
+  return most;
 }
 
 std::optional<DiskReport> FailureDetector::disk_of(NodeId node) const {

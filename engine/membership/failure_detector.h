@@ -28,6 +28,10 @@
 // them. Two nodes also gossip directly while either has stale news of the other. That begins well
 // before a suspicion, so relays that fail or disagree about who is one cause no false alarm.
 //
+// A large message delays gossip: it occupies a link, and each node that handles it copies it. The
+// first node to see one therefore asks for a grace period in its gossip, and all nodes add the
+// longest such period to their timeouts. A lost connection is still noticed at once.
+//
 // Decides who *tries*, never what is true: epochs and quorums do that.
 #pragma once
 
@@ -64,10 +68,12 @@ struct HeardOf {
   bool leaving = false;                     // shuts down: give it nothing more
   std::optional<DiskReport> disk = {};      // A node of release 0.1.0 neither sends nor relays it.
   std::optional<HealthReport> report = {};  // absent while all is well, and before release 0.3.0
-  static constexpr auto fields = wire::list(
-      wire::field(1, "node", &HeardOf::node), wire::field(2, "life", &HeardOf::life),
-      wire::field(3, "age", &HeardOf::age), wire::field(4, "leaving", &HeardOf::leaving),
-      wire::field(5, "disk", &HeardOf::disk), wire::field(6, "report", &HeardOf::report));
+  std::uint32_t grace = 0;                  // ticks that the node asks all to add to their timeouts
+  static constexpr auto fields =
+      wire::list(wire::field(1, "node", &HeardOf::node), wire::field(2, "life", &HeardOf::life),
+                 wire::field(3, "age", &HeardOf::age), wire::field(4, "leaving", &HeardOf::leaving),
+                 wire::field(5, "disk", &HeardOf::disk), wire::field(6, "report", &HeardOf::report),
+                 wire::field(7, "grace", &HeardOf::grace));
 };
 struct Gossip {
   NodeId from;
@@ -95,6 +101,9 @@ class FailureDetector {
   void leave() { leaving_ = true; }
   void set_disk(const DiskReport& disk) { disk_ = disk; }
   void set_report(const HealthReport& report);
+  // Asks for so many ticks of grace, for twice as long. True: that is more than this node asked
+  // for.
+  bool ask_for_grace(std::uint32_t ticks);
 
   Gossip gossip() const;
   std::vector<NodeId> take_gossip_targets();  // once after each tick
@@ -106,6 +115,7 @@ class FailureDetector {
   // Suspect or dead, and not heard again since. A lonely node cannot tell, and says false.
   bool is_silent(NodeId) const;
   bool is_lonely() const;
+  std::uint32_t grace() const;                      // the most that any node asks for
   std::optional<DiskReport> disk_of(NodeId) const;  // the latest report, if there was one
   HealthReport report_of(NodeId) const;
   // A later life of this node exists: stop.
@@ -123,9 +133,10 @@ class FailureDetector {
     Health health = Health::unknown;
     std::optional<DiskReport> disk;
     std::optional<HealthReport> report;
+    std::uint32_t grace = 0;
   };
 
-  void judge(NodeId, Peer&, std::uint32_t intervals);
+  void judge(NodeId, Peer&, std::uint32_t intervals, std::uint32_t extra);
   void become(NodeId, Peer&, Health);
 
   const DetectorOptions options_;
@@ -135,6 +146,8 @@ class FailureDetector {
   std::uint32_t listening_;       // ticks left before we judge
   std::uint32_t silence_ = 0;     // ticks since anybody spoke to us
   bool skipped_judging_ = false;  // at the last tick
+  std::uint32_t own_grace_ = 0;
+  std::uint32_t own_grace_left_ = 0;  // ticks
   bool leaving_ = false;
   bool superseded_ = false;
   std::optional<DiskReport> disk_;

@@ -1,6 +1,7 @@
 #include "engine/membership/pulse.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/io/clock.h"
 #include "engine/io/peers.h"
@@ -11,6 +12,15 @@ namespace {
 
 // A shard that opened after the last change has not heard of it.
 constexpr Duration tell_again = std::chrono::seconds(1);
+
+// For each Rpc::large_message_bytes. That is 8 MB/s, which the log's timeouts also allow for.
+constexpr Duration grace_step = std::chrono::milliseconds(250);
+constexpr std::uint64_t grace_steps_max = 16;
+
+struct LargeMessage {
+  std::uint64_t bytes = 0;
+  static constexpr auto fields = wire::list(wire::field(1, "bytes", &LargeMessage::bytes));
+};
 
 struct UsableWords {
   std::vector<NodeId> alive;
@@ -49,11 +59,20 @@ Pulse::Pulse(io::World& world, rpc::Rpc& rpc, NodeLife life, Options options,
       return world_.trace.count("pulse.gossip_malformed");
     }
     detector_.hear(*gossip);
+    report_grace();
     if (detector_.is_superseded()) changed_();
+  });
+  rpc_.watch_large([this](std::size_t bytes) { expect_delay(bytes); });
+  rpc_.hear(rpc::Verb::large_message, [this](const io::Origin& from, std::string_view bytes) {
+    const Result<LargeMessage> message = wire::decode<LargeMessage>(bytes);
+    if (from.connection == 0 && message) expect_delay(message->bytes);
   });
 }
 
-Pulse::~Pulse() { rpc_.unwatch(watching_); }
+Pulse::~Pulse() {
+  rpc_.watch_large(nullptr);
+  rpc_.unwatch(watching_);
+}
 
 void Pulse::start() {
   look();
@@ -102,7 +121,28 @@ void Pulse::run() {
     detector_.tick(static_cast<std::uint32_t>(std::min<Duration::rep>(intervals, UINT32_MAX)));
     send();
     look();
+    report_grace();
   }
+}
+
+// The gossip goes to every node, and ahead of the message. A relay would pass it on too late.
+void Pulse::expect_delay(std::size_t message_bytes) {
+  if (others_.empty()) return;
+  const std::uint64_t steps =
+      std::min<std::uint64_t>(message_bytes / rpc::Rpc::large_message_bytes, grace_steps_max);
+  const auto ticks =
+      static_cast<std::uint32_t>(static_cast<int>(steps) * grace_step / options_.tick);
+  if (!detector_.ask_for_grace(ticks)) return;
+  const std::string gossip = wire::encode(detector_.gossip());
+  for (const auto& [node, life] : others_) {
+    (void)rpc_.tell({.node = node, .shard = 0}, rpc::Verb::gossip, gossip);
+  }
+  report_grace();
+}
+
+void Pulse::report_grace() {
+  const std::uint32_t ticks = detector_.grace();
+  if (std::exchange(reported_grace_, ticks) != ticks && on_grace_) on_grace_(ticks * options_.tick);
 }
 
 // What does not leave is lost, as gossip may be.
@@ -184,6 +224,13 @@ void hear_usable(rpc::Rpc& rpc, Usable& usable, std::function<void()> changed) {
                     .is_log_short_of_space = words->is_log_short_of_space};
     rpc.set_silent(opinion.silent);
     if (usable.tell(std::move(opinion))) changed();
+  });
+}
+
+void report_large_messages(rpc::Rpc& rpc) {
+  rpc.watch_large([&rpc](std::size_t bytes) {
+    (void)rpc.tell({.node = NodeId(0), .shard = 0}, rpc::Verb::large_message,
+                   wire::encode(LargeMessage{.bytes = bytes}));
   });
 }
 

@@ -8,6 +8,7 @@
 //     link to its shard 0 down, up ──► detector
 //     gossip heard  ──► detector ─ changes ─► changed(), Verb::usable to the own shards
 //                                       └─► Rpc::set_silent on each shard
+//     large message on any shard ──► gossip to all at once, which asks for a grace period
 //
 // A node that is alone in its cluster has no ticks.
 #pragma once
@@ -84,6 +85,8 @@ class Pulse {
   // Leaves these sick nodes out of Opinion::alive. If they `are_silent` too, RPCs avoid them.
   void exclude(std::set<NodeId> nodes, bool are_silent);
   bool is_excluded(NodeId node) const { return excluded_.contains(node); }
+  // Receives the grace period whenever it changes. The function may not park.
+  void on_grace(std::function<void(Duration)> receive) { on_grace_ = std::move(receive); }
 
   const FailureDetector& detector() const { return detector_; }
   Opinion opinion() const;
@@ -93,6 +96,8 @@ class Pulse {
   void send();
   void look();
   void tell_shards();
+  void expect_delay(std::size_t message_bytes);
+  void report_grace();
 
   io::World& world_;
   rpc::Rpc& rpc_;
@@ -102,6 +107,8 @@ class Pulse {
   std::map<NodeId, NodeLife> others_;
   std::set<NodeId> excluded_;
   bool excluded_are_silent_ = false;
+  std::function<void(Duration)> on_grace_;
+  std::uint32_t reported_grace_ = 0;
   Opinion told_;
   Instant told_at_;
   const std::uint64_t watching_;  // links, under that number
@@ -111,5 +118,7 @@ class Pulse {
 
 // Makes this shard hear whom shard 0 takes for alive.
 void hear_usable(rpc::Rpc&, Usable&, std::function<void()> changed);
+// Makes this shard report its large messages to shard 0.
+void report_large_messages(rpc::Rpc&);
 
 }  // namespace perdure::membership

@@ -162,6 +162,11 @@ void RaftMetadata::lost(NodeId member) {
   touch();
 }
 
+void RaftMetadata::set_grace(Duration grace) {
+  raft_.set_grace(grace);
+  touch();
+}
+
 // --- the questions of others -------------------------------------------------------------
 
 Result<std::string> RaftMetadata::serve(std::string_view bytes) {

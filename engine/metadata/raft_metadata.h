@@ -84,6 +84,7 @@ class RaftMetadata final : public Metadata, private wal::Listener {
   void receive(NodeId from, std::string_view message);
   Result<std::string> serve(std::string_view question);  // parks
   void lost(NodeId member);                              // it is disconnected, or silent
+  void set_grace(Duration);                              // see raft::Raft::set_grace
   // Called when this member begins or ceases to lead; may not park.
   void on_role(std::function<void()> changed) { role_changed_ = std::move(changed); }
 

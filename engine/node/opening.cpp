@@ -348,6 +348,7 @@ void watch_the_cluster(Rooms& r) {
                                                   r.state->changed();
                                                 });
   if (r.store_of_metadata) {
+    r.pulse->on_grace([&r](Duration grace) { r.store_of_metadata->set_grace(grace); });
     r.controller = std::make_unique<cluster::Controller>(r.world, *r.store_of_metadata, *r.state,
                                                          *r.pulse, r.layout, r.rpc);
   }
@@ -418,6 +419,7 @@ Result<void> open_storage(Shard::Rooms& r) {
 Result<void> open_cluster(Shard::Rooms& r) {
   r.state = std::make_unique<cluster::ClusterState>(r.world, *r.metadata, r.layout);
   membership::hear_usable(r.rpc, r.state->usable(), [&r] { r.state->changed(); });
+  if (!r.first()) membership::report_large_messages(r.rpc);
   TRY_VOID(r.state->open(cluster::patience_of(r.world, r.known)));
   r.chains = std::make_unique<metadata::MetadataChains>(r.world, *r.metadata);
   TRY_VOID(check_for_lost_records(r));

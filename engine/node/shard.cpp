@@ -92,6 +92,7 @@ void open_partitions(Shard::Rooms& r) {
   r.journal = std::make_unique<PartitionJournal>(r.partitions);
   invoker::Options observed = with_knobs(invoker_options(r.options));
   observed.telemetry = r.telemetry.get();
+  observed.note_size = std::bind_front(&rpc::Rpc::note_size, &r.rpc);
   r.invoker =
       std::make_unique<invoker::Invoker>(r.world, std::move(observed), *r.journal, *r.schema);
   r.query_source = std::make_unique<routing::QuerySource>(routing::QuerySource::Parts{
@@ -230,16 +231,18 @@ Result<void> open_rooms(Shard::Rooms& r) {
 
   start_rollback_watch(r);
   r.subscriptions = open_subscriptions(r);
-  r.ingress = std::make_unique<ingress::Ingress>(ingress::Needs{.clock = r.world.clock,
-                                                                .fibers = r.world.fibers,
-                                                                .random = r.world.random,
-                                                                .trace = r.world.trace,
-                                                                .partitions = r.partitions,
-                                                                .schemas = *r.schema,
-                                                                .reads = r.reads.get(),
-                                                                .telemetry = r.telemetry.get(),
-                                                                .memory = r.options.memory},
-                                                 ingress_options(r.options));
+  r.ingress = std::make_unique<ingress::Ingress>(
+      ingress::Needs{.clock = r.world.clock,
+                     .fibers = r.world.fibers,
+                     .random = r.world.random,
+                     .trace = r.world.trace,
+                     .partitions = r.partitions,
+                     .schemas = *r.schema,
+                     .reads = r.reads.get(),
+                     .telemetry = r.telemetry.get(),
+                     .memory = r.options.memory,
+                     .note_size = std::bind_front(&rpc::Rpc::note_size, &r.rpc)},
+      ingress_options(r.options));
   if (r.first()) open_administration(r);
   return {};
 }

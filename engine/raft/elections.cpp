@@ -27,7 +27,7 @@ void Raft::State::tick(Instant at) {
     if (is_sole_voter()) return campaign(false);  // nobody else could be asked
   }
   if (role == Role::leader) return lead_on();
-  if (now < election_at) return;
+  if (now < election_due()) return;
   // Until its removal is committed, a member may have the only log that can win (T4.2.2).
   const bool is_leaving = log.configured_at() > commit &&
                           log.configuration_at(log.configured_at().prev()).is_voter(options.self);
@@ -44,6 +44,11 @@ void Raft::State::put_off_election() {
       now + Duration(static_cast<Duration::rep>(least + draw(options.seed, ++draws) % least));
 }
 
+Instant Raft::State::election_due() const {
+  const bool has_leader = role == Role::follower && leader && !is_leader_lost;
+  return has_leader ? election_at + grace : election_at;
+}
+
 // Soon, and one after the other: all hear of it at once, and two that ask together split the
 // votes.  A pre-vote is all that it costs if the leader is well (T9.6).
 void Raft::State::lost(NodeId node) {
@@ -51,6 +56,8 @@ void Raft::State::lost(NodeId node) {
   lost_leader = node;
   if (role != Role::follower || !leader) return;
   heard_at = now - options.election_timeout;
+  election_at = election_due();
+  is_leader_lost = true;
   hasten_election(node);
 }
 
@@ -158,7 +165,7 @@ void Raft::State::lead_on() {
 bool Raft::State::hears_a_quorum() const {
   std::set<NodeId> heard = {options.self};
   for (const auto& [node, peer] : peers) {
-    if (now - peer.heard_at < options.election_timeout) heard.insert(node);
+    if (now - peer.heard_at < options.election_timeout + grace) heard.insert(node);
   }
   return is_quorum(heard);
 }

@@ -149,7 +149,7 @@ Effects Raft::State::take_effects() {
   effects.send = std::exchange(outbox, {});
   if (applied < commit) effects.apply = log.slice(applied.next(), commit, UINT64_MAX);
   applied = commit;
-  effects.wake = election_at;
+  effects.wake = election_due();
   if (role == Role::leader) effects.wake = peers.empty() ? Instant::max() : heartbeat_at;
   return effects;
 }
@@ -200,6 +200,7 @@ void Raft::tick(Instant now) { state_->tick(now); }
 void Raft::step(const Envelope& envelope) { state_->step(envelope); }
 void Raft::durable(WriteNumber upto) { state_->durable(upto); }
 void Raft::lost(NodeId node) { state_->lost(node); }
+void Raft::set_grace(Duration grace) { state_->grace = grace; }
 Effects Raft::take_effects() { return state_->take_effects(); }
 
 Result<Index> Raft::propose(std::string command) {

@@ -114,6 +114,9 @@ class Raft {
   // The connection to that member ended.  If it leads, nobody is protected from an election
   // for its sake any longer, and ours is due soon.  May be wrong: who hears it still refuses.
   void lost(NodeId);
+  // Messages may be this much later than usual, until the next call. A follower and its leader then
+  // wait that much longer for each other, unless lost() is called.
+  void set_grace(Duration);
   Effects take_effects();  // empty when there is nothing to do
 
   // Errors: retry_elsewhere (not the leader), retry_later (too much in flight, or leadership

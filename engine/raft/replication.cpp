@@ -18,6 +18,7 @@ bool Raft::State::hear_leader(NodeId from) {
   }
   if (role != Role::follower || !leader) follow(ballot.term, from);
   heard_at = now;
+  is_leader_lost = false;
   put_off_election();
   return true;
 }

@@ -68,6 +68,7 @@ struct Raft::State {
   bool is_sole_voter() const;
   bool hears_a_quorum() const;
   void put_off_election();
+  Instant election_due() const;
   void lost(NodeId);
   void hasten_election(NodeId without);
   void on(const Envelope&, const VoteRequest&);
@@ -115,6 +116,7 @@ struct Raft::State {
   Role role = Role::follower;
   std::optional<NodeId> leader;
   Instant now{}, election_at{};
+  Duration grace{0};
   bool ticked = false;
   std::uint64_t draws = 0;
   std::uint64_t nonsense = 0;
@@ -134,6 +136,7 @@ struct Raft::State {
 
   // As follower, in this term.
   Instant heard_at{};
+  bool is_leader_lost = false;    // since it was last heard
   Index matched;                  // our log is the leader's up to here
   std::uint64_t round_heard = 0;  // echoed with every answer
   std::optional<SnapshotPart> incoming;

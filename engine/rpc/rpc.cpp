@@ -93,6 +93,7 @@ Result<std::string> Rpc::ask_despite_silence(io::ShardAddress to, Verb verb,
 
 Result<std::string> Rpc::send_and_wait(Pending what, Verb verb, std::string_view request) {
   const io::ShardAddress to = what.to;
+  note_size(request.size());
   const std::uint64_t question = next_question_++;
   io::Event changed(world_.fibers);
   what.changed = &changed;
@@ -121,6 +122,7 @@ void Rpc::hurry(const IsOutdated& is_outdated, Instant deadline) {
 }
 
 Result<void> Rpc::tell(io::ShardAddress to, Verb verb, std::string_view message) {
+  note_size(message.size());
   return world_.peers.send(to, frame(Kind::message, 0, static_cast<std::uint8_t>(verb), message));
 }
 
@@ -128,7 +130,12 @@ void Rpc::stop() {
   hears_.clear();
   watches_.clear();
   silence_watches_.clear();
+  large_watch_ = nullptr;
   serving_.stop();
+}
+
+void Rpc::note_size(std::size_t bytes) const {
+  if (bytes >= large_message_bytes && large_watch_) large_watch_(bytes);
 }
 
 // --- links ---------------------------------------------------------------------------------
@@ -204,6 +211,7 @@ void Rpc::on_frame(const io::Origin& from, std::string bytes) {
     world_.trace.count("rpc.frames_malformed");
     return;
   }
+  note_size(bytes.size() - head_bytes);
   const auto kind = static_cast<Kind>(bytes[0]);
   const auto question = get_be<std::uint64_t>(std::string_view(bytes).substr(1));
   const auto what = static_cast<std::uint8_t>(bytes[9]);
@@ -297,6 +305,7 @@ Result<void> Rpc::answer_late(const Asker& to, const Result<std::string>& result
 Result<void> Rpc::send_answer(const Asker& to, const Result<std::string>& result) {
   const auto code = result ? answered_ok : static_cast<std::uint8_t>(result.error().code);
   const std::string& body = result ? *result : result.error().detail;
+  note_size(body.size());
   return world_.peers.send(to.shard, frame(Kind::answer, to.question, code, body));
 }
 

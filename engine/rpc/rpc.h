@@ -83,6 +83,7 @@ enum class Verb : std::uint8_t {
   disk_space = 46,    // a shard's use of the disk, to shard 0, which responds with the node's space
   shard_health = 47,  // the state of a shard's log and links, to shard 0: told
   handover = 48,      // whether a partition's leader may be replaced without repeating a step
+  large_message = 49,  // the size of a large message that a shard handles, to shard 0: told
 };
 
 // Whose question is served.
@@ -109,8 +110,10 @@ class Rpc {
   using Hear = std::function<void(const io::Origin& from, std::string_view message)>;
   using Watch = std::function<void(const io::Link&)>;
   using WatchSilence = std::function<void(NodeId node, bool silent)>;
+  using WatchLarge = std::function<void(std::size_t bytes)>;
 
   static constexpr Duration silent_node_timeout = std::chrono::milliseconds(100);
+  static constexpr std::size_t large_message_bytes = 2 << 20;
 
   explicit Rpc(io::World&, RpcLimits = {});
   ~Rpc();
@@ -147,6 +150,12 @@ class Rpc {
   // Reports each node that enters or leaves that set. The function may not park or unwatch.
   std::uint64_t watch_silence(WatchSilence);
 
+  // Reports each large frame before it is sent or handled, since it delays all that waits behind
+  // it. There is one watcher. It may not park, but it may send small messages.
+  void watch_large(WatchLarge watch) { large_watch_ = std::move(watch); }
+  // Reports a message of this size that came another way, if it is large.
+  void note_size(std::size_t bytes) const;
+
   // False: too many wait already, or this one's connection is over.
   bool may_wait(const Asker&) const;
 
@@ -180,6 +189,7 @@ class Rpc {
   std::map<std::uint64_t, Pending> pending_;  // by question number
   std::map<std::uint64_t, Watch> watches_;
   std::map<std::uint64_t, WatchSilence> silence_watches_;
+  WatchLarge large_watch_;
   std::set<NodeId> silent_;
   std::map<io::ShardAddress, std::uint64_t> connections_;  // that are up
   std::multimap<Asker, io::FiberId> waits_;                // of those in serving_

@@ -2,7 +2,8 @@
 //
 //   open n=1 [suspect=3] [dead=6] [steady=3] [listen=0] [life=1] others=2,3
 //   tick [by=1] [times=1]               by: how many intervals have passed since the last
-//   hear from=2 of=2,3 [ages=0,4] [lives=1,1] [leaving=3]
+//   hear from=2 of=2,3 [ages=0,4] [lives=1,1] [leaving=3] [graces=0,5]
+//   ask grace=5
 //   lost of=2 │ found of=2 │ leave │ gossip │ show │ targets │ silent
 #include "engine/membership/failure_detector.h"
 
@@ -30,12 +31,17 @@ class Bench {
       detector_->lost(NodeId(number(c, "of", 0)));
     } else if (c.verb == "found") {
       detector_->found(NodeId(number(c, "of", 0)));
+    } else if (c.verb == "ask") {
+      if (detector_->ask_for_grace(static_cast<std::uint32_t>(number(c, "grace", 0)))) {
+        out << "gossip at once\n";
+      }
     } else if (c.verb == "leave") {
       detector_->leave();
     } else if (c.verb == "gossip") {
       for (const HeardOf& heard : detector_->gossip().heard) {
         out << 'n' << heard.node.raw() << " life " << heard.life.raw() << " age " << heard.age
-            << (heard.leaving ? " leaving" : "") << '\n';
+            << (heard.leaving ? " leaving" : "")
+            << (heard.grace > 0 ? " grace " + std::to_string(heard.grace) : "") << '\n';
       }
     } else if (c.verb == "targets") {
       out << "to";
@@ -93,11 +99,14 @@ class Bench {
   void hear(const tests::Command& c) {
     Gossip gossip{.from = NodeId(number(c, "from", 0)), .heard = {}};
     const auto of = numbers(c, "of"), ages = numbers(c, "ages"), lives = numbers(c, "lives");
+    const auto graces = numbers(c, "graces");
     for (std::size_t i = 0; i < of.size(); ++i) {
-      gossip.heard.push_back({.node = NodeId(of[i]),
-                              .life = NodeLife(i < lives.size() ? lives[i] : 1),
-                              .age = static_cast<std::uint32_t>(i < ages.size() ? ages[i] : 0),
-                              .leaving = number(c, "leaving", 0) == of[i]});
+      gossip.heard.push_back(
+          {.node = NodeId(of[i]),
+           .life = NodeLife(i < lives.size() ? lives[i] : 1),
+           .age = static_cast<std::uint32_t>(i < ages.size() ? ages[i] : 0),
+           .leaving = number(c, "leaving", 0) == of[i],
+           .grace = static_cast<std::uint32_t>(i < graces.size() ? graces[i] : 0)});
     }
     detector_->hear(gossip);
   }

@@ -8,6 +8,7 @@
 //   time ms=100                     it goes on, and everybody notices
 //   live ms=1000                    the same in steps, and what is sent arrives
 //   propose n=1 a │ read n=1 id=7 │ change n=1 voters=1,2 [learners=3] │ transfer n=1 to=2
+//   lost n=1 of=2 │ grace n=1 ms=2000
 //   compact n=1 │ sync n=1 │ crash n=1 │ start n=1 │ cut n=3 │ heal
 //   deliver [from=1] [to=2] [order=back]  what is on its way now arrives; the latest first
 //   lose [from=1] [to=2]                and does not
@@ -140,6 +141,8 @@ class Script {
     } else if (c.verb == "lost") {
       raft.tick(bench_.now);
       raft.lost(NodeId(number(c, "of")));
+    } else if (c.verb == "grace") {
+      raft.set_grace(std::chrono::milliseconds(number(c, "ms")));
     } else if (c.verb == "transfer") {
       told(raft.transfer(NodeId(number(c, "to"))));
     } else {

@@ -73,7 +73,9 @@ class FailoverRun {
     stall_ = experiment.setting_ms("limit.harmless_stall_ms", milliseconds(dice.between(0, 300)));
     bound_ = experiment.setting_ms("limit.failover_within_ms", milliseconds(1200));
     only_freezes_ = setting("limit.only_freezes", 0, 0) != 0;
-    large_call_bytes_ = experiment.extra("limit.large_call_kib", shape.nodes == 3 ? 2048 : 0) << 10;
+    const std::uint64_t large_kib = dice.below(3) == 0 ? 8192 : 2048;
+    large_call_bytes_ = experiment.extra("limit.large_call_kib", shape.nodes == 3 ? large_kib : 0)
+                        << 10;
     shape.segment_bytes = std::max(shape.segment_bytes, 2 * large_call_bytes_);
     return shape;
   }
@@ -136,7 +138,7 @@ class FailoverRun {
     if (!cluster_.run_for(milliseconds(100)) || !cluster_.stop_clients()) return;
     Universe& universe = cluster_.universe();
     Dice dice = universe.dice("failover.large_call", 0);
-    universe.network().set_bandwidth(dice.between(12 << 20, 48 << 20));
+    universe.network().set_bandwidth(dice.log_between(12 << 20, 48 << 20));
     for (Host* host : cluster_.fleet().hosts()) host->set_cpu_per_byte(dice.between(5, 30));
     const auto alarms = [&recorder = universe.recorder] {
       return recorder.hits("node.health") + recorder.hits("raft.leads") +
