@@ -140,6 +140,34 @@ void VolumeSnapshot::put_back(Host& host) const {
   host.replace_storage(disk_, tables_);
 }
 
+std::optional<std::uint32_t> VolumeSnapshot::last_log_if_outdated(Host& host) const {
+  if (!is_serving(host)) return std::nullopt;
+  const std::uint32_t streams = rooms_on(host).front()->layout.streams;
+  const std::uint32_t stream = rooms_on(host).front()->first_stream + streams - 1;
+  const std::uint64_t mark = marks_.count_of(stream);
+  if (streams < 2 || mark == 0 || mark >= marks_on(host).count_of(stream)) return std::nullopt;
+  return stream;
+}
+
+void VolumeSnapshot::put_back_log(Host& host, std::uint32_t stream) const {
+  if (host.up()) host.crash(Death::power_loss);
+  DiskStore disk = host.disk();
+  const std::string folder = wal::stream_folder(stream);
+  const auto is_put_back = [&folder](const std::string& path) {
+    return path.starts_with(folder + "/") || path == "write-marks";
+  };
+  for (const std::string& path : all_files(disk)) {
+    if (is_put_back(path)) CHECK(disk.remove(path).has_value());
+  }
+  for (const std::string& path : all_files(disk_)) {
+    if (!is_put_back(path)) continue;
+    disk.release(disk.open(path, io::Open::create).value());
+    overwrite(disk, path, disk_.bytes(path).value());
+  }
+  CHECK(disk.sync_folder(folder) && disk.sync_folder(""));
+  host.replace_storage(disk, TableStore(host.tables()));
+}
+
 void VolumeSnapshot::spoil_one_file(Host& host, Dice dice) const {
   if (host.up()) host.crash(Death::power_loss);
   DiskStore disk = host.disk();

@@ -35,6 +35,8 @@ class VolumeSnapshot {
 
   // Whether `host` still has that volume, and has stored log records since.
   bool is_outdated_on(Host& host) const;
+  // The last stream of the node's log, if it has several and that one has a later write mark.
+  std::optional<std::uint32_t> last_log_if_outdated(Host& host) const;
   // Whether that running member of the metadata group has stored a later write mark of the node.
   bool is_known_as_outdated_by(Host& member) const;
   // Of the metadata group, as the node knew it. 0 if it was not serving, or is no member.
@@ -44,6 +46,8 @@ class VolumeSnapshot {
 
   // These take the host down.
   void put_back(Host& host) const;
+  // Only that stream of the log and the file of write marks, so other shards find nothing wrong.
+  void put_back_log(Host& host, std::uint32_t stream) const;
   // Makes one file old, missing or shorter. The disk then counts as damaged.
   void spoil_one_file(Host& host, Dice dice) const;
 

@@ -194,8 +194,14 @@ bool survives_old_files(Experiment& experiment, CheckedCluster& cluster,
   (void)universe.run_until(universe.loop.now() + nanos(marked_at_most), [] { return false; });
   Dice dice = experiment.dice("cluster.old_files");
   if (is_outdated && dice.below(2) == 0) {
+    const std::optional<std::uint32_t> stream = snapshot.last_log_if_outdated(host);
     const VolumeSnapshot current = VolumeSnapshot::take_out(host);
-    snapshot.put_back(host);
+    if (stream && !snapshot.is_own_cluster() && dice.below(4) != 0) {
+      universe.recorder.count("check.old_logs", 1);
+      snapshot.put_back_log(host, *stream);
+    } else {
+      snapshot.put_back(host);
+    }
     if (snapshot.is_own_cluster()) cluster.ignore_raft_member_on(host);
     if (!(snapshot.is_own_cluster() ? is_refused_soon : stays_refused)(experiment, host))
       return false;

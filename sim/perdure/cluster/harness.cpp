@@ -15,6 +15,7 @@
 #include "sim/perdure/check/trims.h"
 #include "sim/perdure/cluster/checked_cluster.h"
 #include "sim/perdure/cluster/disk_accidents.h"
+#include "sim/perdure/cluster/disk_rotation.h"
 #include "sim/perdure/cluster/faults_at_rest.h"
 #include "sim/perdure/cluster/fleet.h"
 #include "sim/perdure/cluster/serving.h"
@@ -270,6 +271,10 @@ class ClusterRun {
     has_quota_at_rest_ =
         experiment.extra("limit.quota_at_rest",
                          experiment.dice("cluster.quota_at_rest").below(3) == 0) != 0;
+    const bool can_rotate = disks_go_ && !operated_ && shape.copies > 1 && shape.voters() >= 3;
+    rotates_disks_ =
+        experiment.extra("limit.rotate_disks",
+                         experiment.dice("cluster.rotate_disks").below(3) == 0 && can_rotate) != 0;
     Dice early = experiment.dice("cluster.early_snapshot");
     const milliseconds early_snapshot_at(
         experiment.extra("limit.early_volume_snapshot_at_ms",
@@ -367,6 +372,7 @@ class ClusterRun {
            (!has_quota_at_rest_ || starts_under_quota(experiment, nodes)) &&
            (!has_snapshot || survives_old_files(experiment, cluster, *snapshot_)) &&
            (!loses_disk_at_rest_ || restores_copies(experiment, nodes)) &&
+           (!rotates_disks_ || survives_disk_rotation(experiment, nodes)) &&
            (!corrupts_ || repairs_latent_corruption(nodes, cluster.replicas()));
   }
 
@@ -447,7 +453,7 @@ class ClusterRun {
   Host* corrupted_ = nullptr;
   Duration heal_ = {}, probe_within_ = {}, loses_disk_at_ = {};
   bool restores_ = false, disks_go_ = false, forms_first_ = false, loses_disk_at_rest_ = false;
-  bool operated_ = false, corrupts_ = false;
+  bool operated_ = false, corrupts_ = false, rotates_disks_ = false;
   std::size_t small_disks_ = 0;
   WrongVolumes::Counts wrong_volumes_;
   bool fills_disk_at_rest_ = false, has_quota_at_rest_ = false, damages_bucket_ = false;
