@@ -1,6 +1,7 @@
 #include "engine/log/chain.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 
 #include "engine/base/check.h"
@@ -47,10 +48,15 @@ Result<Chain> extended(Chain chain, LogletId expected, Loglet next) {
                 "sealed at " + text(chain.sealed_tail) + ", not " + text(next.base));
   }
   CHECK(next.id > expected);
+  const Lsn first_base = chain.loglets.front().base;
   const bool last_is_empty = chain.loglets.back().base == next.base;
   if (last_is_empty) chain.loglets.pop_back();
   chain.loglets.push_back(std::move(next));
   chain.sealed_tail = Lsn(0);
+  // No record changes its loglet, and no loglet is empty but the last.
+  CHECK(chain.loglets.front().base == first_base);
+  CHECK(std::ranges::adjacent_find(chain.loglets, std::greater_equal(), &Loglet::base) ==
+        chain.loglets.end());
   return chain;
 }
 
@@ -63,6 +69,7 @@ Result<Chain> trimmed(Chain chain, Lsn point) {
   }
   chain.loglets.erase(chain.loglets.begin(),
                       std::next(chain.loglets.begin(), static_cast<std::ptrdiff_t>(gone)));
+  IMPLIES(gone > 0, chain.loglets.front().base <= chain.trim_point.next());
   return chain;
 }
 

@@ -63,11 +63,26 @@ Offset highest_in_doubt(const std::vector<Member>& nodeset, Replication replicat
   return highest;
 }
 
+// Whether the sequencer may have committed, or may yet commit, the record after `last`.
+bool may_commit_after(Offset last, const std::vector<Member>& nodeset, Replication replication,
+                      const std::vector<TailAnswer>& answers) {
+  Nodes may_hold;
+  for (const Member& member : nodeset) may_hold.push_back(member.node);
+  for (const TailAnswer& answer : answers) {
+    if (answer.sealed && answer.authoritative && answer.last <= last)
+      std::erase(may_hold, answer.node);
+  }
+  return is_write_quorum(nodeset, replication, may_hold);
+}
+
 // Precondition: an f-majority is sealed.
 Offset last_to_keep(const std::vector<Member>& nodeset, Replication replication,
                     const std::vector<TailAnswer>& answers, const Seen& seen, Doubtful doubtful) {
-  if (doubtful == Doubtful::kept) return seen.highest_sealed;
-  return std::max(seen.committed, highest_in_doubt(nodeset, replication, answers));
+  Offset last = seen.highest_sealed;
+  if (doubtful != Doubtful::kept)
+    last = std::max(seen.committed, highest_in_doubt(nodeset, replication, answers));
+  CHECK(!may_commit_after(last, nodeset, replication, answers));
+  return last;
 }
 
 }  // namespace
@@ -86,6 +101,7 @@ TailDecision find_tail(const std::vector<Member>& nodeset, Replication replicati
   if (f_majority(seen.believed_and_sealed)) {
     if (seen.highest_sealed < seen.committed) return AskMore();  // another's repair overtook them
     const Offset last = last_to_keep(nodeset, replication, answers, seen, doubtful);
+    CHECK(last >= seen.committed);
     if (last == seen.committed || write_quorum(holders_of(answers, last))) {
       return SealedAt{last};
     }

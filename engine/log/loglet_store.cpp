@@ -108,6 +108,8 @@ Result<LogletStore::Taken> LogletStore::offer(LogletId loglet, const Offer& offe
     committed(loglet, offer.committed);
   }
   const auto held = wal_.find(loglet);
+  // A sealed copy takes nothing from the sequencer, and only a sealed one takes a repair.
+  CHECK(offer.repair == (held && held->sealed));
   const Offset trim_point = held ? held->trim_point : Offset(0);
   const auto admission = offer.repair ? wal::Admission::repairing : wal::Admission::finishing;
   for (std::size_t i = 0; i < records.size(); ++i) {

@@ -53,6 +53,7 @@ Result<Reader::Batch> Reader::next(Instant deadline) {
   Batch batch = std::move(ahead_.front());
   ahead_.pop_front();
   if (const auto* records = std::get_if<std::vector<Record>>(&batch)) {
+    CHECK(records->front().first == handed_out_);  // in order, and with no gap that is not reported
     ahead_bytes_ -= bytes_of(*records);
     handed_out_ = records->back().first.next();
   } else {
@@ -253,6 +254,12 @@ Result<void> Reader::pump_once() {
 }
 
 Result<void> Reader::fetch(const Loglet& loglet, Offset first, Offset last) {
+  CHECK(lsn_of(loglet, first) == fetched_);
+  // A record is read only after the sequencer or the chain has declared it committed.
+  const bool is_open = open_loglet() != nullptr && open_loglet()->id == loglet.id;
+  IMPLIES(is_open, loglet.id == committed_of_ && last <= committed_);
+  IMPLIES(!is_open,
+          lsn_of(loglet, last) < tail_of(chain_.chain, spot_of(chain_.chain, fetched_)->loglet));
   const ReadAsk request{.loglet = loglet.id,
                         .first = first,
                         .last = last,
@@ -277,6 +284,7 @@ Result<void> Reader::fetch(const Loglet& loglet, Offset first, Offset last) {
 }
 
 void Reader::put_gap(Lsn to) {
+  CHECK(to >= fetched_);
   parts_.trace.event(io::Level::debug, "log.reader.met_a_gap",
                      {{"partition", parts_.partition.raw()}, {"to", to.raw()}});
   fetched_ = to.next();

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "engine/base/check.h"
+
 namespace perdure::log {
 namespace {
 
@@ -100,6 +102,10 @@ RepairDecision plan_repair(const std::vector<Member>& nodeset, Replication repli
     std::erase_if(to, [&](NodeId node) {
       return std::ranges::find(part.holders, node) != part.holders.end();
     });
+    Nodes afterwards = part.holders;
+    afterwards.insert(afterwards.end(), to.begin(), to.end());
+    CHECK(holds(afterwards));
+    CHECK(part.first > (plan.orders.empty() ? plan.committed : plan.orders.back().last));
     plan.orders.push_back(
         {.first = part.first, .last = part.last, .from = part.holders, .to = std::move(to)});
   }

@@ -109,6 +109,8 @@ void Sequencer::advance() {
     if (is_write_quorum(options_.nodeset, options_.replication, holders)) best = candidate.stored;
   }
   if (best == committed_) return;
+  CHECK(!sealed_);
+  CHECK(best < next_);
   settle(best, Outcome::committed);
   committed_ = best;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/base/probe.h"
 
 namespace perdure::membership {
@@ -90,6 +91,13 @@ void FailureDetector::judge(NodeId node, Peer& peer, std::uint32_t intervals, st
 }
 
 void FailureDetector::become(NodeId node, Peer& peer, Health health) {
+  const bool is_lost = peer.lost_for && *peer.lost_for >= options_.lost_after;
+  const bool has_failed = peer.health == Health::suspect || peer.health == Health::dead;
+  CHECK(health != peer.health);
+  IMPLIES(health == Health::alive, peer.heard && !is_lost && peer.age <= options_.suspect_after);
+  IMPLIES(health == Health::alive && has_failed, peer.steady >= options_.steady_after);
+  IMPLIES(health == Health::suspect, is_lost || peer.age > add(options_.suspect_after, grace()));
+  IMPLIES(health == Health::dead, peer.age > options_.dead_after);
   changes_.push_back({.node = node, .before = peer.health, .after = health});
   peer.health = health;
 }
@@ -112,6 +120,7 @@ void FailureDetector::hear(const Gossip& gossip) {
     const bool newer = heard.life > peer.life;
     if (heard.age == peer.age) peer.grace = std::max(peer.grace, heard.grace);  // between ticks
     if (!newer && peer.heard && heard.age >= peer.age) continue;                // we know better
+    CHECK(heard.life >= peer.life);
     peer.life = heard.life;
     peer.age = newer ? heard.age : std::min(peer.age, heard.age);
     peer.leaving = heard.leaving || (peer.leaving && !newer);

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
+
+#include "engine/base/check.h"
 
 namespace perdure::membership {
 namespace {
@@ -38,6 +41,26 @@ Result<void> knows_what_is_in_use(const Nodes& nodes, const NodeEntry& process) 
                                  ", but this release supports only level " +
                                  std::to_string(process.features) +
                                  "; upgrade this node to the release that the others run");
+}
+
+// The rules of nodes.h, which every change must keep.
+Nodes checked_change(const Nodes& before, Nodes after) {
+  CHECK(after.features >= before.features);
+  CHECK(next_id(after) >= next_id(before));
+  for (const NodeEntry& was : before.nodes) {
+    IMPLIES(was.state == NodeState::gone, after.was_removed(was.id));
+    IMPLIES(was.state != NodeState::gone || !was.is_stateless(), after.find(was.id) != nullptr);
+  }
+  for (const NodeEntry& node : after.nodes) {
+    const NodeEntry* const was = before.find(node.id);
+    IMPLIES(was == nullptr, node.id == next_id(before) && node.state == NodeState::joining);
+    IMPLIES(was != nullptr, node.storage == was->storage && node.life >= was->life);
+    const bool has_started = was == nullptr || node.life > was->life;
+    IMPLIES(has_started, after.find(node.name) == &node);
+    IMPLIES(node.state != NodeState::gone && (has_started || after.features > before.features),
+            node.features >= after.features);
+  }
+  return after;
 }
 
 }  // namespace
@@ -86,6 +109,7 @@ Result<Nodes> joined(Nodes nodes, const NodeEntry& process) {
                                     ", which has a different data directory; choose another "
                                     "--node-name, or remove that node first");
   }
+  const Nodes before = nodes;
   if (nodes.nodes.size() >= nodes_max) forget_a_stateless_node(nodes);
   if (nodes.nodes.size() >= nodes_max) {
     return fail(Code::invalid, "the cluster has reached its limit of " + std::to_string(nodes_max) +
@@ -97,7 +121,7 @@ Result<Nodes> joined(Nodes nodes, const NodeEntry& process) {
   fresh.life = NodeLife(0);
   fresh.state = NodeState::joining;
   nodes.nodes.push_back(std::move(fresh));
-  return nodes;
+  return checked_change(before, std::move(nodes));
 }
 
 Result<Nodes> started(Nodes nodes, const NodeEntry& process) {
@@ -129,9 +153,11 @@ Result<Nodes> started(Nodes nodes, const NodeEntry& process) {
   TRY_VOID(knows_what_is_in_use(nodes, process));
   NodeEntry& node = nodes.nodes[static_cast<std::size_t>(known - nodes.nodes.data())];
   const NodeState state = node.state == NodeState::joining ? NodeState::active : node.state;
+  const Nodes before = nodes;
+  CHECK(process.life > node.life);  // This fences the earlier process.
   node = process;
   node.state = state;
-  return nodes;
+  return checked_change(before, std::move(nodes));
 }
 
 Result<Nodes> with_state(Nodes nodes, NodeId id, NodeState state) {
@@ -146,8 +172,9 @@ Result<Nodes> with_state(Nodes nodes, NodeId id, NodeState state) {
                     " and cannot become " + std::string(name_of(state)) +
                     (state == NodeState::gone ? "; drain it before removing it" : ""));
   }
+  const Nodes before = nodes;
   node.state = state;
-  return nodes;
+  return checked_change(before, std::move(nodes));
 }
 
 Result<Nodes> without(Nodes nodes, NodeId id) {
@@ -164,8 +191,9 @@ Nodes with_features_of_all(Nodes nodes) {
     if (node.state == NodeState::gone) continue;
     known = std::min(known.value_or(node.features), node.features);
   }
+  const Nodes before = nodes;
   nodes.features = std::max(nodes.features, known.value_or(0));
-  return nodes;
+  return checked_change(before, std::move(nodes));
 }
 
 std::string version_with_commit(std::string_view version, std::string_view commit) {

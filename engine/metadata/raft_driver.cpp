@@ -102,6 +102,7 @@ Result<void> RaftMetadata::pay(raft::Effects& effects) {
     // Also of an earlier turn: no word leaves before the ballot that stands behind it.
     if (ballot_written_) TRY_VOID(needs_.wal.wait_durable(ballot_at_));
     ballot_written_ = false;
+    IMPLIES(ballot_at_ != wal::Position(), ballot_at_ < needs_.wal.durable());
     tell_promises(effects.send);
     for (const raft::Envelope& envelope : effects.send) {
       std::string message;
@@ -111,6 +112,7 @@ Result<void> RaftMetadata::pay(raft::Effects& effects) {
     }
   }
   if (effects.install) {
+    CHECK(effects.install->last > applied_);
     MetadataState fresh;
     if (!effects.install->bytes.empty()) TRY_VOID(fresh.apply(effects.install->bytes));
     state_ = std::move(fresh);
@@ -172,6 +174,8 @@ Result<void> RaftMetadata::write(raft::Effects& effects) {
 // --- the state machine -------------------------------------------------------------------
 
 Result<void> RaftMetadata::apply(const raft::Entry& entry) {
+  CHECK(entry.index == applied_.next());
+  CHECK(entry.index <= raft_.commit());
   Result<void> decided;
   if (entry.kind == raft::EntryKind::command) {
     decided = state_.decide(entry.bytes);
@@ -208,6 +212,7 @@ void RaftMetadata::compact_if_due() {
     CHECK(restored.apply(snapshot) && restored == state_);
     compacting_ =
         Compaction{.snapshot = raft_.snapshot_of(std::move(snapshot)), .at = std::nullopt};
+    CHECK(compacting_->snapshot.last == applied_);
     tell_size();
   }
   if (!compacting_ || compacting_->at) return;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/base/knob.h"
 #include "engine/base/match.h"
 #include "engine/base/probe.h"
@@ -242,6 +243,7 @@ Result<Versioned> RaftMetadata::lead_get(std::string_view key, Instant deadline)
   const Term term = raft_.term();
   const raft::ReadId id(next_read_++);
   if (!leads()) return not_the_leader(raft_.leader());
+  const Index committed_before = raft_.commit();
   TRY_VOID(raft_.read(id));
   reads_[id] = std::nullopt;
   touch();
@@ -257,6 +259,9 @@ Result<Versioned> RaftMetadata::lead_get(std::string_view key, Instant deadline)
   }();
   reads_.erase(id);
   TRY_VOID(confirmed);
+  // The read is linearizable: it sees all that this leader and its predecessors had committed.
+  CHECK(applied_ >= committed_before);
+  CHECK(raft_.term_of(applied_).value_or(term) >= term);
   return state_.get(key);
 }
 
@@ -292,6 +297,7 @@ Result<void> RaftMetadata::lead_swap(const Proposal& proposal, Instant deadline)
     }
   }();
   under_way_.erase(index);
+  IMPLIES(end.has_value(), applied_ >= index);
   return end;
 }
 

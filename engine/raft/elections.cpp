@@ -118,7 +118,11 @@ void Raft::State::request_votes(bool pre, bool appointed) {
   }
 }
 
+// Election safety (§5.2): one vote per member and term, and a majority of them.
 void Raft::State::lead() {
+  CHECK(role == Role::candidate);
+  CHECK(ballot.vote == options.self);
+  CHECK(is_majority([this](NodeId voter) { return votes.contains(voter); }));
   role = Role::leader;
   leader = options.self;
   votes.clear();
@@ -191,7 +195,13 @@ void Raft::State::on(const Envelope& e, const VoteRequest& request) {
     role = Role::follower;
     put_off_election();
   }
-  send(e.from, VoteReply{.pre = false, .granted = up_to_date && free});
+  const VoteReply reply{.pre = false, .granted = up_to_date && free};
+  IMPLIES(reply.granted, ballot.vote == e.from && ballot.term == e.term);
+  IMPLIES(reply.granted, role == Role::follower);
+  // Leader completeness (§5.4.1): the candidate has every entry that may be committed here.
+  IMPLIES(reply.granted,
+          std::pair(request.last_term, request.last) >= std::pair(log.last_term(), log.last()));
+  send(e.from, reply);
 }
 
 void Raft::State::on(const Envelope& e, const VoteReply& reply) {

@@ -33,6 +33,8 @@ Result<Index> Raft::State::change(Configuration wanted) {
   std::ranges::set_symmetric_difference(voters, next.voters, std::back_inserter(different));
   if (different.size() > 1)
     return fail(Code::invalid, "a membership change can add or remove only one voter");
+  CHECK(log.term_of(commit) == ballot.term);
+  CHECK(log.configuration() == log.configuration_at(commit));
   append_own(EntryKind::configuration, wire::encode(next));
   meet_peers();
   advance_commit();
@@ -181,6 +183,9 @@ void Raft::State::on(const Envelope& e, const SnapshotPart& message) {
 }
 
 void Raft::State::install(Snapshot received) {
+  CHECK(role == Role::follower);
+  CHECK(received.last > commit);
+  CHECK(log.term_of(received.last) != received.term);  // or it would drop acknowledged entries (§7)
   log = Log(received.last, received.term, received.configuration);
   commit = applied = handed = matched = received.last;
   on_disk = Index(0);  // until this is on disk as well, we hold nothing for certain

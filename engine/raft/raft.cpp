@@ -114,9 +114,11 @@ void Raft::State::durable(WriteNumber upto) {
 
 void Raft::State::cut_from(Index index) {
   CHECK(index > commit);
+  CHECK(role == Role::follower);  // A leader only appends (§5.3).
   log.cut_from(index);
   const Index last = index.prev();
   handed = std::min(handed, last);
+  matched = std::min(matched, last);
   on_disk = std::min(on_disk, last);
   for (Write& write : writes) write.last = std::min(write.last, last);
 }
@@ -134,6 +136,8 @@ Effects Raft::State::take_effects() {
     replicate();
     confirm_reads(effects.reads);
   }
+  CHECK(ballot.term >= ballot_saved.term);
+  IMPLIES(ballot.term == ballot_saved.term && ballot_saved.vote, ballot.vote == ballot_saved.vote);
   if (ballot != ballot_saved) effects.save = ballot_saved = ballot;
   effects.install = std::exchange(to_install, std::nullopt);
   if (handed < log.last()) {
@@ -222,6 +226,7 @@ Result<void> Raft::read(ReadId id) {
   if (s.reads_waiting >= s.options.reads_max)
     return fail(Code::retry_later, "too many reads are pending");
   s.unasked.push_back(id);
+  s.round_at_last_read = s.round;
   ++s.reads_waiting;
   return {};
 }

@@ -52,6 +52,10 @@ void Raft::State::on(const Envelope& e, const Append& append) {
   if (!fits) return refuse(e, append.previous);
   if (!take_in(append)) return void(++nonsense);
   const Index agreed = append.previous + append.entries.size();
+  // Log matching (§5.3).
+  IMPLIES(append.previous >= log.base(), log.term_of(append.previous) == append.previous_term);
+  IMPLIES(!append.entries.empty() && agreed > log.base(),
+          log.term_of(agreed) == append.entries.back().term);
   matched = std::max(matched, std::min(agreed, log.last()));
   commit_to(std::min(append.commit, matched));
   agree();
@@ -144,6 +148,7 @@ void Raft::State::go_on(Peer& peer, const AppendReply& reply) {
 // --- the leader commits ---
 
 void Raft::State::append_own(EntryKind kind, std::string bytes) {
+  CHECK(role == Role::leader);
   Entry entry{
       .term = ballot.term, .index = log.last().next(), .kind = kind, .bytes = std::move(bytes)};
   uncommitted_bytes += weight(entry);
@@ -172,7 +177,13 @@ void Raft::State::advance_commit() {
 
 void Raft::State::commit_to(Index index) {
   if (index <= commit) return;
+  CHECK(index <= log.last());
+  IMPLIES(role != Role::leader, index <= matched);
   if (role == Role::leader) {
+    CHECK(log.term_of(index) == ballot.term);
+    CHECK(is_majority([&](NodeId voter) {
+      return (voter == options.self ? on_disk : peers.at(voter).match) >= index;
+    }));
     for (Index i = commit.next(); i <= index; i = i.next()) {
       uncommitted_bytes -= weight(log.at(i));
     }
@@ -189,6 +200,9 @@ void Raft::State::commit_to(Index index) {
 void Raft::State::replicate() {
   if (settled_reads_wait()) {
     asked.push_back({.round = ++round, .index = commit, .reads = std::exchange(unasked, {})});
+    // Only now does the leader know all that is committed, and no reply of the past counts (T6.4).
+    CHECK(log.term_of(asked.back().index) == ballot.term);
+    CHECK(asked.back().round > round_at_last_read);
     for (auto& [node, peer] : peers) peer.owed = true;
   }
   for (auto& [node, peer] : peers) send_to(node, peer);
@@ -246,6 +260,9 @@ void Raft::State::confirm_reads(std::vector<Read>& confirmed) {
       if (peer.round >= asked.front().round) agreeing.insert(node);
     }
     if (!is_quorum(agreeing)) return;
+    CHECK(is_majority([this](NodeId voter) {
+      return voter == options.self || peers.at(voter).round >= asked.front().round;
+    }));
     for (const ReadId id : asked.front().reads) {
       confirmed.push_back({.id = id, .index = asked.front().index});
     }

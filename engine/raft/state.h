@@ -6,6 +6,7 @@
 //     membership.cpp    changes, transfer, snapshots (T4, T3.10, §7)
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <map>
 #include <set>
@@ -65,6 +66,12 @@ struct Raft::State {
   void lead_on();
   bool is_protected() const;
   bool is_quorum(const std::set<NodeId>&) const;
+  // The same rule, stated independently for assertions.
+  template <class Predicate>
+  bool is_majority(Predicate holds_for) const {
+    const std::vector<NodeId>& voters = log.configuration().voters;
+    return 2 * std::ranges::count_if(voters, holds_for) > std::ssize(voters);
+  }
   bool is_sole_voter() const;
   bool hears_a_quorum() const;
   void put_off_election();
@@ -157,6 +164,7 @@ struct Raft::State {
   std::uint64_t uncommitted_bytes = 0;
   std::uint64_t round = 0;
   std::vector<ReadId> unasked;
+  std::uint64_t round_at_last_read = 0;
   std::deque<Asked> asked;
   std::size_t reads_waiting = 0;
   struct Transfer {
