@@ -138,9 +138,7 @@ bool leaves_nothing_undone(Experiment& experiment, const std::vector<Host*>& nod
   const auto undone = [&] {
     std::string text = missing_copies(nodes);
     if (!text.empty() || timeline == nullptr) return text;
-    const auto clock_stepped = [](Host* node) { return node->clocks().stepped(); };
-    const WallTime now = nodes.front()->clocks().wall(universe.loop.now());
-    return timeline->overdue(std::ranges::any_of(nodes, clock_stepped) ? WallTime() : now);
+    return timeline->overdue(nodes.front()->clocks().wall(universe.loop.now()));
   };
   if (!comes_to_nothing(universe, at_rest_at_most, left, undone)) {
     experiment.report({.check = "work-remains", .subject = "node", .detail = left});
@@ -174,15 +172,18 @@ void check_for_leaked_rows(Experiment& experiment, const std::vector<Host*>& nod
                            std::uint64_t abandoned) {
   Universe& universe = experiment.universe();
   std::string left;
-  const bool stepped =
-      std::ranges::any_of(nodes, [](Host* node) { return node->clocks().stepped(); });
-  if (stepped) return;  // timers may be due in hours
   const auto debt = [&] {
     return on_all(nodes, [&](Host& node) { return debt_on(universe, node, abandoned); });
   };
   // A restored cluster inherits rows that expire by the clocks of its original.
   Duration ahead = {};
   for (const auto& host : universe.hosts()) ahead = std::max(ahead, host->clocks().most_ahead());
+  // What a stepped clock has stamped expires many minutes from now, which would be slow to wait
+  // for.
+  if (std::ranges::any_of(nodes, [](Host* node) { return node->clocks().stepped(); })) {
+    for (const auto& host : universe.hosts()) host->clocks().step_wall(ahead);
+    ahead = {};
+  }
   // The tables show only what is checkpointed, and a scenario file may ask for few checkpoints.
   Duration checkpointed_within = laid_down_at_most;
   for (Host* node : nodes) {
