@@ -201,6 +201,13 @@ bool Controller::may_let_go(const PlanLine& before, const PlanLine& after,
   if (may_remove_replicas(*leader, staying, leaving, state_.replication().copies)) return true;
   // Otherwise the move would wait for the next periodic checkpoints.
   const Lsn needed = checkpoint_needed(*leader, staying, leaving);
+  const auto leader_shard = state_.shard_of(*after.leader, after.partition);
+  if (leader_shard && !has_fallback(staying, needed)) {
+    PROBE("cluster.move_waits_for_fallback");
+    (void)ask_progress(rpc_, *leader_shard,
+                       {.partition = after.partition, .fallback_wanted = needed},
+                       world_.clock.steady() + report_patience);
+  }
   for (std::size_t i = 0; i < staying.size(); ++i) {
     if (staying[i] && staying[i]->laid_down < needed) {
       progress_of(after.partition, after.replicas[i], needed);

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 
 #include "engine/base/ids.h"
 #include "engine/rpc/rpc.h"
@@ -14,12 +15,14 @@ namespace perdure::cluster {
 
 struct ProgressRequest {
   PartitionId partition;
-  Lsn checkpoint_wanted;    // A replica that has applied this LSN soon checkpoints it.
-  bool wants_trim = false;  // A leader soon trims the records that are on leaving nodes.
+  Lsn checkpoint_wanted;     // A replica that has applied this LSN soon checkpoints it.
+  bool wants_trim = false;   // A leader soon trims the records that are on leaving nodes.
+  Lsn fallback_wanted = {};  // A replica that has applied this LSN soon has two snapshots with it.
   static constexpr auto fields =
       wire::list(wire::field(1, "partition", &ProgressRequest::partition),
                  wire::field(2, "checkpoint_wanted", &ProgressRequest::checkpoint_wanted),
-                 wire::field(3, "wants_trim", &ProgressRequest::wants_trim));
+                 wire::field(3, "wants_trim", &ProgressRequest::wants_trim),
+                 wire::field(4, "fallback_wanted", &ProgressRequest::fallback_wanted));
 };
 
 // How far a replica is.
@@ -29,12 +32,15 @@ struct ReplicaProgress {
   bool leads = false;
   Lsn trimmed;    // of its log, when it leads
   Lsn inherited;  // when it leads: the last LSN that earlier leaders wrote
+  // The LSN of the older of its two snapshots, or 0. Absent before release 0.3.0.
+  std::optional<Lsn> fallback = {};
   static constexpr auto fields =
       wire::list(wire::field(1, "applied", &ReplicaProgress::applied),
                  wire::field(2, "laid_down", &ReplicaProgress::laid_down),
                  wire::field(3, "leads", &ReplicaProgress::leads),
                  wire::field(4, "trimmed", &ReplicaProgress::trimmed),
-                 wire::field(5, "inherited", &ReplicaProgress::inherited));
+                 wire::field(5, "inherited", &ReplicaProgress::inherited),
+                 wire::field(6, "fallback", &ReplicaProgress::fallback));
 };
 // Parks.  Errors: not_found (there is none), those of Rpc::ask.
 Result<ReplicaProgress> ask_progress(rpc::Rpc&, io::ShardAddress, PartitionId, Instant deadline,

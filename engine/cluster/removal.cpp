@@ -48,6 +48,12 @@ Lsn checkpoint_needed(const ReplicaProgress& leader, const Reports& staying,
   return std::max({leader.trimmed, by_predecessors, std::min(leader.laid_down, Lsn(1))});
 }
 
+bool has_fallback(const Reports& staying, Lsn needed) {
+  return std::ranges::any_of(staying, [needed](const auto& replica) {
+    return replica && replica->fallback.value_or(needed) >= needed;
+  });
+}
+
 bool may_remove_replicas(const ReplicaProgress& leader, const Reports& staying,
                          const Reports& leaving, std::size_t copies) {
   CHECK(!staying.empty());
@@ -55,7 +61,8 @@ bool may_remove_replicas(const ReplicaProgress& leader, const Reports& staying,
   CHECK(least >= leader.trimmed);
   const auto have_it = std::ranges::count_if(
       staying, [least](const auto& replica) { return replica && replica->laid_down >= least; });
-  return std::cmp_greater_equal(have_it, std::min(std::max(disks_least, copies), staying.size()));
+  return std::cmp_greater_equal(have_it, std::min(std::max(disks_least, copies), staying.size())) &&
+         has_fallback(staying, least);
 }
 
 Result<void> check_drained(NodeId node, const membership::Nodes& nodes, const Plan& plan,

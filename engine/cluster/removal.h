@@ -4,8 +4,9 @@
 // controller asks about replicas, and `perdure cluster remove` about nodes.
 //
 // A replica is removed only when everything that is trimmed from the log is checkpointed by as many
-// that stay as there are copies, and by at least two (or the only one).  A node is removed only
-// when it has no replica, no open loglet, and cannot hold the last copy of a record.
+// that stay as there are copies, and by at least two (or the only one).  One of them must have it
+// in both of its snapshots.  A node is removed only when it has no replica, no open loglet, and
+// cannot hold the last copy of a record.
 //
 // Fixtures: tests/engine/cluster/removal.
 #pragma once
@@ -31,6 +32,8 @@ using Reports = std::vector<std::optional<ReplicaProgress>>;
 // have checkpointed. `staying` includes the leader.
 Lsn checkpoint_needed(const ReplicaProgress& leader, const Reports& staying,
                       const Reports& leaving);
+// Whether the older snapshot of some replica reaches that LSN. The one that trimmed may be leaving.
+bool has_fallback(const Reports& staying, Lsn needed);
 bool may_remove_replicas(const ReplicaProgress& leader, const Reports& staying,
                          const Reports& leaving = {}, std::size_t copies = 2);
 

@@ -160,14 +160,18 @@ void serve_replicas(rpc::Rpc& rpc, io::World& world, Replicas& replicas, std::si
     const processor::Partition& partition = *replica->partition();
     const Lsn wanted = question.checkpoint_wanted;
     if (partition.laid_down() < wanted && wanted <= partition.applied()) replica->checkpoint_soon();
+    const Lsn fallback = replica->snapshots()->trim_point().value_or(Lsn(0));
+    if (fallback < question.fallback_wanted && question.fallback_wanted <= partition.applied())
+      replica->checkpoint_soon();
     if (question.wants_trim) replica->trim_soon();
     const auto log = replica->log();
-    return wire::encode(cluster::ReplicaProgress{
-        .applied = partition.applied(),
-        .laid_down = partition.laid_down(),
-        .leads = partition.leads(),
-        .trimmed = log ? log->trim_point() : Lsn(),
-        .inherited = log ? log->chain().loglets.back().base.prev() : Lsn()});
+    return wire::encode(
+        cluster::ReplicaProgress{.applied = partition.applied(),
+                                 .laid_down = partition.laid_down(),
+                                 .leads = partition.leads(),
+                                 .trimmed = log ? log->trim_point() : Lsn(),
+                                 .inherited = log ? log->chain().loglets.back().base.prev() : Lsn(),
+                                 .fallback = fallback});
   });
 }
 

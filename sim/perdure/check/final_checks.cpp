@@ -90,9 +90,8 @@ Lsn trim_point_on_disks(const log::Log& log, const std::vector<Host*>& nodes) {
   return trimmed;
 }
 
-// Only the leader that trimmed has the trimmed records in two snapshots. If its disk was lost or
-// its replica has moved, the newest snapshots of the others may be their last copies. One of those
-// is then taken off the list.
+// Only the leader that trimmed has the trimmed records in two snapshots. If its disk was lost, the
+// newest snapshots of the others may be their last copies. One of those is then taken off the list.
 void spare_last_copies(const std::vector<Host*>& nodes, std::vector<Host*>& to_damage) {
   std::map<PartitionId, Lsn> trim_points;
   for (Host* node : nodes) {
@@ -160,9 +159,7 @@ void restart_from_disks(Experiment& experiment, const std::vector<Host*>& nodes)
     if (tables_rot) node->tables().rot();
     if (snapshots_rot) with_rotten_snapshots.push_back(node);
   }
-  const bool has_moved = experiment.universe().recorder.marks().contains("node.replica.discarded");
-  if (has_moved || std::ranges::any_of(nodes, &Host::lost_data))
-    spare_last_copies(nodes, with_rotten_snapshots);
+  if (std::ranges::any_of(nodes, &Host::lost_data)) spare_last_copies(nodes, with_rotten_snapshots);
   for (Host* node : nodes) node->crash(Death::power_loss);
   for (Host* node : with_rotten_snapshots) damage_newest_snapshots(node->disk());
   for (Host* node : nodes) node->restart();

@@ -1,7 +1,7 @@
 // Drives the decisions of removal.h from text.
 //
 //   node n=2 active|draining|gone
-//   progress n=1 [checkpoint=7] [trimmed=5] [inherited=8]
+//   progress n=1 [checkpoint=7] [trimmed=5] [inherited=8] [fallback=4]
 //                                                what a replica answers; others do not answer
 //   replicas before=1,2,3 after=1,2 leader=1 [copies=3]
 //                                                whether that change of placement may be made

@@ -41,7 +41,10 @@ inline perdure::cluster::ReplicaProgress progress_of(const Command& command) {
           .laid_down = perdure::Lsn(number(command, "checkpoint")),
           .leads = has_word(command, "leads"),
           .trimmed = perdure::Lsn(number(command, "trimmed")),
-          .inherited = perdure::Lsn(number(command, "inherited"))};
+          .inherited = perdure::Lsn(number(command, "inherited")),
+          .fallback = command.fields.contains("fallback")
+                          ? std::optional(perdure::Lsn(number(command, "fallback")))
+                          : std::nullopt};
 }
 
 }  // namespace tests
