@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/io/clock.h"
 #include "engine/io/peers.h"
 #include "engine/io/trace.h"
@@ -128,8 +129,9 @@ void Pulse::run() {
 // The gossip goes to every node, and ahead of the message. A relay would pass it on too late.
 void Pulse::expect_delay(std::size_t message_bytes) {
   if (others_.empty()) return;
-  const std::uint64_t steps =
-      std::min<std::uint64_t>(message_bytes / rpc::Rpc::large_message_bytes, grace_steps_max);
+  const std::size_t step_bytes =
+      knob("rpc.large_message_bytes", rpc::Rpc::large_message_bytes, 4096);
+  const std::uint64_t steps = std::min<std::uint64_t>(message_bytes / step_bytes, grace_steps_max);
   const auto ticks =
       static_cast<std::uint32_t>(static_cast<int>(steps) * grace_step / options_.tick);
   if (!detector_.ask_for_grace(ticks)) return;

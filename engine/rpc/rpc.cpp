@@ -7,6 +7,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/check.h"
+#include "engine/base/knob.h"
 #include "engine/io/clock.h"
 #include "engine/io/delay_point.h"
 #include "engine/io/random.h"
@@ -135,7 +136,8 @@ void Rpc::stop() {
 }
 
 void Rpc::note_size(std::size_t bytes) const {
-  if (bytes >= large_message_bytes && large_watch_) large_watch_(bytes);
+  if (bytes >= knob("rpc.large_message_bytes", large_message_bytes, 4096) && large_watch_)
+    large_watch_(bytes);
 }
 
 // --- links ---------------------------------------------------------------------------------

@@ -142,9 +142,13 @@ class FailoverRun {
     for (Host* host : cluster_.fleet().hosts()) host->set_cpu_per_byte(dice.between(5, 30));
     const auto alarms = [&recorder = universe.recorder] {
       return recorder.hits("node.health") + recorder.hits("raft.leads") +
-             recorder.hits("log.rewinds") + recorder.hits("log.hedged");
+             recorder.hits("log.hedged");
     };
     const std::uint64_t before = alarms();
+    // A log begins with small files. Each follower refuses a record that needs a larger one, once.
+    const std::uint64_t rewinds_max =
+        universe.recorder.hits("log.rewinds") +
+        (large_call_bytes_ > wal::Options().first_segment_bytes / 2 ? 2 : 0);
     std::string body(large_call_bytes_, ' ');
     for (char& letter : body) letter = static_cast<char>(dice.between('!', '~'));
     const Asked call{.authority = any_host(dice).name() + ":8080",
@@ -159,7 +163,7 @@ class FailoverRun {
     }));
     if (!cluster_.wait_until("liveness.large-call", [&] { return *is_served; })) return;
     universe.recorder.count("check.large_calls", 1);
-    if (alarms() == before) return;
+    if (alarms() == before && universe.recorder.hits("log.rewinds") <= rewinds_max) return;
     cluster_.experiment().report(
         {.check = "false-failover",
          .subject = "large call",
