@@ -87,6 +87,7 @@ Instant Replicator::next_deadline() const {
   Instant next = io::never;
   for (const Link& link : links_) {
     next = std::min({next, link.hedge_at, link.resend_at, link.find_at});
+    if (link.unsent) next = std::min(next, link.retry_at);
     if (link.told_committed < parts_.sequencer.committed()) {
       next = std::min(next, told_at_ + news_pause);
     }
@@ -127,8 +128,10 @@ void Replicator::keep_time(Link& link, Instant now) {
   }
   if (!sequencer.awaits(link.node)) {
     link.hedge_at = link.resend_at = io::never;
+    link.unsent.reset();
     return;
   }
+  if (link.unsent && link.retry_at <= now) send_unsent(link);
   if (link.hedge_at <= now) {
     link.hedge_at = io::never;
     if (sequencer.hedge(link.node)) {
@@ -154,6 +157,7 @@ Duration Replicator::transfer_time() const {
 void Replicator::begin_again(Link& link) {
   ++link.round;
   link.unanswered.clear();
+  link.unsent.reset();
   link.resend_at = io::never;  // and whoever is hedged against stays so: it is late already
   parts_.sequencer.rewind(link.node);
   parts_.trace.count("log.rewinds");
@@ -161,6 +165,7 @@ void Replicator::begin_again(Link& link) {
 
 void Replicator::lose(Link& link) {
   link.unanswered.clear();
+  link.unsent.reset();
   link.hedge_at = link.resend_at = io::never;
   link.patience.failed();
   link.find_at = parts_.fibers.now() + lost_pause * (1 << link.patience.failures()) / 2;
@@ -186,25 +191,42 @@ void Replicator::send(const Store& store) {
   Link* const link = find(store.to);
   CHECK(link != nullptr);
   const Instant now = parts_.fibers.now();
-  const Result<void> sent = send_frames(*link, store);
-  if (!sent && sent.error().code == Code::not_found) return lose(*link);
   if (link->unanswered.size() < unanswered_max) {
     link->unanswered.push_back({.last = store.last, .at = now});
   }
-  const bool has_large_record =
-      store.first <= last_large_record_ && last_large_record_ <= store.last;
-  if (link->hedge_at == io::never)
-    link->hedge_at = now + link->patience.hedge_after() + transfer_time();
-  if (!sent) {  // too much is on its way, or no way is open: again a little later
-    link->resend_at = now + busy_pause + transfer_time() / busy_tries_per_transfer;
-    return;
+  if (link->unsent) {
+    link->unsent->first = std::min(link->unsent->first, store.first);
+    link->unsent->last = store.last;
+  } else {
+    link->unsent = store;
+    send_unsent(*link);
   }
-  link->told_committed = parts_.sequencer.committed();
-  if (link->resend_at == io::never || has_large_record)
-    link->resend_at = now + link->patience.resend_after() + transfer_time();
 }
 
-Result<void> Replicator::send_frames(Link& link, const Store& store) {
+// A rewind would repeat a large record that is still on its way, and that has filled the queue.
+void Replicator::send_unsent(Link& link) {
+  const Instant now = parts_.fibers.now();
+  Store& rest = *link.unsent;
+  const Offset first = rest.first = std::max(rest.first, parts_.sequencer.committed().next());
+  const Result<void> sent = first <= rest.last ? send_frames(link, rest) : Result<void>();
+  if (!sent && sent.error().code == Code::not_found) return lose(link);
+  if (link.hedge_at == io::never)
+    link.hedge_at = now + link.patience.hedge_after() + transfer_time();
+  if (link.resend_at == io::never ||
+      (first <= last_large_record_ && last_large_record_ < rest.first))
+    link.resend_at = now + link.patience.resend_after() + transfer_time();
+  if (sent) {
+    link.told_committed = parts_.sequencer.committed();
+    link.unsent.reset();
+    return;
+  }
+  const bool is_large = rest.first <= last_large_record_;
+  link.retry_at =
+      now + busy_pause + (is_large ? transfer_time() / busy_tries_per_transfer : Duration());
+}
+
+Result<void> Replicator::send_frames(Link& link, Store& rest) {
+  const Store store = rest;
   const PartitionId partition = partition_of(parts_.loglet.id);
   StoreFrame frame(head(link, store.first));
   const bool split_early = store.first < store.last && parts_.trace.rarely("log.small_frames");
@@ -220,12 +242,15 @@ Result<void> Replicator::send_frames(Link& link, const Store& store) {
     }
     if (!empty && frame.bytes() + record.size() > bytes_max) {
       TRY_VOID(parts_.servers.tell(link.node, partition, frame.take()));
+      rest.first = at;
       frame = StoreFrame(head(link, at));
     }
     frame.add(record);
     empty = false;
   }
-  return parts_.servers.tell(link.node, partition, frame.take());
+  TRY_VOID(parts_.servers.tell(link.node, partition, frame.take()));
+  rest.first = store.last.next();
+  return {};
 }
 
 // So that who reads from a node, or looks for the tail, need not ask this one.

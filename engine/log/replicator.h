@@ -11,7 +11,8 @@
 //     it is slow (p99, twice)         a spare takes its place: hedge
 //     it is silent (longer still)     all that it owes an answer for is sent again
 //     it says gap                     the same, at once; not twice in a row
-//     it says busy, or its queue is full   the same, after a pause
+//     it says busy                    the same, after a pause
+//     its queue is full               what did not fit is sent after a pause, and nothing before it
 //     it says broken, or is lost      a spare at once; tried again after a pause
 //     it says sealed                  somebody ends this loglet: the log is told
 //
@@ -25,6 +26,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "engine/io/fibers.h"
@@ -75,6 +77,8 @@ class Replicator final : private StoreAnswers {
     std::uint64_t round = 1;
     std::deque<Sent> unanswered;  // by offset
     Instant hedge_at = io::never, resend_at = io::never, find_at = io::never;
+    std::optional<Store> unsent;
+    Instant retry_at = io::never;  // of sending that
     Offset told_committed;
     bool gap_in_a_row = false;
     Patience patience;
@@ -90,7 +94,8 @@ class Replicator final : private StoreAnswers {
   void keep_time(Instant now);
   void keep_time(Link& link, Instant now);
   void tell_committed(Instant now);
-  Result<void> send_frames(Link& link, const Store& store);
+  void send_unsent(Link& link);
+  Result<void> send_frames(Link& link, Store& rest);  // advances `rest.first` past what it has sent
   void answered(Link& link, Offset durable);
   Duration transfer_time() const;
   void begin_again(Link& link);

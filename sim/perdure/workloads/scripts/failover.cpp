@@ -133,6 +133,8 @@ class FailoverRun {
 
   // Each transfer takes longer than any that the nodes have seen.
   void serve_large_call() {
+    // Leaders return to the node of the last round in steps, and a move would hedge.
+    if (!cluster_.run_for(std::chrono::seconds(3))) return;
     if (!cluster_.wait_until("liveness.at-rest", [this] { return cluster_.is_healthy(); })) return;
     cluster_.start_clients(clients_, nullptr);
     if (!cluster_.run_for(milliseconds(100)) || !cluster_.stop_clients()) return;
