@@ -17,6 +17,7 @@
 #include "engine/io/http.h"
 #include "engine/io/peers.h"
 #include "engine/io/trace.h"
+#include "engine/membership/node_files.h"
 #include "engine/node/backups.h"
 #include "engine/node/ballast.h"
 #include "engine/node/budgets.h"
@@ -75,16 +76,25 @@ bool is_known_to_be_alone(const Rooms& r) {
   });
 }
 
+// A start registers only after every shard has created its stream.
+bool has_served(const membership::Nodes& known, NodeId node) {
+  const membership::NodeEntry* const self = known.find(node);
+  return self != nullptr && self->life.raw() > 0;
+}
+
 // Other nodes learn the outcome from this node's entry in the node list.
 Result<void> give_each_shard_a_stream(Rooms& r) {
+  TRY(marker, wal::find_marker(r.world.disk));
+  const auto options_of = [&r, &marker](std::uint32_t number) {
+    wal::Options options = within_budget(wal_options(r, number), r.options.budgets, 1);
+    options.must_exist = has_served(r.known, r.layout.node) && marker &&
+                         number < marker->first_stream + marker->streams;
+    return options;
+  };
   TRY(streams, reshard::change_streams({.disk = r.world.disk,
                                         .fibers = r.world.fibers,
                                         .trace = r.world.trace,
-                                        .options_of =
-                                            [&r](std::uint32_t number) {
-                                              return within_budget(wal_options(r, number),
-                                                                   r.options.budgets, 1);
-                                            }},
+                                        .options_of = options_of},
                                        {.wanted = r.layout.shards,
                                         .reserve_bytes = r.options.segment_bytes,
                                         .features_of_build = r.options.features,
@@ -100,11 +110,14 @@ Result<void> open_wals(Rooms& r) {
     return fail(Code::corrupt, "the storage marker was removed or replaced during the start");
   }
   r.first_stream = marker->first_stream;
+  const bool must_exist =
+      has_served(r.first() ? r.known : membership::known_nodes(r.world.disk), r.layout.node);
   const std::vector<std::uint32_t> streams = r.layout.streams_of_shard(r.world.peers.self().shard);
   for (const std::uint32_t stream : streams) {
-    TRY(opened, open_whole_stream(r, stream,
-                                  within_budget(wal_options(r, marker->first_stream + stream),
-                                                r.options.budgets, streams.size())));
+    wal::Options options = within_budget(wal_options(r, marker->first_stream + stream),
+                                         r.options.budgets, streams.size());
+    options.must_exist = must_exist;
+    TRY(opened, open_whole_stream(r, stream, options));
     opened->listen(watched_loglet, r.failure_watch);
     r.loglets[stream] = std::make_unique<log::LogletStore>(*opened, r.world.fibers, r.world.trace);
     r.wals[stream] = std::move(opened);

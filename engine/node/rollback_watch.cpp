@@ -254,9 +254,7 @@ Result<std::unique_ptr<wal::Wal>> open_whole_stream(Shard::Rooms& r, std::uint32
                                                     const wal::Options& options) {
   TRY(known, cluster::read_write_marks(r.world.disk, r.layout.storage_id));
   wal::Options existing = options;
-  const membership::NodeEntry* const self = r.known.find(r.layout.node);
-  const bool has_served = self != nullptr && self->life.raw() > 0;
-  existing.must_exist = known.count_of(r.first_stream + stream) > 0 || (stream == 0 && has_served);
+  existing.must_exist |= known.count_of(r.first_stream + stream) > 0;
   TRY(wal, wal::Wal::open(r.world.disk, r.world.fibers, r.world.trace, std::move(existing)));
   const cluster::StreamMarks held = marks_in(r, stream, *wal);
   const std::optional<cluster::WriteMark> missing = cluster::missing_mark(held, known);

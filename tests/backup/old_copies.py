@@ -161,6 +161,21 @@ def old_log_of_second_shard(binary, folder):
         yield f"the current directory is accepted\n{c.log_end(3)}", starts(c) and keys_of(c) == keys
 
 
+def missing_log_of_second_shard(binary, folder):
+    with Site(binary, folder) as site:
+        node = site.node()
+        node.shards = 2
+        node.start()
+        node.stop()
+        pathlib.Path(node.folder, "write-marks").unlink(missing_ok=True)  # as below feature level 7
+        for segment in pathlib.Path(node.folder, "wal/1").glob("*.segment"):
+            segment.unlink()
+        broken = snapshot(node)
+        for node.shards in (2, 1):
+            copy_folder(broken, node.folder)
+            yield f"a start with {node.shards} shards names the missing log", is_refused(node, "wal/1 has no segment")
+
+
 def copy_from_before_others_joined(binary, folder):
     with Site(binary, folder) as site:
         a = site.node("--replication", "2")
@@ -335,5 +350,5 @@ def one_partition_without_tables(binary, folder):
 
 if __name__ == "__main__":
     sys.exit(run(single_server_with_backup, copy_of_stopped_node, copy_of_running_node, old_log_of_second_shard,
-                 copy_from_before_others_joined, loss_that_only_an_absent_node_knows, copy_of_only_metadata_node,
-                 snapshots_of_all_nodes, single_files, one_partition_without_tables))
+                 missing_log_of_second_shard, copy_from_before_others_joined, loss_that_only_an_absent_node_knows,
+                 copy_of_only_metadata_node, snapshots_of_all_nodes, single_files, one_partition_without_tables))
