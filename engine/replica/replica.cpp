@@ -1,10 +1,12 @@
 #include "engine/replica/replica.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
 
 #include "engine/base/probe.h"
+#include "engine/cluster/progress.h"
 #include "engine/io/clock.h"
 #include "engine/io/peers.h"
 #include "engine/io/trace.h"
@@ -20,6 +22,46 @@ namespace {
 
 constexpr Duration going_pause = std::chrono::milliseconds(1);
 constexpr Duration full_disk_pause = std::chrono::milliseconds(100);
+constexpr Duration source_poll = std::chrono::seconds(1);
+
+std::set<NodeId> find_checkpoints_beyond(const ReplicaNeeds& needs, PartitionId id, Lsn applied) {
+  std::set<NodeId> found;
+  const cluster::PlanLine* const line = needs.state.line_of(id);
+  for (const NodeId node : line == nullptr ? std::vector<NodeId>() : line->replicas) {
+    const auto shard = needs.state.shard_of(node, id);
+    if (!shard || node == needs.layout.node) continue;
+    const auto progress =
+        cluster::ask_progress(needs.rpc, *shard, id, needs.world.fibers.now() + source_poll);
+    if (progress && progress->laid_down > applied) found.insert(node);
+  }
+  return found;
+}
+
+// A bucket that is down takes over a minute to fail. A replica that returns meanwhile is quicker.
+Result<void> restore_unless_replica_returns(const ReplicaNeeds& needs, PartitionId id, Lsn applied,
+                                            tables::Snapshots& into) {
+  io::Fibers& fibers = needs.world.fibers;
+  const std::set<NodeId> tried = find_checkpoints_beyond(needs, id, applied);
+  std::optional<Result<void>> restored;
+  io::Event ended(fibers);
+  io::Group restoring(fibers);
+  const auto restore = [&] {
+    restored = needs.archive->restore(id, applied.next(), into);
+    ended.notify_all();
+  };
+  restoring.start("node.replica.restores", restore, io::Stack::large);
+  Result<void> waited;
+  while (!restored) {
+    waited = ended.wait(fibers.now() + source_poll);
+    if (restored || (!waited && waited.error().code == Code::cancelled)) break;
+    if (std::ranges::includes(tried, find_checkpoints_beyond(needs, id, applied))) continue;
+    waited = fail(Code::retry_later, "another replica has returned with one");
+    break;
+  }
+  const bool has_ended = restored.has_value();
+  restoring.stop();
+  return has_ended || (restored && *restored) ? *restored : waited;
+}
 
 }  // namespace
 
@@ -163,7 +205,8 @@ Result<void> Replica::replace_stale_tables() {
         fetch_snapshot(needs_, id_, snapshot_sources(), applied, standing_->snapshots);
     if (!fetched && fetched.error().code != Code::cancelled && needs_.archive != nullptr) {
       PROBE("replica.no_snapshot_on_other_nodes");
-      Result<void> restored = needs_.archive->restore(id_, applied.next(), standing_->snapshots);
+      Result<void> restored =
+          restore_unless_replica_returns(needs_, id_, applied, standing_->snapshots);
       if (restored || restored.error().code != Code::not_found) fetched = std::move(restored);
     }
     if (!fetched && !is_here && fetched.error().code == Code::not_found) {

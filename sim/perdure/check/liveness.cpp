@@ -96,12 +96,12 @@ class LivenessClient {
 
   void run(Duration settle, bool expects_replacement) {
     if (!sleep(settle)) return;
-    // The first request with a key is the one whose body is stored.
-    for (std::uint64_t key = 0; key < liveness_keys; ++key)
-      require_served(core_node(), send_to(core_node(), key));
     io::Group clients(world_.fibers);
     for (std::size_t node = 0; node < fleet_.hosts().size(); ++node)
       clients.start("liveness.client", [this, node] { keep_asking(node); }, io::Stack::large);
+    // The first request with a key is the one whose body is stored.
+    for (std::uint64_t key = 0; key < liveness_keys; ++key)
+      require_served(core_node(), send_to(core_node(), key));
     clients.start("liveness.filler", [this] { fill_disks(); }, io::Stack::large);
     if (!sleep(filling_time + replacing_time)) return;
     const std::uint64_t changes = leader_changes();
@@ -152,14 +152,18 @@ class LivenessClient {
     return response && response->status == 200 ? "" : text_of(response);
   }
 
-  // A node that has stopped reporting ready is excused.
+  // A node that has stopped reporting ready is excused, also if it has restarted since.
   void require_served(const std::string& node, const Asked& request) {
     const Instant deadline = world_.fibers.now() + served_within;
+    const Host& host = experiment_.universe().host(node);
+    const std::uint32_t incarnation = host.up() ? host.incarnation() : 0;
     Result<Answered> response;
     do {
       response = ask(world_, request, deadline);
       if (response && response->status / 100 == 2) return;
-      if (!why_unready(node).empty() || !sleep(request_retry_pause)) return;
+      if (!why_unready(node).empty() || host.incarnation() != incarnation ||
+          !sleep(request_retry_pause))
+        return;
     } while (world_.fibers.now() < deadline);
     report("liveness.served", fmt::format("{} reports ready but has not served {} {} within {}: {}",
                                           node, request.method, request.target,
