@@ -315,6 +315,11 @@ Result<Recovered> recover(Segments& segments, LastBatch& copy, Loglets& loglets,
       TRY_VOID(scan->look_behind());
       TRY_VOID(check_unused(segments, i + 1, loglets, stream_id));
       if (must_be_whole) TRY_VOID(earlier.check_none_is_lost(loglets, segments.at(0).number));
+      // A segment is retired only after a later one has durable frames.
+      if (must_be_whole && recovered.frames == 0 && segment.number > 1) {
+        return fail(Code::corrupt, "a segment before segment " + std::to_string(segment.number) +
+                                       " is missing: only unused ones are left");
+      }
       TRY_VOID(earlier.check_oldest_is_there(segments.at(0).number));
       if (scan->frames == 0 && before != nullptr) TRY_VOID(before->settle(copy));
       TRY_VOID(scan->settle(copy));

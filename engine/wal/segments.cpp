@@ -78,6 +78,8 @@ Result<void> Segments::load() {
       next_number_ = std::max(next_number_, half + 1);
     }
   }
+  // Recovery takes a stream that begins later, and has no frame, for one that has lost a segment.
+  if (segments_.empty() && spares_.empty()) next_number_ = 1;
   // The process before us may have died between a rename and its sync; from here on
   // the names that we saw are the names that stay.
   return disk_.sync_folder(options_.folder);

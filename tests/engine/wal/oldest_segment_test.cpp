@@ -46,6 +46,21 @@ TEST_F(OldestSegment, ItsLossIsNamedIfALaterSegmentHasTheLastRecordAgain) {
   EXPECT_EQ(node.error, "corrupt: wal/0: segment 1 is missing: the log names it as its oldest");
 }
 
+TEST(OnlyUsedSegment, ItsLossIsNamedAlthoughAnUnusedOneIsLeft) {
+  WalNode node;
+  node.start();
+  node.options.must_exist = true;
+  ASSERT_TRUE(node.run([&] {
+    ASSERT_TRUE(node.write(1, 1, "one"));
+    ASSERT_TRUE(node.loop->fibers.sleep_until(node.loop->in(std::chrono::seconds(2))));
+  }));
+  node.lose_power();
+  ASSERT_TRUE(node.run([&] { ASSERT_TRUE(node.disk.remove("wal/0/00000001.segment")); }));
+  EXPECT_FALSE(node.try_start());
+  EXPECT_EQ(node.error,
+            "corrupt: wal/0: a segment before segment 2 is missing: only unused ones are left");
+}
+
 // After a rollback, the earlier release trims a loglet and retires its segment without a roster.
 TEST_F(OldestSegment, IsNotMissedAfterAnEarlierReleaseHasRetiredIt) {
   const Position head = node.wal->head();
