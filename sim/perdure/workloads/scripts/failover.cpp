@@ -142,15 +142,14 @@ class FailoverRun {
     Dice dice = universe.dice("failover.large_call", 0);
     universe.network().set_bandwidth(dice.log_between(12 << 20, 48 << 20));
     for (Host* host : cluster_.fleet().hosts()) host->set_cpu_per_byte(dice.between(5, 30));
-    const auto alarms = [&recorder = universe.recorder] {
-      return recorder.hits("node.health") + recorder.hits("raft.leads") +
-             recorder.hits("log.hedged");
-    };
+    const Recorder& recorder = universe.recorder;
+    const auto alarms = [&] { return recorder.hits("node.health") + recorder.hits("raft.leads"); };
+    const auto repeats = [&] { return recorder.hits("log.rewinds") + recorder.hits("log.hedged"); };
     const std::uint64_t before = alarms();
-    // A log begins with small files. Each follower refuses a record that needs a larger one, once.
-    const std::uint64_t rewinds_max =
-        universe.recorder.hits("log.rewinds") +
-        (large_call_bytes_ > wal::Options().first_segment_bytes / 2 ? 2 : 0);
+    // A log begins with small files. Each follower refuses the first record that needs a larger
+    // one, and is then late.
+    const std::uint64_t repeats_max =
+        repeats() + (large_call_bytes_ > wal::Options().first_segment_bytes / 2 ? 4 : 0);
     std::string body(large_call_bytes_, ' ');
     for (char& letter : body) letter = static_cast<char>(dice.between('!', '~'));
     const Asked call{.authority = any_host(dice).name() + ":8080",
@@ -165,7 +164,7 @@ class FailoverRun {
     }));
     if (!cluster_.wait_until("liveness.large-call", [&] { return *is_served; })) return;
     universe.recorder.count("check.large_calls", 1);
-    if (alarms() == before && universe.recorder.hits("log.rewinds") <= rewinds_max) return;
+    if (alarms() == before && repeats() <= repeats_max) return;
     cluster_.experiment().report(
         {.check = "false-failover",
          .subject = "large call",
