@@ -116,10 +116,7 @@ void Raft::State::on(const Envelope& e, const AppendReply& reply) {
 void Raft::State::fall_back(Peer& peer, const AppendReply& reply) {
   // The peer has refused a message that was sent after it had confirmed `match`, so its disk went
   // back in time. It would otherwise get no entry until the next election.
-  if (reply.refused <= peer.match && reply.round > peer.match_round) {
-    PROBE("raft.follower_lost_entries");
-    peer.match = Index(0);
-  }
+  if (reply.refused <= peer.match && reply.round > peer.match_round) peer.match = Index(0);
   if (reply.refused <= peer.match || peer.mode == Peer::Mode::snapshot) return;  // of old
   if (peer.mode == Peer::Mode::probe && reply.refused != peer.next.prev()) return;
   const Index common = log.last_not_above(reply.hint, reply.hint_term);
