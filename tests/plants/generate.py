@@ -13,8 +13,9 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 # The modules in which a bug can lose, repeat or hold up acknowledged work.
-MODULES = ("backup", "cluster", "flow", "invoker", "jobs", "kafka", "log", "membership", "metadata", "processor",
-           "raft", "reads", "replica", "reshard", "routing", "rpc", "scrub", "tables", "wal")
+MODULES = ("backup", "cluster", "flow", "invoker", "jobs", "kafka", "log", "membership", "metadata", "migration",
+           "node", "processor", "raft", "reads", "replica", "reshard", "rocks", "routing", "rpc", "schedule", "scrub",
+           "tables", "wal")
 
 COMMENT_OR_LITERAL = re.compile(r"""//.*|R"\((?s:.*?)\)"|"(?:\\.|[^"\\])*"|(?<!\w)'(?:\\.|[^'\\])*'""")
 # A change to these has no effect on what a correct server does.

@@ -270,20 +270,28 @@ TEST(Examiner, SpendsSeedsWhereTheMutantRunsAndMostWhereItMatters) {
   EXPECT_EQ(result.ranges.at(0).seeds_in, expected);
 }
 
-TEST(Examiner, DoesNotCountATimeoutAsAFinding) {
-  Examiner examiner(
-      {.seeds_most = 60, .only_scenario = "servers"},
-      [](const std::filesystem::path&, std::uint32_t plant, const std::string&, std::uint64_t from,
-         std::uint64_t to, std::uint32_t, bool) {
-        std::vector<SeedSeen> seen;
-        for (std::uint64_t seed = from; seed < to; ++seed) {
-          const bool slow = plant > 0 && seed == 5;
-          seen.push_back({.seed = seed, .failed = slow, .check = slow ? "harness.timeout" : ""});
-        }
-        return seen;
-      });
-  const PlantResult result = examiner.examine({.id = "x", .expected_within = Class::easy},
-                                              {.program = "planted", .number = 1});
+PlantResult examine_with_seed_5_ending_in(const std::string& check) {
+  Examiner examiner({.seeds_most = 60, .only_scenario = "servers"},
+                    [&check](const std::filesystem::path&, std::uint32_t plant, const std::string&,
+                             std::uint64_t from, std::uint64_t to, std::uint32_t, bool) {
+                      std::vector<SeedSeen> seen;
+                      for (std::uint64_t seed = from; seed < to; ++seed) {
+                        const bool slow = plant > 0 && seed == 5;
+                        seen.push_back({.seed = seed, .failed = slow, .check = slow ? check : ""});
+                      }
+                      return seen;
+                    });
+  return examiner.examine({.id = "x", .expected_within = Class::easy},
+                          {.program = "planted", .number = 1});
+}
+
+TEST(Examiner, CountsASeedThatNeverEndsAsAFinding) {
+  EXPECT_EQ(examine_with_seed_5_ending_in("harness.timeout").verdict, Verdict::found);
+  EXPECT_EQ(examine_with_seed_5_ending_in("harness.events").verdict, Verdict::found);
+}
+
+TEST(Examiner, DoesNotCountACheckerThatGivesUpAsAFinding) {
+  const PlantResult result = examine_with_seed_5_ending_in("harness.read-search");
   EXPECT_EQ(result.verdict, Verdict::missed);
   EXPECT_EQ(result.gap(), "timeout of the harness");
   EXPECT_TRUE(table_line(result).ends_with("servers 60")) << table_line(result);

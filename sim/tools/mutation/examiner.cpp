@@ -21,8 +21,7 @@ constexpr std::uint64_t controls_start = 300'000;
 }  // namespace
 
 bool SeedSeen::timed_out() const {
-  return check == "harness.timeout" || check == "harness.events" ||
-         check == "harness.read-search" || check.starts_with("unknown.");
+  return check == "harness.read-search" || check.starts_with("unknown.");
 }
 
 Examiner::Counts Examiner::counts() const {

@@ -43,7 +43,8 @@ struct SeedSeen {
   std::uint64_t seed = 0;
   bool failed = false;
   std::string check, detail, digest;
-  bool timed_out() const;  // the harness gave up, so the seed has no verdict
+  bool timed_out()
+      const;  // A checker gave up, so the seed has no verdict. One that never ends fails.
 };
 // Runs seeds [from, to) of a scenario on a program with one plant switched on; stops
 // early after a failure.  Given in any order.

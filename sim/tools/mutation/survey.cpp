@@ -39,12 +39,12 @@ PlantResult Survey::examine(const Plant& mutant, const Planted& built, std::uint
     ++range.seeds_in[unmutated.scenario];
     ++result.seeds_compared;
     if (outcome.digest != unmutated.digest) ++result.seeds_differed;
-    if (!outcome.failed) continue;
+    if (outcome.timed_out()) ++result.timeouts;
+    if (!outcome.failed || outcome.timed_out()) continue;
     range.seed = outcome.seed;
     range.scenario = unmutated.scenario;
     range.check = outcome.check;
     range.detail = outcome.detail;
-    if (outcome.timed_out()) ++result.timeouts;
     break;
   }
   if (mutant.expected_within == Class::control) {
