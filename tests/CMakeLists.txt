@@ -65,6 +65,7 @@ add_test(NAME gate/headers COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tes
 add_test(NAME gate/templates COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/tidy/new.py --self-test
          ${CMAKE_CXX_COMPILER} $<TARGET_FILE:perdure-sim>)
 add_test(NAME nightly/driver COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/nightly/nightly_test.py)
+add_test(NAME focus/learn COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/focus/learn_test.py)
 add_test(NAME gate/plants COMMAND perdure-sim mutate --check --source ${CMAKE_SOURCE_DIR})
 add_test(NAME exam/small_tree
          COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/plants/small_tree.py $<TARGET_FILE:perdure-sim>)

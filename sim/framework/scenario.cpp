@@ -1,14 +1,18 @@
 #include "sim/framework/scenario.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
 #include <utility>
 
 #include "engine/base/check.h"
+#include "sim/framework/focus.h"
 #include "sim/framework/old_names.h"
 #include "sim/framework/system.h"
+#include "sim/framework/world/choices.h"
 #include "sim/framework/world/knobs.h"
 #include "sim/framework/world/random.h"
 
@@ -18,6 +22,38 @@ namespace {
 
 constexpr std::uint64_t faults_entity = 0xFA17;
 constexpr std::size_t mishaps_kept = 100'000;
+constexpr std::string_view choice_prefix = "choice.";  // of a setting that forces a choice
+
+// For a draw of which only the lowest bits count.
+std::uint64_t decide_low_bits(ChoiceStream& stream, std::uint64_t drawn, int bits) {
+  return std::rotl(stream.decide(0, std::rotr(drawn, bits)), bits);
+}
+
+// The first draw of each stream is a choice: whether a fault is in, and how strong or frequent.
+class FaultRandom final : public io::Random {
+ public:
+  FaultRandom(std::uint64_t seed, std::uint64_t entity, Choices& choices, std::string_view prefix)
+      : random_(seed, entity), choices_(choices), prefix_(prefix) {}
+
+  std::uint64_t draw(std::string_view stream) override {
+    const std::uint64_t drawn = random_.draw(stream);
+    if (!begun_.emplace(stream).second) return drawn;
+    if (!stream.starts_with("swarm."))
+      return choices_.stream(fmt::format("{}.{}", prefix_, stream)).decide(0, drawn);
+    return decide_low_bits(choices_.stream(stream), drawn, stream == "swarm.profile" ? 0 : 1);
+  }
+
+ private:
+  AddressedRandom random_;
+  Choices& choices_;
+  const std::string_view prefix_;
+  std::set<std::string> begun_;
+};
+
+const std::vector<FocusTarget>& focus_targets() {
+  static const auto targets = parse_focus_table(system_under_test().focus_table).value();
+  return targets;
+}
 
 faults::SwarmRules rules_of(const Config& config, const std::set<faults::Kind>& forbidden) {
   faults::SwarmRules rules = config.plan.rules;
@@ -59,12 +95,28 @@ Verdict run(const Plan& plan, Config config) {
   config.plan.kind = scenario_of_seed(plan.kind, config.seed);
   const Scenario* scenario = find_scenario(config.plan.kind);
   CHECK(scenario != nullptr);
-  return scenario->run(config);
+  const Focus focus =
+      is_built_in(plan) ? draw_focus(focus_targets(), scenario->name, config.seed) : Focus();
+  for (const auto& [choice, position] : focus.choices)
+    config.plan.settings.try_emplace(std::string(choice_prefix) + choice, position);
+  Verdict verdict = scenario->run(config);
+  for (const std::string& mark : focus.marks) verdict.marks["focus." + mark] = 1;
+  if (!focus.marks.empty())
+    verdict.drawn = fmt::format("focus on {}; {}", fmt::join(focus.marks, " "), verdict.drawn);
+  return verdict;
 }
 
 Experiment::Experiment(const Config& config, const std::set<faults::Kind>& forbidden)
-    : config_(config), forbidden_(rules_of(config, forbidden).forbid) {
-  AddressedRandom random(config.seed, faults_entity);
+    : config_(config),
+      choices_(std::make_shared<Choices>()),
+      forbidden_(rules_of(config, forbidden).forbid) {
+  for (const auto& [name, position] : config.plan.settings) {
+    if (!name.starts_with(choice_prefix)) continue;
+    asked_.emplace(name, position);
+    if (auto forced = choices_->force(name.substr(choice_prefix.size()), position); !forced)
+      mistake_ = forced.error();
+  }
+  FaultRandom random(config.seed, faults_entity, *choices_, "rate");
   if (!config.plan.no_chance) {
     swarm_ = faults::draw_swarm(random, rules_of(config, forbidden));
     weather_ = faults::draw_weather(random, swarm_);
@@ -74,14 +126,15 @@ Experiment::Experiment(const Config& config, const std::set<faults::Kind>& forbi
   for (const auto& each : config.plan.misfortunes) swarm_.kinds.insert(kind_of(each.fault));
   if (weather_.wall_offset.count() > 0) swarm_.kinds.insert(faults::Kind::clock_offset);
   const SystemUnderTest& system = system_under_test();
+  const std::uint64_t tables =
+      decide_low_bits(choices_->stream("tables"), draw(config.seed, "tables", 0, 0), 2);
   universe_ = std::make_unique<Universe>(UniverseOptions{
       .seed = config.seed,
       .weather = weather_,
       .limits = {},
       .http_over_streams = system.http != nullptr ? config.plan.framed_http : false,
       .pick = config.plan.pick,
-      .rocks = system.table_engine != nullptr &&
-               setting("limit.rocksdb", draw(config.seed, "tables", 0, 0) % 4 == 0) != 0});
+      .rocks = system.table_engine != nullptr && setting("limit.rocksdb", tables % 4 == 0) != 0});
   if (config.plan.mishaps) universe_->mishaps.only(*config.plan.mishaps);
   if (config.keep_plan) universe_->mishaps.keep(mishaps_kept);
   universe_->loop.stop_after(config.folds_max);
@@ -95,6 +148,10 @@ Experiment::Experiment(const Config& config, const std::set<faults::Kind>& forbi
     universe_->loop.break_at(config.break_at_event,
                              [&loop, told = config.break_reached] { told(loop); });
   }
+}
+
+Dice Experiment::dice(std::string_view stream) const {
+  return universe_->dice(stream).chosen_by(choices_->stream(stream), choices_per_stream);
 }
 
 std::uint64_t Experiment::setting(std::string_view name, std::uint64_t drawn) {
@@ -124,7 +181,8 @@ void Experiment::explore_races(Trigger::Where servers) {
   if (system_under_test().http != nullptr) {
     universe_->narrow_connections = extra("limit.narrow_connections", drawn.below(3)) != 0;
   }
-  draw_knobs(config_.seed, extra("limit.small_knobs_percent", 30 * dice("knobs").below(3)));
+  draw_knobs(config_.seed, extra("limit.small_knobs_percent", 30 * dice("knobs").below(3)),
+             choices_.get());
   universe_->held_fibers_percent = extra("limit.held_fibers_percent", 25 * dice("fibers").below(2));
   if (!explores()) return;
   triggers_ = servers;
@@ -145,8 +203,9 @@ faults::Schedule Experiment::draw_triggered(const faults::Victims& victims) cons
   for (const Trigger& trigger : triggers()) {
     // Each probe has its own draws, so that a new one leaves the faults at the others unchanged.
     const bool is_probe = trigger.mark.starts_with("probe.");
-    Dice own = dice(trigger.mark);
+    Dice own = universe_->dice(trigger.mark);
     Dice& from = is_probe ? own : drawn;
+    from.chosen_by(choices_->stream(fmt::format("trigger.{}", trigger.mark)), 1);
     if (trigger.where > *triggers_ || !from.chance(is_probe ? chance / 2 : chance)) continue;
     add(from, trigger, from.between(1, trigger.nth_max));
   }
@@ -176,7 +235,7 @@ bool Experiment::chaos(const faults::Victims& victims, Duration lasts) {
     report({.check = "harness.plan", .subject = "file", .detail = mistake_->detail});
     return false;
   }
-  AddressedRandom random(config_.seed, faults_entity + 1);
+  FaultRandom random(config_.seed, faults_entity + 1, *choices_, "schedule");
   faults::Schedule schedule;
   if (config_.schedule) {
     schedule = *config_.schedule;
@@ -266,6 +325,7 @@ Verdict Experiment::verdict() const {
                      .marks = universe_->recorder.marks()};
   // What was counted is a mark as well: "fault.pause", "client.add.answered", "wal.syncs".
   for (const auto& [name, hits] : universe_->recorder.counters()) verdict.marks[name] += hits;
+  verdict.choices = choices_->made_by_chance();
   if (config_.keep_plan) verdict.plan = resolved(/*with_mishaps=*/true);
   return verdict;
 }

@@ -13,6 +13,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -28,6 +30,8 @@
 #include "sim/framework/world/universe.h"
 
 namespace perdure::sim {
+
+class Choices;
 
 struct Config {
   std::uint64_t seed = 0;
@@ -54,7 +58,8 @@ struct Verdict {
   Nanos time = 0;
   std::string drawn;  // profile, faults, weather: one line
   Recorder::Marks marks;
-  std::optional<Plan> plan;  // as it was run, with nothing left to chance
+  std::optional<Plan> plan;                      // as it was run, with nothing left to chance
+  std::map<std::string, std::uint64_t> choices;  // that were left to chance: world/choices.h
   bool passed() const { return !finding; }
   bool harness() const { return finding && finding->check.starts_with("harness."); }
 };
@@ -93,7 +98,8 @@ class Experiment {
   Universe& universe() { return *universe_; }
   const faults::Swarm& swarm() const { return swarm_; }
   // Draws for the scenario itself: sizes, rates, how many.
-  Dice dice(std::string_view stream) const { return universe_->dice(stream); }
+  Dice dice(std::string_view stream) const;
+  Choices& choices() const { return *choices_; }  // The first draws of each dice() are among them.
   // What the plan says of this, or else what was drawn.  Every number that a scenario
   // chooses goes through here, so that a file can choose it.
   std::uint64_t setting(std::string_view name, std::uint64_t drawn);
@@ -133,6 +139,7 @@ class Experiment {
   faults::Schedule draw_triggered(const faults::Victims& victims) const;
 
   const Config& config_;
+  const std::shared_ptr<Choices> choices_;
   faults::Swarm swarm_;
   std::optional<Error> mistake_;  // in the plan
   Settings asked_;                // every setting that somebody asked for

@@ -63,6 +63,8 @@ struct SystemUnderTest {
                                        const text::Application& application) = nullptr;
   text::Application (*shrink_application)(text::Application application,
                                           const Fails& fails) = nullptr;
+
+  std::string_view focus_table;  // see focus.h; if empty, no seed has a focus
 };
 
 const SystemUnderTest& system_under_test();

@@ -104,6 +104,7 @@ extern "C" void perdure_describe_system(SystemUnderTest& system) {
   system.scenarios = built_in_scenarios();
   system.scenario_files = embedded_scenario_files();
   system.mix = default_mix();
+  system.focus_table = focus_table();
   system.scenario_of_files = "single_node";
   for (std::size_t verb = 0; verb < verbs_of_workload; ++verb) {
     system.operations.push_back(name_of(static_cast<Verb>(verb)));

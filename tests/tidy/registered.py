@@ -21,6 +21,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 # Scripts that people run, and why no test does.
 TOOLS = {
     "tests/compat/write_data.py",  # once for each release
+    "tests/focus/learn.py",  # after a campaign; its test imports it
     "tests/plants/score.py",  # These two record the results of mutation testing.
     "tests/plants/table.py",
 }

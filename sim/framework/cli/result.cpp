@@ -25,7 +25,8 @@ SeedResult result_of(std::uint64_t seed, const Verdict& verdict, bool with_block
                        .drawn = verdict.drawn,
                        .events = verdict.events,
                        .sim_ms = verdict.time / millisecond,
-                       .marks = {verdict.marks.begin(), verdict.marks.end()}};
+                       .marks = {verdict.marks.begin(), verdict.marks.end()},
+                       .choices = verdict.choices};
   if (with_blocks) {
     for (const Digest::Value& block : verdict.digest_blocks) {
       result.blocks += fmt::format("{:016x}", block[0] ^ block[1]);
@@ -88,6 +89,7 @@ std::string to_json(const SeedResult& result) {
                                  {"wall_us", result.wall_us}, {"digest", result.digest},
                                  {"drawn", result.drawn},     {"marks", result.marks}};
   if (!result.scenario.empty()) json["scenario"] = result.scenario;
+  if (!result.choices.empty()) json["choices"] = result.choices;
   if (!result.blocks.empty()) json["blocks"] = result.blocks;
   if (result.outcome != Outcome::passed) {
     json["check"] = result.check;
@@ -112,7 +114,8 @@ Result<SeedResult> from_json(std::string_view line) {
                        .events = json.value("events", std::uint64_t{0}),
                        .sim_ms = json.value("sim_ms", std::uint64_t{0}),
                        .wall_us = json.value("wall_us", std::uint64_t{0}),
-                       .marks = json.value("marks", std::map<std::string, std::uint64_t>())};
+                       .marks = json.value("marks", std::map<std::string, std::uint64_t>()),
+                       .choices = json.value("choices", std::map<std::string, std::uint64_t>())};
   const std::string outcome = json.value("outcome", "");
   for (const Outcome each : {Outcome::passed, Outcome::failed, Outcome::harness,
                              Outcome::nondeterminism, Outcome::unknown}) {

@@ -27,6 +27,7 @@ struct SeedResult {
   std::string blocks;  // digests after each full block, 16 hex digits each; of twins only
   std::uint64_t events = 0, sim_ms = 0, wall_us = 0;
   std::map<std::string, std::uint64_t> marks;
+  std::map<std::string, std::uint64_t> choices;  // see Verdict::choices
 };
 
 // Of a process that ended with that status of waitpid() and those last words.  A failed

@@ -4,6 +4,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/check.h"
+#include "sim/framework/world/choices.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -17,6 +18,8 @@ std::uint64_t draw(std::uint64_t seed, std::uint64_t stream, std::uint64_t entit
 }
 
 std::uint64_t stream_id(std::string_view stream) { return hash64(stream, 0x5EED); }
+
+std::uint64_t Dice::choose(std::uint64_t drawn) { return choices_->decide(chosen_++, drawn); }
 
 std::uint64_t Dice::below(std::uint64_t n) {
   CHECK(n > 0);

@@ -18,6 +18,8 @@
 
 namespace perdure::sim {
 
+class ChoiceStream;
+
 std::uint64_t draw(std::uint64_t seed, std::uint64_t stream, std::uint64_t entity,
                    std::uint64_t counter);
 std::uint64_t stream_id(std::string_view stream);
@@ -39,8 +41,18 @@ class Dice {
     return *this;
   }
 
+  // The next `count` draws are the choices of that stream (choices.h), which outlives this.
+  Dice& chosen_by(ChoiceStream& stream, std::uint32_t count) {
+    choices_ = &stream;
+    chosen_ = 0;
+    chosen_max_ = count;
+    return *this;
+  }
+
   std::uint64_t next() {
-    return draw(salt_ != nullptr ? seed_ ^ *salt_ : seed_, stream_, entity_, counter_++);
+    const std::uint64_t drawn =
+        draw(salt_ != nullptr ? seed_ ^ *salt_ : seed_, stream_, entity_, counter_++);
+    return chosen_ < chosen_max_ ? choose(drawn) : drawn;
   }
   std::uint64_t below(std::uint64_t n);                              // n > 0
   std::uint64_t between(std::uint64_t low, std::uint64_t high);      // both included
@@ -50,9 +62,13 @@ class Dice {
   std::uint64_t exponential(double mean);
 
  private:
+  std::uint64_t choose(std::uint64_t drawn);
+
   std::uint64_t seed_, stream_, entity_;
   std::uint64_t counter_ = 0;
   const std::uint64_t* salt_ = nullptr;
+  ChoiceStream* choices_ = nullptr;
+  std::uint32_t chosen_ = 0, chosen_max_ = 0;
 };
 
 }  // namespace perdure::sim

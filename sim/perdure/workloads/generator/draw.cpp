@@ -13,14 +13,14 @@ namespace {
 // The arguments of a call are evaluated in any order, so no call here has two that draw.
 class Generator {
  public:
-  explicit Generator(Dice dice) : dice_(dice) {}
+  Generator(Dice dice, Choices* choices) : dice_(dice), choices_(choices) {}
 
   Application draw(Duration span) && {
     draw_services();
     const std::vector<Action> actions = draw_features();
     const auto span_us = static_cast<std::uint32_t>(
         std::clamp<std::int64_t>(span / std::chrono::microseconds(1), 1, INT32_MAX));
-    for (std::uint32_t bursts = scaled(15, 50); bursts > 0; --bursts) {
+    for (std::uint32_t bursts = choice("bursts").scaled(15, 50); bursts > 0; --bursts) {
       at_us_ = below(span_us);
       draw_burst(actions);
     }
@@ -33,6 +33,11 @@ class Generator {
  private:
   using Action = void (Generator::*)();  // adds one operation
 
+  // Names the next draw, whose ordinal in the stream varies, so that a focus can force it.
+  Generator& choice(const std::string& name) {
+    if (choices_ != nullptr) dice_.chosen_by(choices_->stream("generator." + name), 1);
+    return *this;
+  }
   std::uint32_t below(std::uint64_t n) { return static_cast<std::uint32_t>(dice_.below(n)); }
   std::uint32_t scaled(std::uint32_t low, std::uint32_t high) {
     return static_cast<std::uint32_t>(dice_.log_between(low, high));
@@ -48,9 +53,10 @@ class Generator {
   // --- services ---
 
   void draw_services() {
-    for (std::uint32_t count = 1 + below(4), i = 0; i < count; ++i) {
+    for (std::uint32_t count = 1 + choice("services").below(4), i = 0; i < count; ++i) {
       text::Service& service = *application_.add_service();
       service.set_name(std::string(1, static_cast<char>('A' + i)));
+      choice("service_" + service.name());
       service.set_kind(one_of({text::Service::SERVICE, text::Service::OBJECT, text::Service::OBJECT,
                                text::Service::WORKFLOW}));
       draw_options(*service.mutable_options());
@@ -58,6 +64,7 @@ class Generator {
     }
     std::vector<Step::Kind> kinds = {Step::GET, Step::SET, Step::SET, Step::CALL, Step::SLEEP};
     for (int kind = Step::Kind_MIN; kind <= Step::Kind_MAX; ++kind) {
+      choice("step." + Step::Kind_Name(static_cast<Step::Kind>(kind)));
       kinds.insert(kinds.end(), below(3), static_cast<Step::Kind>(kind));
     }
     for (int i = 0; i < application_.service_size(); ++i) {
@@ -165,24 +172,26 @@ class Generator {
   // its weight.
   std::vector<Action> draw_features() {
     struct Feature {
+      const char* name;
       Action action;
       std::uint32_t percent_of_seeds, weight, uses_in_setup;
     };
     std::vector<Action> actions(5, &Generator::invoke);
-    for (const auto& [action, percent_of_seeds, weight, uses_in_setup] :
-         std::initializer_list<Feature>{{&Generator::set_limit, 65, 1, 3},
-                                        {&Generator::set_time_to_live, 60, 1, 2},
-                                        {&Generator::change_schedule, 50, 1, 2},
-                                        {&Generator::produce, 50, 3, 0},
-                                        {&Generator::act_on_invocation, 80, 6, 0},
-                                        {&Generator::restart, 50, 1, 0},
-                                        {&Generator::pause_or_resume, 40, 1, 0},
-                                        {&Generator::patch_state, 50, 1, 0},
-                                        {&Generator::start_job, 35, 1, 0},
-                                        {&Generator::release, 35, 1, 1},
-                                        {&Generator::read, 70, 3, 0},
-                                        {&Generator::query, 50, 1, 0}}) {
-      if (below(100) >= percent_of_seeds) continue;
+    for (const auto& [name, action, percent_of_seeds, weight, uses_in_setup] :
+         std::initializer_list<Feature>{
+             {"set_limit", &Generator::set_limit, 65, 1, 3},
+             {"set_time_to_live", &Generator::set_time_to_live, 60, 1, 2},
+             {"change_schedule", &Generator::change_schedule, 50, 1, 2},
+             {"produce", &Generator::produce, 50, 3, 0},
+             {"act_on_invocation", &Generator::act_on_invocation, 80, 6, 0},
+             {"restart", &Generator::restart, 50, 1, 0},
+             {"pause_or_resume", &Generator::pause_or_resume, 40, 1, 0},
+             {"patch_state", &Generator::patch_state, 50, 1, 0},
+             {"start_job", &Generator::start_job, 35, 1, 0},
+             {"release", &Generator::release, 35, 1, 1},
+             {"read", &Generator::read, 70, 3, 0},
+             {"query", &Generator::query, 50, 1, 0}}) {
+      if (choice(name).below(100) >= percent_of_seeds) continue;
       actions.insert(actions.end(), weight, action);
       for (std::uint32_t use = 0; use < uses_in_setup; ++use) {
         target_ = draw_target(any_handler());
@@ -367,9 +376,10 @@ class Generator {
   }
 
   Dice dice_;
-  const bool has_scopes_ = !one_in(3);
-  const std::uint32_t keys_ = scaled(1, 8);
-  const std::uint32_t bytes_max_ = one_in(2) ? 100 : 20'000;
+  Choices* const choices_;
+  const bool has_scopes_ = !choice("scopes").one_in(3);
+  const std::uint32_t keys_ = choice("keys").scaled(1, 8);
+  const std::uint32_t bytes_max_ = choice("small_payloads").one_in(2) ? 100 : 20'000;
   Application application_;
   bool is_setup_ = true;
   std::uint32_t at_us_ = 0;
@@ -378,6 +388,8 @@ class Generator {
 
 }  // namespace
 
-Application draw_application(Dice dice, Duration span) { return Generator(dice).draw(span); }
+Application draw_application(Dice dice, Duration span, Choices* choices) {
+  return Generator(dice, choices).draw(span);
+}
 
 }  // namespace perdure::sim::generator

@@ -3,12 +3,13 @@
 #pragma once
 
 #include "engine/base/time.h"
+#include "sim/framework/world/choices.h"
 #include "sim/framework/world/draw.h"
 #include "sim/perdure/workloads/generator/application.h"
 
 namespace perdure::sim::generator {
 
 // Its operations are spread over `span`. The result passes validate().
-Application draw_application(Dice dice, Duration span);
+Application draw_application(Dice dice, Duration span, Choices* choices = nullptr);
 
 }  // namespace perdure::sim::generator

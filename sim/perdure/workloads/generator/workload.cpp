@@ -42,7 +42,8 @@ class GeneratedWorkload final : public ClusterWorkload {
 
   void configure(Experiment& experiment, const FleetShape& shape, node::Options& options) override {
     const Duration span = experiment.setting_ms("time.chaos_ms", chaos_of_servers(experiment));
-    Application drawn = draw_application(experiment.dice("generator"), span);
+    Application drawn =
+        draw_application(experiment.universe().dice("generator"), span, &experiment.choices());
     if (!shape.upgraded_in.empty()) remove_eager_keys(drawn);
     CHECK(application_.ParseFromString(experiment.application(drawn.SerializeAsString())));
     CHECK(validate(application_).has_value());

@@ -1,0 +1,202 @@
+// What the rare probes need (sim/framework/focus.h). tests/focus/learn.py writes the table.
+#include "sim/perdure/scenarios.h"
+
+namespace perdure::sim {
+
+std::string_view focus_table() {
+  return R"table(
+probe.backup.catalog_conflict generated 25
+  cluster.backups#0 0 333
+probe.backup.catalog_conflict cluster 25
+  cluster.backups#0 0 333
+probe.backup.catalog_replaced generated 25
+  cluster.backups#0 0 333
+probe.backup.catalog_replaced cluster 25
+  cluster.backups#0 0 333
+probe.backup.cut_moved_back generated 9
+  cluster.backups#0 40 333
+  knob.tables.saved_bytes_max#0 0 250
+  swarm.code_sites#0 0 500
+  trigger.probe.jobs.job_requested_again#0 667 750
+probe.backup.leader_changed_in_window cluster 25
+  cluster.backups#0 0 300
+  kafka.enabled#0 0 200
+probe.backup.window_not_opened generated 17
+  cluster.backups#0 0 333
+probe.cluster.deployment_unreachable generated 25
+  cluster.lasting_fault#0 500 666
+  cluster.lasting_fault#1 0 300
+probe.cluster.deployment_unreachable cluster 25
+  cluster.lasting_fault#0 500 666
+  cluster.lasting_fault#1 0 300
+probe.cluster.join_before_founder generated 25
+  cluster.forms_first#0 0 333
+probe.cluster.join_before_founder cluster 25
+  cluster.forms_first#0 0 333
+probe.cluster.join_before_founder backup 50
+  backup.shape.r#0 500 1000
+  swarm.slow_disk#0 0 500
+probe.cluster.node_flaps generated 5
+  cluster.lasting_fault#0 625 750
+probe.cluster.node_was_removed generated 25
+  generator.service_A#0 250 750
+probe.cluster.removal_refused_for_open_loglet generated 25
+  cluster.lasting_fault#1 500 1000
+  cluster.operated#0 0 500
+probe.cluster.removal_refused_for_open_loglet cluster 25
+  cluster.operated#0 0 500
+  kafka.enabled#0 0 200
+probe.cluster.sick_again flow_control 50
+  cluster.roles#0 40 250
+probe.flow.permit_requested_by_newer_schema generated 25
+  cluster.backups#0 0 333
+  cluster.backups#1 500 1000
+  generator.set_limit#0 0 666
+probe.flow.permit_requested_by_newer_schema backup 50
+  flow.workload#0 0 250
+probe.gossip.late_within_grace generated 25
+  knob.rpc.large_message_bytes#0 0 600
+  knob.rpc.large_message_bytes#1 0 300
+  knobs#0 334 1000
+probe.gossip.late_within_grace cluster 25
+  knob.rpc.large_message_bytes#0 0 600
+  knob.rpc.large_message_bytes#1 0 300
+probe.invoker.deployment_unknown bad_deployment 50
+  defect#0 400 600
+probe.invoker.memory_limits_attempts cluster 25
+  knob.invoker.bytes#0 0 600
+  knob.invoker.bytes#1 0 200
+probe.invoker.memory_limits_attempts generated 25
+  backup.options#1 80 333
+  knob.invoker.bytes#0 0 600
+  knob.invoker.bytes#1 0 200
+  knobs#0 334 1000
+probe.jobs.listing_continued generated 25
+  generator.start_job#0 0 333
+probe.kafka.record_in_head_start backup 50
+  backup.plan#1 250 1000
+  kafka.enabled#0 0 200
+probe.kafka.records_deleted kafka 50
+  kafka.retention#0 500 1000
+probe.kafka.records_deleted cluster 25
+  kafka.enabled#0 0 200
+probe.kafka.records_deleted backup 50
+  backup.plan#1 250 1000
+  kafka.enabled#0 0 200
+probe.kafka.topic_has_another_id cluster 25
+  kafka.enabled#0 0 200
+probe.kafka.topic_has_another_id backup 50
+  backup.plan#1 250 1000
+  kafka.enabled#0 0 200
+probe.kafka.topic_replaced kafka 50
+  trigger.probe.jobs.job_requested_again#0 200 300
+probe.kafka.topic_replaced cluster 25
+  kafka.enabled#0 0 200
+probe.kafka.topic_replaced backup 50
+  backup.plan#1 250 1000
+  kafka.enabled#0 0 200
+probe.log.chain_trim_failed generated 25
+  cluster.shape#2 40 500
+probe.log.seal_timed_out generated 25
+  cluster.lasting_fault#1 40 500
+probe.log.seal_timed_out cluster 25
+  cluster.lasting_fault#1 0 500
+  handlers.kind#0 0 333
+probe.log.trimmed_on_another_node log_cluster 50
+  swarm.profile#0 167 500
+probe.migration.journal_continued generated 25
+  cluster.backups#1 500 1000
+  generator.step.AWAIT_PROMISE#0 334 1000
+  knobs#0 334 1000
+  migration#0 500 1000
+probe.migration.journal_continued backup 50
+  migration#0 500 1000
+probe.migration.message_delivered backup 50
+  migration#0 500 1000
+probe.migration.message_delivered generated 25
+  cluster.backups#0 0 333
+probe.migration.message_had_arrived backup 50
+  migration#0 500 1000
+probe.migration.message_had_arrived generated 25
+  cluster.backups#0 0 333
+  cluster.backups#1 500 1000
+  migration#0 500 1000
+  swarm.code_sites#0 0 500
+  swarm.slow_disk#0 0 500
+probe.migration.permit_imported generated 25
+  cluster.backups#0 0 333
+  cluster.backups#1 500 1000
+  migration#0 500 1000
+  swarm.slow_disk#0 0 500
+probe.node.log_older_than_directory generated 25
+  swarm.wipe_disk#0 0 500
+probe.node.log_older_than_directory cluster 25
+  swarm.wipe_disk#0 0 500
+probe.processor.evicted_messages_exhausted generated 25
+  node.bounds#0 500 1000
+probe.processor.held_head_met_a_lock generated 25
+  generator.scopes#0 334 1000
+  generator.set_limit#0 0 666
+probe.processor.output_inherited generated 25
+  generator.restart#0 0 500
+  migration#0 500 1000
+probe.processor.permit_request_withdrawn generated 20
+  generator.release#0 0 375
+  generator.set_limit#0 0 625
+probe.processor.promise_met_an_expired_run generated 25
+  knob.tables.saved_bytes_max#0 0 600
+  knob.tables.saved_bytes_max#1 0 333
+probe.processor.removed_request_repeated single_node 50
+  swarm.code_sites#0 40 500
+probe.processor.scoped_state_back_filled generated 25
+  generator.scopes#0 334 1000
+probe.processor.waits_behind_held_head generated 25
+  generator.scopes#0 334 1000
+probe.processor.waits_behind_held_head flow_control 50
+  swarm.frame_loss#0 40 500
+probe.processor.waits_behind_held_head cluster 25
+  flow.workload#0 40 250
+probe.raft.leader_removed raft_cluster 50
+  raft.plan#5 334 1000
+probe.raft.leader_removed cluster 21
+  cluster.operated#0 0 500
+  swarm.slow_link#0 0 500
+probe.raft.leaving_member_campaigns raft_cluster 50
+  raft.plan#5 334 1000
+probe.replica.epoch_conflict generated 25
+  cluster.old_files#0 500 1000
+  cluster.shape#1 125 1000
+  swarm.wipe_disk#0 0 500
+probe.replica.offered_snapshot_too_old generated 25
+  cluster.backups#0 0 300
+probe.replica.offered_snapshot_too_old cluster 25
+  cluster.backups#0 0 300
+probe.replica.trim_leaves_stalled_archive generated 9
+  cluster.lasting_fault#0 700 875
+  cluster.lasting_fault#1 0 500
+  cluster.shape#1 125 1000
+probe.replica.trim_overtook_repair generated 25
+  cluster.lasting_fault#1 500 1000
+  swarm.wipe_disk#0 0 500
+probe.reshard.no_space generated 25
+  cluster.accidents#2 375 1000
+  node.restarts#0 500 1000
+  swarm.disk_full#0 0 500
+probe.scrub.tables_rebuilt generated 3
+  cluster.lasting_fault#1 0 500
+  cluster.shape#1 125 1000
+  liveness.filler#32 250 375
+  node.scrub#1 0 333
+  swarm.wipe_disk#0 500 1000
+probe.tables.snapshot_unreadable backup 35
+  trigger.probe.wal.unfinished_segment_found#0 80 125
+probe.wal.size_limit_reached log_cluster 50
+  swarm.rolling_restart#0 0 500
+probe.wal.survivors_need_the_reserve generated 25
+  cluster.lasting_fault#1 40 500
+probe.wal.survivors_need_the_reserve cluster 25
+  cluster.lasting_fault#1 0 500
+)table";
+}
+
+}  // namespace perdure::sim
