@@ -175,7 +175,9 @@ void HealthWatch::log_changes(const cluster::NodeVerdicts& verdicts) const {
                    {"why", cluster::describe(verdict)},
                    {"excluded", verdict.is_excluded}});
     }
-    if (before.defect && !verdict.defect && r_.pulse->detector().is_usable(id))
+    // Gossip logs the return of another node, but not the end of this one's isolation.
+    const bool is_present = id == r_.layout.node || r_.pulse->detector().is_usable(id);
+    if (before.defect && !verdict.defect && is_present)
       trace.event(io::Level::info, "node.recovered", {{"node", id.raw()}, {"name", node->name}});
     if (verdict.is_overdue && !before.is_overdue && node->has(membership::NodeRole::worker))
       trace.event(io::Level::warn, "node.overdue", {{"node", id.raw()}, {"name", node->name}});
