@@ -73,7 +73,8 @@ Focus draw_focus(std::span<const FocusTarget> table, std::string_view scenario,
     if (add_needs(needs, *target, dice)) focus.marks.push_back(target->mark);
   }
   for (const auto& [choice, need] : needs) {
-    focus.choices[choice] = Dice(seed, "focus.choice", stream_id(choice)).between(need.from, need.to - 1);
+    focus.choices[choice] =
+        Dice(seed, "focus.choice", stream_id(choice)).between(need.from, need.to - 1);
   }
   return focus;
 }

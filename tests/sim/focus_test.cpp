@@ -53,7 +53,8 @@ TEST(Focus, MeetsTheNeedsOfItsTargets) {
       const auto position = focus.choices.find(mark == "rare" ? "b#0" : "a#0");
       ++drawn[mark];
       if (position == focus.choices.end()) continue;
-      met[mark] += mark == "rare" ? position->second == 7 : (position->second < 300) == (mark == "low");
+      met[mark] +=
+          mark == "rare" ? position->second == 7 : (position->second < 300) == (mark == "low");
     }
   }
   EXPECT_FALSE(drawn.contains("other"));

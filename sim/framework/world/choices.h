@@ -2,8 +2,8 @@
 //
 // A choice is named STREAM#N, for the n-th draw of a stream. Its value is a position in the draw's
 // range, in thousandths: 0 gives the lowest result, and makes `below(3) == 0` true. A run reports
-// its choices, and a focus (sim/framework/focus.h) forces some. Any position could also have come by
-// chance, so forcing needs no knowledge of which settings go together.
+// its choices, and a focus (sim/framework/focus.h) forces some. Any position could also have come
+// by chance, so forcing needs no knowledge of which settings go together.
 #pragma once
 
 #include <cstddef>

@@ -52,7 +52,7 @@ void BucketChecker::changed(std::string_view name, const std::string* bytes) {
   if (bytes == nullptr) {
     universe_.recorder.count("check.backup.deletions", 1);
     for (const auto& [cluster, catalog] : catalogs_) {
-      if (key.contains(backup::hex_id(cluster))) check_complete(catalog);
+      if (key.contains(backup::hex_id(cluster))) check_complete(catalog, key);
     }
     return;
   }
@@ -139,25 +139,32 @@ std::string BucketChecker::missing_log(const backup::Keys& keys, PartitionId par
   return fmt::format("the record of partition {} at LSN {}", partition.raw(), from.raw() + 1);
 }
 
-void BucketChecker::check_complete(const backup::Catalog& catalog) {
+void BucketChecker::check_complete(const backup::Catalog& catalog, std::string_view deleted) {
+  const auto may_lack = [deleted](const std::string& prefix) {
+    return deleted.empty() || deleted.starts_with(prefix);
+  };
   const backup::Keys keys(catalog.cluster);
-
+  bool is_first = true;
   for (const backup::Point& point : backup::points_of(catalog)) {
     std::string missing;
     if (point.schema_version > 0 && !has(keys.schema(point.schema_version))) {
       missing = keys.schema(point.schema_version);
     }
     for (std::size_t p = 0; p < catalog.partitions() && missing.empty(); ++p) {
-      missing = missing_log(keys, PartitionId(p), point.from[p], point.cut[p]);
+      if (may_lack(keys.segments(PartitionId(p))))
+        missing = missing_log(keys, PartitionId(p), point.from[p], point.cut[p]);
       bool has_base = point.from[p] == Lsn(0);
       for (const backup::SnapshotRef& snapshot : catalog.snapshots[p].kept) {
         has_base = has_base || (point.from[p] <= snapshot.lsn && snapshot.lsn <= point.cut[p]);
+        // All points have the same snapshots.
+        if (!is_first || !may_lack(keys.snapshots(PartitionId(p)))) continue;
         for (const std::string& key : keys_of(keys, PartitionId(p), snapshot)) {
           if (!has(key)) missing = key;
         }
       }
       if (!has_base) missing = fmt::format("a snapshot of partition {}", p);
     }
+    is_first = false;
     if (missing.empty()) continue;
     return fail("backup-complete",
                 fmt::format("restore point {} needs {}, which is not in the bucket", point.number,

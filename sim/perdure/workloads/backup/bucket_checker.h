@@ -54,7 +54,8 @@ class BucketChecker {
   bool has(const std::string& key) const;
   std::set<std::string> list(const std::string& prefix) const;
   std::vector<std::vector<std::string>> needed_by_kind() const;  // by the original's latest point
-  void check_complete(const backup::Catalog&);
+  // If a key is given, only what its deletion may have taken.
+  void check_complete(const backup::Catalog&, std::string_view deleted = {});
   std::string missing_log(const backup::Keys&, PartitionId, Lsn from, Lsn cut) const;
   // The keys of a snapshot's manifest and files.
   std::vector<std::string> keys_of(const backup::Keys&, PartitionId,
