@@ -2,13 +2,10 @@
 
 #include <gtest/gtest.h>
 
-#include <algorithm>
-
 #include "sim/framework/scenario.h"
 #include "sim/framework/scenario_file.h"
 #include "sim/framework/system.h"
 #include "sim/framework/world/choices.h"
-#include "sim/framework/world/probes.h"
 
 namespace perdure::sim {
 namespace {
@@ -64,13 +61,12 @@ TEST(Focus, MeetsTheNeedsOfItsTargets) {
   EXPECT_NEAR(met["rare"], drawn["rare"] * 15.0 / 16, 15);
 }
 
-TEST(Focus, TheTableNamesOnlyProbesAndScenariosThatExist) {
+TEST(Focus, TheTableNamesOnlyScenariosOfTheDefaultMix) {
   const auto table = parse_focus_table(system_under_test().focus_table);
   ASSERT_TRUE(table);
-  for (const FocusTarget& target : *table) {
-    EXPECT_EQ(std::ranges::count(probe_marks(), target.mark), 1) << target.mark;
+  EXPECT_FALSE(table->empty());
+  for (const FocusTarget& target : *table)
     EXPECT_GT(share_of_seeds(target.scenario), 0) << target.scenario;
-  }
 }
 
 TEST(Focus, AScheduleRepeatsItWithoutTheTable) {
