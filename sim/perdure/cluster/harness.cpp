@@ -31,6 +31,8 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr Duration form_at_most = seconds(60);
+// A backup that is slow to read is verified less often: after up to 24 of the longest interval.
+constexpr Duration verification_pause_max = 24 * seconds(20);
 // A disk's reserve grows with the segments, and a run with a lasting fault writes more than that.
 constexpr std::uint64_t lasting_segment_bytes_max = 128 << 10;
 
@@ -359,7 +361,7 @@ class ClusterRun {
 
   bool repairs_bucket() {
     backup_->damage_bucket(experiment_->dice("cluster.bucket_damage"));
-    return comes_to_be(*experiment_, heal_, "backup-repaired",
+    return comes_to_be(*experiment_, heal_ + verification_pause_max, "backup-repaired",
                        [this] { return backup_->bucket().unrepaired(); });
   }
 
