@@ -25,7 +25,11 @@
 namespace perdure::sim::cli {
 
 // Of processor time, and of memory: beyond, the process is killed.
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__) || !defined(__OPTIMIZE__)
+inline constexpr std::uint32_t seconds_per_seed = 900;  // These builds are about 15 times slower.
+#else
 inline constexpr std::uint32_t seconds_per_seed = 60;
+#endif
 void limit_this_process(std::uint32_t seconds);
 
 struct WorkOrder {
