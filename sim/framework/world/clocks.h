@@ -10,6 +10,7 @@
 #pragma once
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/time.h"
 #include "sim/framework/world/draw.h"
@@ -38,11 +39,15 @@ class HostClocks {
   void step_wall(Duration by) {
     shape_.wall_offset += by;
     stepped_ = true;
+    total_steps_ += std::chrono::abs(by);
     most_ahead_ = std::max(most_ahead_, shape_.wall_offset);
   }
   bool stepped() const { return stepped_; }            // ever
   Duration most_ahead() const { return most_ahead_; }  // that the wall clock ever was
-  void set_right() { shape_.wall_offset = {}; }        // no offset any more; the rates stay
+  // The sum of all steps, forward or back. It includes the corrections by set_right().
+  Duration total_steps() const { return total_steps_; }
+  // Removes the offset. The rates stay.
+  void set_right() { total_steps_ += std::chrono::abs(std::exchange(shape_.wall_offset, {})); }
 
  private:
   static constexpr std::int64_t million = 1'000'000;
@@ -52,6 +57,7 @@ class HostClocks {
   std::int64_t base_ = 0;
   bool stepped_ = false;
   Duration most_ahead_;
+  Duration total_steps_ = {};
 };
 
 }  // namespace perdure::sim

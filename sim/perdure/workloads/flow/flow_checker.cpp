@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "engine/tables/flow.h"
 
@@ -10,6 +11,7 @@ namespace perdure::sim {
 namespace {
 
 using std::chrono::microseconds;
+using std::chrono::milliseconds;
 
 bool holds_slot(const tables::FlowState& flow) {
   return flow.stage == tables::FlowStage::requesting || flow.stage == tables::FlowStage::running;
@@ -79,7 +81,7 @@ void FlowChecker::follow(const CommittedRecord& committed) {
   Partition& partition = partitions_[committed.partition];
   partition.rows = &committed.rows;
   const bool decides = std::ranges::any_of(committed.record.commands, is_flow_decision);
-  if (decides && committed.record.at < partition.last_decision) partition.rates.clear();
+  if (decides) follow_leader(partition, committed.record);
 
   std::vector<std::pair<const wire::Dispatch*, Invocation>> dispatched;
   for (const wire::Command& command : committed.record.commands) {
@@ -102,7 +104,25 @@ void FlowChecker::follow(const CommittedRecord& committed) {
       permits, [&](const std::string& key) { return !committed.rows.contains(key); });
   for (const std::string& key : permits) follow_permit(committed, key);
   for (const auto& [dispatch, before] : dispatched) check_dispatch(committed, *dispatch, before);
-  if (decides) partition.last_decision = committed.record.at;
+  if (!decides) return;
+  const Duration lost_before = std::exchange(partition.lost_before_record, lost_time(partition));
+  partition.last_decision = committed.record.at + floor<milliseconds>(lost_before);
+}
+
+void FlowChecker::follow_leader(Partition& partition, const wire::Record& decision) const {
+  const auto* leader = std::get_if<wire::SelfProducer>(&decision.producer);
+  if (leader == nullptr || std::exchange(partition.epoch, leader->epoch) == leader->epoch) return;
+  const auto [behind, ahead] =
+      std::ranges::minmax(universe_.hosts() | std::views::transform([this](const auto& host) {
+                            return host->clocks().wall(universe_.loop.now());
+                          }));
+  partition.lost_in_failovers += ahead - behind;
+}
+
+Duration FlowChecker::lost_time(const Partition& partition) const {
+  Duration lost = partition.lost_in_failovers;
+  for (const auto& host : universe_.hosts()) lost += host->clocks().total_steps();
+  return lost;
 }
 
 void FlowChecker::follow_invocation(const CommittedRecord& committed, const Id& id) {
@@ -274,7 +294,7 @@ void FlowChecker::check_grant(const CommittedRecord& committed,
 // A leader decides between its last record of decisions and this one.
 void FlowChecker::check_rate(const CommittedRecord& committed, const FlowCounter& counter,
                              const Invocation& started, LimitHistory::Versions versions) {
-  if (started.has_run || has_any_clock_stepped(universe_)) return;
+  if (started.has_run) return;
   const auto rate = limits_.constant_rate(counter, {started.oldest_version, versions.last});
   if (!rate) return;
   Partition& partition = partitions_[committed.partition];
@@ -282,12 +302,13 @@ void FlowChecker::check_rate(const CommittedRecord& committed, const FlowCounter
   if (!limits_.constant_rate(counter, {std::min(use.version, versions.first), versions.last})) {
     use = {};
   }
-  const WallTime earliest = std::min(partition.last_decision, committed.record.at);
+  const WallTime latest = committed.record.at + ceil<milliseconds>(lost_time(partition));
+  const WallTime earliest = std::min(partition.last_decision, latest);
   const microseconds step = microseconds(rate->interval) / rate->count;
   use = {.last_start = earliest,
          .owed = std::max(use.owed - (earliest - use.last_start), microseconds(0)) + step,
          .version = versions.first};
-  const microseconds owed_now = use.owed - (committed.record.at - earliest);
+  const microseconds owed_now = use.owed - (latest - earliest);
   if (owed_now > step * (rate->burst - 1)) universe_.recorder.count("check.flow.rate_reached", 1);
   if (owed_now <= step * rate->burst) return;
   report("flow-rate", committed,

@@ -56,14 +56,21 @@ class FlowChecker {
     std::chrono::microseconds owed{0};  // at `last_start`, until the burst is whole again
     std::uint64_t version = 0;
   };
+  // Rates are checked on a time that passes at least as fast as true time: the leader's wall clock,
+  // plus all that steps of clocks and changes of the leader may have taken from it.
   struct Partition {
     const std::map<std::string, std::string, std::less<>>* rows = nullptr;
-    WallTime last_decision;
+    Epoch epoch;                       // of the latest decision
+    Duration lost_in_failovers = {};   // the most by which new leaders' clocks were behind
+    Duration lost_before_record = {};  // by the time that the latest decision was committed
+    WallTime last_decision;            // the earliest time at which its record was stamped
     std::map<FlowCounter, RateUse> rates;
     std::map<std::string, std::set<std::uint64_t>> lanes;  // their tickets
   };
 
   void follow_import(const CommittedRecord& committed);
+  void follow_leader(Partition& partition, const wire::Record& decision) const;
+  Duration lost_time(const Partition& partition) const;
   void follow_invocation(const CommittedRecord& committed, const Id& id);
   void check_unlimited_start(const CommittedRecord& committed, const Id& id,
                              const Invocation& started, wire::DeploymentId deployment);
