@@ -136,15 +136,27 @@ std::vector<NodeId> HealthTracker::flapping_nodes() const {
 
 void HealthTracker::count_failures(History& history, const HealthFacts& facts, NodeId node,
                                    Instant now) {
-  if (facts.alive.contains(node)) {
-    if (!history.alive_since) history.alive_since = now;
-    if (now - *history.alive_since >= stable_after) history.failures = 0;
-    return;
-  }
-  if (std::exchange(history.alive_since, std::nullopt) && !facts.stopping.contains(node)) {
+  const auto count_failure = [&] {
     ++history.failures;
     history.failed_at = now;
     PROBE_IF(history.failures == flapping_failures, "cluster.node_flaps");
+  };
+  const bool is_alive = facts.alive.contains(node);
+  if (!is_alive && std::exchange(history.alive_since, std::nullopt)) {
+    history.was_absent = true;
+    if (!facts.stopping.contains(node)) count_failure();
+  }
+  // A crash and its restart may both fit into the time that gossip allows for a large message.
+  const membership::NodeLife incarnation = facts.nodes.find(node)->life;
+  if (std::exchange(history.incarnation, incarnation).value_or(incarnation) != incarnation &&
+      !std::exchange(history.was_absent, false) && history.alive_since) {
+    count_failure();
+    history.alive_since = now;
+  }
+  if (is_alive) {
+    if (!history.alive_since) history.alive_since = now;
+    if (now - *history.alive_since >= stable_after) history.failures = 0;
+    return;
   }
   // If no node is alive, it is this one that is cut off.
   if (facts.alive.empty() || now - history.failed_at.value_or(now) >= relapse_within)

@@ -100,6 +100,8 @@ class HealthTracker {
     Duration probation = probation_min;
     std::optional<Instant> alive_since, failed_at;
     int failures = 0;  // since it was last stable
+    std::optional<membership::NodeLife> incarnation;
+    bool was_absent = false;  // since its incarnation last changed
   };
 
   static void count_failures(History& history, const HealthFacts& facts, NodeId node, Instant now);

@@ -5,6 +5,7 @@
 //   report n=1 [stalled=3000] [typical=600] [slowest=900] [failing] [unreachable=2,3]
 //          [lost=dp_a] [reached=dp_a] [flapping=3]
 //   dead n=1 [stopped]                     until its next report
+//   restart n=1                            raises its incarnation in the node list
 //   seen                                   prints the nodes that this tracker has seen flapping
 //   observe at=1000 [short_of_space]       prints the nodes that are sick or overdue
 #include "engine/cluster/node_health.h"
@@ -32,6 +33,9 @@ class HealthDriver {
     } else if (c.verb == "dead") {
       alive_.erase(node);
       if (tests::has_word(c, "stopped")) stopping_.insert(node);
+    } else if (c.verb == "restart") {
+      membership::NodeLife& incarnation = nodes_.nodes.at(node.raw() - 1).life;
+      incarnation = membership::NodeLife(incarnation.raw() + 1);
     } else if (c.verb == "report") {
       stopping_.erase(node);
       alive_[node] = {.stalled = milliseconds(tests::number(c, "stalled")),
