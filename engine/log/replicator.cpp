@@ -173,6 +173,11 @@ void Replicator::lose(Link& link) {
                      {{"loglet", parts_.loglet.id.raw()}, {"node", link.node.raw()}});
   parts_.sequencer.hedge(link.node);
   parts_.sequencer.lost(link.node);
+  // Only a stored record resets a node's failures, so those of an idle loglet may be old.
+  for (Link& each : links_) {
+    if (each.find_at == io::never || parts_.sequencer.can_commit()) continue;
+    each.find_at = std::min(each.find_at, parts_.fibers.now() + lost_pause);
+  }
   work();
 }
 

@@ -224,6 +224,18 @@ TEST(Cluster, ALostFrameIsSentAgain) {
   EXPECT_GE(nodes.trace.counts["log.rewinds"], 1u);
 }
 
+TEST(Cluster, ANodeThatTheQuorumNeedsIsSoonTriedAgain) {
+  LogNodes nodes(3);
+  nodes.replication = {.copies = 3};
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& log = *nodes.must_open(1);
+    for (int failure = 0; failure < 5; ++failure) nodes.at(1).server->lost(NodeId(3));
+    EXPECT_TRUE(nodes.commits(log, "a", milliseconds(600)));
+    log.stop();
+  }));
+}
+
 TEST(Cluster, ASpareTakesTheSilentOnesPlace) {
   LogNodes nodes(3);
   nodes.start();
