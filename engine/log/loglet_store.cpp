@@ -227,11 +227,19 @@ Result<void> LogletStore::drop(LogletId loglet, LogletId successor) {
   Entry* const known = find(loglet);
   if (known != nullptr) close(*known);  // whoever writes here slept through its end
   if (!knows_later(loglet)) TRY_VOID(wal_.trim(successor, Offset(0)));
-  if (!wal_.find(loglet)) return {};
-  TRY_VOID(wal_.drop(loglet));
-  if (known == nullptr) return {};
-  known->durable_last = known->committed = Offset(0);
-  if (known->watcher == nullptr && known->waiting == 0) entries_.erase(loglet);
+  if (wal_.find(loglet)) {
+    TRY_VOID(wal_.drop(loglet));
+    if (known != nullptr) known->durable_last = known->committed = Offset(0);
+  }
+  // The later loglet now keeps their writers out. Earlier entries are left if a reader was waiting
+  // at their drop, or if no record of theirs has come.
+  for (auto next = entries_.upper_bound(loglet); next != entries_.begin();) {
+    const auto earlier = std::prev(next);
+    if (partition_of(earlier->first) != partition_of(loglet)) break;
+    const bool is_held = wal_.find(earlier->first).has_value();
+    if (!is_held) close(*earlier->second);
+    next = is_held || earlier->second->waiting > 0 ? earlier : entries_.erase(earlier);
+  }
   return {};
 }
 

@@ -166,6 +166,8 @@ void Server::hear_store(NodeId from, std::string_view frame) {
                     .last = (head.first + received->records.size()).prev(),
                     .committed = head.committed};
   const auto taken = store->offer(head.loglet, offer, received->records);
+  // The end of the loglet removes its correspondent, even if no record is ever taken.
+  if (!taken || taken->verdict == Verdict::gap) store->watch(head.loglet, offer.writer, *this);
   if (!taken) {
     const Code code = taken.error().code;
     return tell(head.loglet, code == Code::retry_later || code == Code::full
