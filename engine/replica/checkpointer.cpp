@@ -119,7 +119,8 @@ std::vector<tables::Dirt> Checkpointer::dirt() const {
     const Lsn unneeded = subject.snapshots.trim_point().value_or(Lsn(0));
     dirt.half_done = dirt.half_done && !rests;
     dirt.frees_log = full && !rests && unneeded < subject.partition.applied();
-    dirt.asked = !rests && asked_.contains(partition);
+    dirt.asked = !rests && (asked_.contains(partition) ||
+                            idle_snapshot_due(subject) <= world_.clock.steady());
   }
   return all;
 }
@@ -205,15 +206,26 @@ void Checkpointer::finish() {
   }
 }
 
-// Never, when nothing is dirty: then look() will tell.
+// Never, when nothing is dirty and no snapshot would free anything: then look() will tell.
 Instant Checkpointer::next_age() const {
   Instant next = io::never;
   for (const auto& [partition, subject] : subjects_) {
     const tables::Dirt dirt = subject.partition.dirt();
-    if (dirt.dirty_bytes == 0 || dirt.running) continue;
-    next = std::min(next, dirt.dirty_since + options_.age_max);
+    if (dirt.running) continue;
+    next = std::min(next, dirt.dirty_bytes > 0 ? dirt.dirty_since + options_.age_max
+                                               : idle_snapshot_due(subject));
   }
   return next;
+}
+
+Instant Checkpointer::idle_snapshot_due(const Subject& subject) const {
+  const processor::Partition& partition = subject.partition;
+  const tables::Snapshots& snapshots = subject.snapshots;
+  const bool frees = snapshots.trim_point().value_or(Lsn(0)) < partition.applied() ||
+                     snapshots.has_leftovers() ||
+                     snapshots.kept().size() > tables::Snapshots::kept_max;
+  if (!frees || partition.broken() || partition.dirt().dirty_bytes > 0) return io::never;
+  return last_snapshots_.at(partition.owner().partition).since + options_.age_max;
 }
 
 }  // namespace perdure::replica

@@ -8,6 +8,8 @@
 // It is told when rows have gathered (look()); besides it wakes when the oldest of them
 // come of age.  With nothing dirty nothing runs, unless the log has no room left: then
 // copies are taken until nothing more of it may go; or unless somebody asks for one.
+// A partition that has become idle gets one more snapshot, which frees its log and the rows
+// that only its older snapshot has kept.
 //
 // Tables that take no checkpoint, time after time, will not by themselves: their database
 // may have stopped for good.  Then give_up says so, once; a new process opens it anew, and
@@ -86,6 +88,7 @@ class Checkpointer {
   Result<void> reclaim(const Subject& subject, Lsn applied);
   void failed(PartitionId partition, const Error& why);
   Instant next_age() const;
+  Instant idle_snapshot_due(const Subject& subject) const;  // never, unless it frees something
 
   io::World& world_;
   const tables::CheckpointOptions options_;

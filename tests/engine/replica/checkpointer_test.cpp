@@ -16,6 +16,7 @@ class CheckpointerTest : public testing::Test {
   void SetUp() override {
     partition.start();
     partition.lead();
+    partition.family(0).export_disk = &disk;
     loop = partition.node.loop.get();
     bare.emplace(tests::BareParts{
         .clock = loop->clock, .fibers = loop->fibers, .random = random, .trace = trace});
@@ -70,10 +71,11 @@ TEST_F(CheckpointerTest, WhatIsCleanIsCopiedWhenSomebodyAsks) {
       return trace.events["node.checkpoint.started"];
     };
     checkpointer->start();
-    EXPECT_EQ(begun_after(std::chrono::seconds(20)), 1u);
-    EXPECT_EQ(begun_after(std::chrono::seconds(20)), 1u);  // nothing by itself
+    EXPECT_EQ(begun_after(std::chrono::seconds(20)), 2u);  // The second frees the log.
+    EXPECT_EQ(snapshots.trim_point(), partition.all[0]->applied());
+    EXPECT_EQ(begun_after(std::chrono::seconds(20)), 2u);  // nothing by itself
     checkpointer->ask(PartitionId(0));
-    EXPECT_EQ(begun_after(std::chrono::seconds(20)), 2u);
+    EXPECT_EQ(begun_after(std::chrono::seconds(20)), 3u);
   }));
 }
 

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "engine/base/bytes.h"
+#include "engine/io/disk.h"
 #include "engine/io/fibers.h"
 #include "engine/io/tables.h"
 
@@ -79,7 +80,11 @@ class TestFamily : public io::Family {
     if (fate == Fate::fails_after) return fail(Code::failed, "lost after it was written");
     return {};
   }
-  Result<void> export_to(std::string_view) override { return fail(Code::invalid, "no exports"); }
+  Result<void> export_to(std::string_view folder) override {
+    return export_disk != nullptr ? export_disk->make_folder(folder)
+                                  : fail(Code::invalid, "no exports");
+  }
+  io::Disk* export_disk = nullptr;  // An export is an empty folder on it.
 
   std::size_t tombstones = 0;  // of the last run
 
