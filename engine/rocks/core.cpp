@@ -16,6 +16,18 @@ namespace {
 
 using rocksdb::Status;
 
+// RocksDB begins a write-ahead log at each start, and deletes the old ones only at a flush. The
+// tables never use that log, so they never flush. A crash can also leave a temporary OPTIONS file.
+void remove_files_of_earlier_starts(rocksdb::Env& env, const std::string& folder) {
+  std::vector<rocksdb::Env::FileAttributes> files;
+  if (!env.GetChildrenFileAttributes(folder, &files).ok()) return;
+  for (const rocksdb::Env::FileAttributes& file : files) {
+    const bool is_empty_log = file.name.ends_with(".log") && file.size_bytes == 0;
+    if (is_empty_log || (file.name.starts_with("OPTIONS-") && file.name.ends_with(".dbtmp")))
+      env.DeleteFile(folder + "/" + file.name).PermitUncheckedError();
+  }
+}
+
 class Silent : public rocksdb::Logger {
  public:
   using rocksdb::Logger::Logv;
@@ -167,6 +179,7 @@ Result<void> Core::open_database() {
         rocksdb::DB::ListColumnFamilies(*database_options_, database_folder_, &names);
     if (!listed.ok()) return std::unexpected(error_of(listed, "cannot list column families"));
   }
+  remove_files_of_earlier_starts(*env_, database_folder_);
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
   for (const std::string& name : names) families.emplace_back(name, *family_options_);
   std::vector<Handle> handles;

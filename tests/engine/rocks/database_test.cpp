@@ -187,6 +187,27 @@ TEST(RocksDatabase, DestroyedItOpensEmpty) {
   std::filesystem::remove_all(folder);
 }
 
+TEST(RocksDatabase, StartsLeaveNoFilesBehind) {
+  std::string folder = testing::TempDir() + "perdure_starts_XXXXXX";
+  ASSERT_TRUE(mkdtemp(folder.data()));
+  AtOnce offload;
+  std::vector<std::ptrdiff_t> files;
+  for (int start = 0; start < 8; ++start) {
+    {
+      auto database = Database::open({.data_folder = folder});
+      ASSERT_TRUE(database) << database.error().detail;
+      const auto front = (*database)->front(offload);
+      const auto family = *front->open("p");
+      ASSERT_TRUE(start > 0 || ingest(*family, {{"a", "1"}}));
+      EXPECT_EQ(content(*family).size(), 1U);
+    }
+    const std::filesystem::recursive_directory_iterator all(folder);
+    files.push_back(std::distance(begin(all), end(all)));
+  }
+  EXPECT_EQ(files.back(), files[2]);
+  std::filesystem::remove_all(folder);
+}
+
 // A failed sync and a power loss left such a folder in the simulator: MANIFEST names a
 // file that is not there.  The node could not start any more.
 TEST(RocksDatabase, OneThatIsCorruptIsBegunAnew) {
