@@ -28,7 +28,7 @@ Reply unknown_invocation(const wire::InvocationId& id) {
 
 MaybeReply carry_out(Call& call, const wire::InvocationId& id, Verb verb,
                      std::optional<wire::DeploymentId> move_to = std::nullopt) {
-  const Result<Look> look = call.needs.partitions.look(id, call.deadline());
+  const Result<Look> look = read_stage(call, id);
   if (!look && look.error().code == Code::not_found) {
     return unknown_invocation(id);
   }
@@ -120,7 +120,7 @@ MaybeReply resume_invocation(Call& call) {
   const Destination& to = std::get<Destination>(where);
   if (!to.newest && !to.given) return carry_out(call, invocation, Verb::resume);
 
-  const Result<Look> look = call.needs.partitions.look(invocation, call.deadline());
+  const Result<Look> look = read_stage(call, invocation);
   if (!look && look.error().code == Code::not_found) {
     return unknown_invocation(invocation);
   }
@@ -160,7 +160,7 @@ MaybeReply restart_invocation(Call& call) {
   const wire::InvocationId& old = std::get<wire::InvocationId>(id);
   const Destination& to = std::get<Destination>(where);
 
-  const Result<Look> look = call.needs.partitions.look(old, call.deadline());
+  const Result<Look> look = read_stage(call, old);
   if (!look && look.error().code == Code::not_found) return unknown_invocation(old);
   if (!look) return unavailable(look.error());
   if (const auto early = too_early_to_restart(old, look->stage)) return refused(*early);
@@ -168,8 +168,7 @@ MaybeReply restart_invocation(Call& call) {
     return refused(413, "The journal of the invocation '" + old.text() +
                             "' is too long to be copied: " + why.detail);
   };
-  Result<Past> past =
-      call.needs.partitions.past(old, std::get<std::uint64_t>(from), call.deadline());
+  Result<Past> past = read_past(call, old, std::get<std::uint64_t>(from));
   if (!past && past.error().code == Code::not_found) return unknown_invocation(old);
   if (!past && past.error().code == Code::invalid) return too_long(past.error());
   if (!past) return unavailable(past.error());

@@ -36,7 +36,29 @@ Result<Submitted> submit_until_known(const Call& call, std::uint64_t partition_k
   }
 }
 
+template <class Read>
+auto read_until_answered(const Call& call, const Read& read) {
+  for (const Instant give_up = call.deadline();;) {
+    auto answer = read(give_up);
+    if (answer || !is_worth_retrying(answer.error().code)) return answer;
+    const Instant again = call.needs.fibers.now() + call.options.retry_pause;
+    if (again >= give_up) return answer;
+    if (const Result<void> slept = call.needs.fibers.sleep_until(again); !slept)
+      return decltype(answer)(std::unexpected(slept.error()));
+  }
+}
+
 }  // namespace
+
+Result<Look> read_stage(const Call& call, const wire::InvocationId& id) {
+  return read_until_answered(
+      call, [&](Instant deadline) { return call.needs.partitions.look(id, deadline); });
+}
+
+Result<Past> read_past(const Call& call, const wire::InvocationId& id, std::uint64_t entries) {
+  return read_until_answered(
+      call, [&](Instant deadline) { return call.needs.partitions.past(id, entries, deadline); });
+}
 
 // The clock of a partition's leader may have been far from ours when it last looked: then
 // the request gets another id, of its time.

@@ -12,4 +12,9 @@ namespace perdure::admin {
 // Parks.  Errors as Partitions::submit, after give_up_after.
 Result<void> submit(const Call&, std::uint64_t partition_key, wire::Command);
 
+// These park, and repeat the read while the partition's leader is busy or changes. Errors: those
+// of Partitions, after give_up_after.
+Result<Look> read_stage(const Call& call, const wire::InvocationId& id);
+Result<Past> read_past(const Call& call, const wire::InvocationId& id, std::uint64_t entries);
+
 }  // namespace perdure::admin

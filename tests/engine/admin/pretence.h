@@ -136,7 +136,9 @@ class PretendRegistry : public admin::Registry {
 
 class PretendPartitionsOfAdmin : public admin::Partitions {
  public:
+  int busy_reads = 0;
   Result<admin::Look> look(const wire::InvocationId& id, Instant) override {
+    if (busy_reads-- > 0) return fail(Code::retry_later, "the append window is full");
     const auto found = stages.find(id);
     if (found == stages.end()) return fail(Code::not_found, "unknown invocation");
     return found->second;

@@ -59,6 +59,16 @@ TEST(admin, a_verb_is_submitted_until_it_is_known_to_have_taken_effect) {
   EXPECT_EQ(wire::show(bench.partitions.records[0]), wire::show(bench.partitions.records[2]));
 }
 
+TEST(admin, an_action_waits_for_a_leader_that_is_too_busy_to_read) {
+  AdminBench bench;
+  bench.partitions.stages[one] = {.stage = Stage::running};
+  bench.partitions.busy_reads = 2;
+  EXPECT_EQ(bench.send("PATCH", "/invocations/" + one.text() + "/kill").reply.status, 200);
+  bench.partitions.busy_reads = 1'000'000;
+  EXPECT_EQ(bench.send("PATCH", "/invocations/" + one.text() + "/kill").reply.status, 503);
+  EXPECT_EQ(bench.partitions.records.size(), 1U);
+}
+
 TEST(admin, a_verb_goes_by_the_time_of_its_partition) {
   AdminBench bench;
   bench.partitions.stages[one] = {.stage = Stage::running};
