@@ -329,7 +329,10 @@ void Invoker::take_off(Live& live) {
     free_slot(live);
   }
   if (live.phase == Phase::queued) leave_queue(live);
-  if (live.phase == Phase::waiting) retries_.erase({*live.retry_at, live.id});
+  if (live.phase == Phase::waiting) {
+    retries_.erase({*live.retry_at, live.id});
+    if (retries_.empty()) watched_.notify_all();  // Its fiber would sleep until that retry.
+  }
   live.phase = Phase::settling;
   live.is_held = false;
   live.retry_at.reset();

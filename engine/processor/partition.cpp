@@ -142,6 +142,7 @@ void Partition::close() {
   forget_pending({.code = Code::failed, .detail = "this node is no longer the partition's leader"});
   log_ = nullptr;
   log_end_.reset();
+  work_.notify_all();
 }
 
 Result<void> Partition::wait_until_it_leads_no_longer() {

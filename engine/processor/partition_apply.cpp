@@ -84,6 +84,8 @@ void Partition::run() {
     const bool more = !broken_ && applied_ < committed_;
     const bool over = log_end_ && (leader_ || !pending_.empty());
     if (more || over) continue;
+    running_ = log_ != nullptr;  // A follower needs no such fiber.
+    if (!running_) return;
     if (!work_.wait()) return;
   }
 }
