@@ -472,7 +472,8 @@ std::vector<Option> invocation_options() {
           [](Settings& s) -> auto& { return s.node.invocation_defaults.journal_retention; }),
       duration<milliseconds>(
           {"idempotency-retention",
-           "How long the result of a request with an idempotency key is kept."},
+           "How long the result of a client's request, or of a call with an idempotency key, is "
+           "kept."},
           milliseconds(0), ever,
           [](Settings& s) -> auto& { return s.node.invocation_defaults.idempotency_retention; }),
       duration<milliseconds>({"workflow-retention", "How long a completed workflow is kept."},

@@ -176,11 +176,13 @@ constexpr Cell trace_id = {
       if (i.row.traceparent.size() < begin + length) return {};
       return i.row.traceparent.substr(begin, length);
     }};
-constexpr Cell journal_size = {
-    {"journal_size", Type::uint32, "Number of journal entries: commands and notifications."},
-    [](const I& i) -> Value {
-      return has_begun(i) ? Value(std::int64_t{i.row.journal.entries}) : Value();
-    }};
+constexpr Cell journal_size = {{"journal_size", Type::uint32,
+                                "Number of journal entries: commands and notifications. It stays "
+                                "when the journal is deleted."},
+                               [](const I& i) -> Value {
+                                 return has_begun(i) ? Value(std::int64_t{i.row.journal.entries})
+                                                     : Value();
+                               }};
 constexpr Cell journal_commands_size = {
     {"journal_commands_size", Type::uint32, "Number of commands in the journal."},
     [](const I& i) -> Value {
