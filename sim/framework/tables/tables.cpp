@@ -30,17 +30,10 @@ std::uint64_t hash_of(const io::Run& run) {
   return hash;
 }
 
-std::string encode(const Rows& rows) {
-  std::string bytes;
-  for (const auto& [key, value] : rows) {
-    put_be(bytes, static_cast<std::uint32_t>(key.size()));
-    put_be(bytes, static_cast<std::uint32_t>(value.size()));
-    bytes += key;
-    bytes += value;
-  }
-  const std::uint64_t sum = hash64(bytes);
-  put_be(bytes, sum);
-  return bytes;
+void encode_row(std::string& bytes, std::string_view key, std::string_view value) {
+  put_be(bytes, static_cast<std::uint32_t>(key.size()));
+  put_be(bytes, static_cast<std::uint32_t>(value.size()));
+  bytes.append(key).append(value);
 }
 
 Result<Rows> decode(std::string_view bytes) {
@@ -59,7 +52,28 @@ Result<Rows> decode(std::string_view bytes) {
   return rows;
 }
 
-constexpr std::string_view rows_file = "/rows";
+constexpr std::string_view index_file = "rows";
+constexpr std::uint64_t row_files_max = 3;
+
+// Keys with the same first byte share a file, so a file often stays as it is from one export to the
+// next. Its name follows from its content. The index has their names as its keys.
+std::vector<std::pair<std::string, std::string>> files_of(const Rows& rows, std::uint64_t parts) {
+  std::vector<std::string> contents(parts);
+  for (const auto& [key, value] : rows)
+    encode_row(contents[hash64(std::string_view(key).substr(0, 1)) % parts], key, value);
+  std::vector<std::pair<std::string, std::string>> files;
+  std::string index;
+  for (std::string& content : contents) {
+    if (content.empty()) continue;
+    const std::uint64_t checksum = hash64(content);
+    put_be(content, checksum);
+    files.emplace_back(std::to_string(checksum) + ".sst", std::move(content));
+    encode_row(index, files.back().first, "");
+  }
+  put_be(index, hash64(index));
+  files.emplace_back(index_file, std::move(index));
+  return files;
+}
 
 class MemCursor final : public io::Cursor {
  public:
@@ -89,12 +103,25 @@ class MemCursor final : public io::Cursor {
   const std::string to_;
 };
 
-Result<Rows> read_export(io::Disk& disk, std::string_view folder) {
-  TRY(file, disk.open(std::string(folder).append(rows_file), io::Open::existing));
+Result<Rows> read_rows(io::Disk& disk, std::string_view folder, std::string_view name) {
+  TRY(file, disk.open(std::string(folder).append("/").append(name), io::Open::existing));
   TRY(size, file->size());
   std::string bytes(size, '\0');
   TRY(count, file->read(0, std::as_writable_bytes(std::span(bytes.data(), bytes.size()))));
   return decode(std::string_view(bytes).substr(0, count));
+}
+
+Result<Rows> read_export(io::Disk& disk, std::string_view folder) {
+  TRY(index, read_rows(disk, folder, index_file));
+  Rows rows;
+  for (const auto& [name, nothing] : index) {
+    Result<Rows> part = read_rows(disk, folder, name);
+    if (!part && part.error().code == Code::not_found)
+      return fail(Code::corrupt, "the export lacks " + name);
+    if (!part) return part;
+    rows.merge(*part);
+  }
+  return rows;
 }
 
 }  // namespace
@@ -175,15 +202,19 @@ class MemFamily final : public io::Family {
     return done;
   }
   Result<void> export_to(std::string_view folder) override {
-    const std::string bytes = encode(*rows());
+    const auto files =
+        files_of(*rows(), tables_.shard_.universe().dice("tables.files").between(1, row_files_max));
     TRY_VOID(tables_.disk_.make_folder(folder));
-    TRY(file, tables_.disk_.open(std::string(folder).append(rows_file), io::Open::create));
-    TRY_VOID(file->truncate(0));
-    TRY_VOID(file->write_and_sync(0, as_bytes(bytes)));
+    for (const auto& [name, bytes] : files) {
+      TRY(file, tables_.disk_.open(std::string(folder).append("/").append(name), io::Open::create));
+      TRY_VOID(file->truncate(0));
+      TRY_VOID(file->write_and_sync(0, as_bytes(bytes)));
+    }
     TRY_VOID(tables_.disk_.sync_folder(folder));
     const std::size_t slash = folder.rfind('/');
     return tables_.disk_.sync_folder(slash == folder.npos ? "" : folder.substr(0, slash));
   }
+  bool is_final(std::string_view file) const override { return file != index_file; }
   Result<std::vector<std::string>> files() override { return std::vector{name_}; }
   Result<std::uint64_t> verify_file(std::string_view /*name*/) override {
     return on_its_way_back<std::uint64_t>(0);

@@ -4,7 +4,8 @@
 // its processes; a run is ingested whole, at one event, and is durable then.  A crash
 // that catches an ingest on its way leaves all of it or nothing, by a coin.
 //
-// Exports are one file with a checksum, on the machine's disk, synced.
+// An export is up to three files of rows and an index of them, each with a checksum. They are on
+// the machine's disk, and synced.
 #pragma once
 
 #include <cstdint>
