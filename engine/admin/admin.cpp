@@ -48,7 +48,7 @@ MaybeReply answer(io::Exchange& exchange, const Needs& needs, const Options& opt
 Instant Call::deadline() const { return needs.fibers.now() + options.give_up_after; }
 
 void Admin::serve(io::Exchange& exchange) {
-  const io::Counted counted(requests_);
+  const io::Counted counted(requests_.value());
   const io::Request& request = exchange.request();
   const std::string_view target = request.target;
   const std::size_t mark = std::min(target.find('?'), target.size());

@@ -23,6 +23,7 @@
 
 #include "engine/base/result.h"
 #include "engine/base/time.h"
+#include "engine/base/usage.h"
 #include "engine/io/http.h"
 #include "engine/io/world.h"
 #include "engine/wire/ids.h"
@@ -185,7 +186,7 @@ class Admin {
  private:
   Needs needs_;
   const Options options_;
-  std::size_t requests_ = 0;
+  Usage<"admin.requests"> requests_;
 };
 
 }  // namespace perdure::admin

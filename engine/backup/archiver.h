@@ -14,6 +14,7 @@
 #include "engine/backup/message_recorder.h"
 #include "engine/backup/snapshot_upload.h"
 #include "engine/backup/upload_state.h"
+#include "engine/base/usage.h"
 #include "engine/replica/archive.h"
 #include "engine/replica/replicas.h"
 
@@ -90,8 +91,8 @@ class Archiver final : public replica::Archive {
   Throttle throttle_;
   std::uint64_t catalog_id_ = 0;  // 0: the coordinator has not been heard from
   std::map<PartitionId, PartitionState> partitions_;
-  std::deque<PartitionId> log_queue_;
-  std::size_t log_uploads_ = 0;
+  Usage<"backup.queued_uploads", std::deque<PartitionId>> log_queue_;
+  Usage<"backup.uploads"> log_uploads_;
   std::optional<PartitionId> snapshot_of_;  // being uploaded, by a fiber of snapshot_group_
   std::optional<io::Group> snapshot_group_;
   io::Event requested_;

@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/usage.h"
 #include "engine/flow/rates.h"
 #include "engine/tables/all_rows.h"
 #include "engine/tables/flow.h"
@@ -85,9 +86,9 @@ class Permits {
   Rates& rates_;
   const std::uint64_t partitions_;
   Groups groups_;
-  std::map<Name, Permit> permits_;
-  std::map<std::string, std::size_t> granted_;  // by subject
-  std::deque<Name> inherited_;                  // granted by an earlier leader, not confirmed yet
+  Usage<"flow.permits", std::map<Name, Permit>> permits_;
+  Usage<"flow.granted", std::map<std::string, std::size_t>> granted_;  // by subject
+  std::deque<Name> inherited_;  // granted by an earlier leader, not confirmed yet
   std::size_t waiting_ = 0;
   std::uint64_t turns_ = 0;
   std::uint64_t received_ = 0, confirmed_ = 0;

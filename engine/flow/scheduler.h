@@ -24,6 +24,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/usage.h"
 #include "engine/flow/policy.h"
 #include "engine/flow/rates.h"
 #include "engine/flow/turns.h"
@@ -150,18 +151,20 @@ class Scheduler {
   Lanes lanes_;
   std::size_t entries_ = 0;
   Turns ready_;
-  std::map<std::string, Turns> blocked_;  // by resource; none is empty
+  Usage<"flow.blocked", std::map<std::string, Turns>> blocked_;  // by resource; none is empty
   // Resources that may have become available, by the last turn of the lane that is next for each.
   std::set<std::pair<std::uint64_t, std::string>> opened_;
   std::set<std::string> is_opened_;
   std::set<std::pair<WallTime, std::string>> openings_;
   std::set<std::string> short_of_capacity_;  // scopes
   std::deque<std::string> refills_;
-  std::map<wire::InvocationId, tables::SlotRow> slots_;
-  std::map<std::uint64_t, tables::SlotRow> decided_;  // and not applied yet, by ticket
-  std::map<std::string, std::size_t> usage_;          // by resource
+  Usage<"flow.slots", std::map<wire::InvocationId, tables::SlotRow>> slots_;
+  // The decisions that are not applied yet, by ticket.
+  Usage<"flow.decided", std::map<std::uint64_t, tables::SlotRow>> decided_;
+  Usage<"flow.counters", std::map<std::string, std::size_t>> usage_;  // by resource
   // What the decided heads of held queues have taken. It is returned if the lock is not free.
-  std::multimap<std::uint64_t, std::pair<std::string, wire::Rate>> refundable_;
+  Usage<"flow.refundable", std::multimap<std::uint64_t, std::pair<std::string, wire::Rate>>>
+      refundable_;
   std::uint64_t turns_ = 0;
   std::uint64_t schema_version_ = 0;
   WallTime last_now_;

@@ -22,6 +22,7 @@
 #include <string_view>
 
 #include "engine/base/result.h"
+#include "engine/base/usage.h"
 #include "engine/http/limits.h"
 #include "engine/http/link.h"
 #include "engine/http/proxy.h"
@@ -93,10 +94,10 @@ class Pool {
   const io::HttpTarget target_;
   const Proxy* const proxy_;  // null for direct connections
   io::Event changed_;         // room came, or a connect failed
-  std::map<std::uint64_t, std::unique_ptr<Member>> members_;
+  Usage<"http.client_connections", std::map<std::uint64_t, std::unique_ptr<Member>>> members_;
   std::uint64_t numbers_ = 0;
-  std::size_t waiting_ = 0;     // calls
-  std::size_t connecting_ = 0;  // members without a connection yet
+  Usage<"http.waiting_calls"> waiting_;  // calls
+  std::size_t connecting_ = 0;           // members without a connection yet
   std::uint64_t failures_ = 0;
   Error last_failure_{Code::failed, ""};
   std::optional<std::uint32_t> advertised_streams_;  // by the latest SETTINGS of any connection

@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/base/usage.h"
 #include "engine/http/link.h"
 #include "engine/io/http.h"
 
@@ -59,7 +60,7 @@ class Server final : public io::HttpServer {
   const std::string address_;
   io::FiberId accepter_;
   bool stopping_ = false;
-  std::map<std::uint64_t, std::unique_ptr<Accepted>> connections_;
+  Usage<"http.server_connections", std::map<std::uint64_t, std::unique_ptr<Accepted>>> connections_;
   std::uint64_t accepted_ = 0;
   std::size_t evicted_ = 0;         // of connections_: reset, but their fibers have not ended yet
   std::uint64_t next_sampled_ = 0;  // where best_to_evict() continues

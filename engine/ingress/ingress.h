@@ -28,6 +28,7 @@
 
 #include "engine/base/result.h"
 #include "engine/base/time.h"
+#include "engine/base/usage.h"
 #include "engine/io/http.h"
 #include "engine/io/world.h"
 #include "engine/wire/ids.h"
@@ -189,8 +190,8 @@ class Ingress {
  private:
   Needs needs_;
   const Options options_;
-  std::size_t requests_ = 0;
-  std::size_t bodies_bytes_ = 0;  // of these
+  Usage<"ingress.requests"> requests_;
+  Usage<"ingress.body_bytes"> bodies_bytes_;  // of these
 };
 
 }  // namespace perdure::ingress

@@ -49,7 +49,7 @@ std::string_view counter_of(int status) {
 
 void Ingress::serve(io::Exchange& exchange) {
   IMPLIES(requests_ == 0, bodies_bytes_ == 0);
-  const io::Counted counted(requests_);
+  const io::Counted counted(requests_.value());
   const Instant begun = needs_.clock.steady();
   if (io::announces_more_than(options_.body_bytes_max, exchange.request())) {
     Reply reply = too_large();
@@ -60,7 +60,7 @@ void Ingress::serve(io::Exchange& exchange) {
   std::optional<Reply> reply =
       overloaded
           ? refused({.status = 429, .message = "too many requests are being served, retry later"})
-          : Request(needs_, options_, exchange, bodies_bytes_,
+          : Request(needs_, options_, exchange, bodies_bytes_.value(),
                     near_enough(options_, needs_.partitions, requests_))
                 .run();
   if (!reply) return;

@@ -25,6 +25,7 @@
 #include <variant>
 #include <vector>
 
+#include "engine/base/usage.h"
 #include "engine/invoker/conversation.h"
 #include "engine/invoker/handover.h"
 #include "engine/invoker/live.h"
@@ -45,11 +46,12 @@ struct Shared {
   const Options& options;
   Journal& journal;
   Schemas& schemas;
-  std::function<void()> was_read;  // its journal, by an attempt, once
-  std::uint64_t bytes_held = 0;    // by all of them
+  std::function<void()> was_read;               // its journal, by an attempt, once
+  Usage<"invoker.held_bytes"> bytes_held = {};  // by all of them
   Shares shares{options};
-  std::uint64_t incoming_bytes = 0;  // received from handlers and not in the log yet
-  std::map<PartitionId, Handover> handovers = {};
+  // Received from handlers, and not in the log yet.
+  Usage<"invoker.incoming_bytes"> incoming_bytes = {};
+  Usage<"invoker.handovers", std::map<PartitionId, Handover>> handovers = {};
   bool is_stopping = false;
   std::set<wire::DeploymentId> unreached = {};  // see Invoker::take_unreached()
 };

@@ -159,7 +159,7 @@ void Invoker::shut_down() {
   queue_.clear();
   retries_.clear();
   running_.clear();
-  dispatched_ = 0;
+  dispatched_.clear();
   fibers_.stop();
 }
 
@@ -198,8 +198,7 @@ void Invoker::begin_queued() {
 }
 
 std::size_t Invoker::attempts_that_fit() const {
-  const std::uint64_t unused =
-      options_.bytes_max - std::min(shared_.bytes_held, options_.bytes_max);
+  const std::uint64_t unused = options_.bytes_max - std::min(bytes_held(), options_.bytes_max);
   const std::size_t by_memory =
       in_flight() + unused / std::max<std::uint64_t>(options_.attempt_bytes, 1);
   PROBE_IF(by_memory < attempts_max() && in_flight() >= by_memory / 2,

@@ -47,6 +47,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/usage.h"
 #include "engine/invoker/attempt.h"
 #include "engine/invoker/live.h"
 #include "engine/invoker/needs.h"
@@ -175,12 +176,12 @@ class Invoker {
   io::World& world_;
   const Options options_;
   Shared shared_;
-  Lives live_;
-  std::deque<wire::InvocationId> queue_;  // some of whom may have left it
-  std::set<std::pair<Instant, wire::InvocationId>> retries_;
-  std::vector<Live*> running_;  // in no order
-  std::size_t reading_ = 0;     // their journals; some of them may have been stopped
-  std::size_t dispatched_ = 0;  // queued, with Live::is_dispatched
+  Usage<"invoker.invocations", Lives> live_;
+  Usage<"invoker.queue", std::deque<wire::InvocationId>> queue_;  // some of whom may have left it
+  Usage<"invoker.retries", std::set<std::pair<Instant, wire::InvocationId>>> retries_;
+  std::vector<Live*> running_;              // in no order
+  Usage<"invoker.journal_reads"> reading_;  // their journals; some of them may have been stopped
+  Usage<"invoker.dispatched"> dispatched_;  // queued, with Live::is_dispatched
   std::uint64_t tokens_ = 0;
   Instant next_ask_;  // to suspend
   bool watching_ = false;

@@ -76,7 +76,7 @@ void Shares::dissolve_into(std::deque<wire::InvocationId>& queue) {
     queue.insert(queue.begin(), share.queue.begin(), share.queue.end());
     share.queue.clear();
   }
-  waiting_ = 0;
+  waiting_.clear();
   std::erase_if(shares_, [](const auto& entry) { return !entry.second.active(); });
 }
 

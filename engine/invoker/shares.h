@@ -21,6 +21,7 @@
 #include <map>
 #include <optional>
 
+#include "engine/base/usage.h"
 #include "engine/invoker/options.h"
 #include "engine/wire/ids.h"
 
@@ -86,8 +87,8 @@ class Shares {
 
   const Options& options_;
   std::map<wire::DeploymentId, Share> shares_;
-  std::size_t waiting_ = 0;
-  std::size_t assigned_ = 0;  // attempts whose deployment is known
+  Usage<"invoker.waiting"> waiting_;
+  Usage<"invoker.assigned"> assigned_;  // attempts whose deployment is known
   std::uint64_t turns_ = 0;
 };
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "engine/admin/admin.h"
+#include "engine/base/usage.h"
 #include "engine/io/fibers.h"
 #include "engine/jobs/selection.h"
 #include "engine/jobs/store.h"
@@ -44,7 +45,7 @@ class Runner {
   const Parts parts_;
   const admin::Options admin_options_;
   Store store_;
-  std::set<admin::JobId> running_;
+  Usage<"jobs.running", std::set<admin::JobId>> running_;
   io::Group fibers_;
 };
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/base/usage.h"
 #include "engine/io/fibers.h"
 #include "engine/kafka/consumer.h"
 #include "engine/kafka/needs.h"
@@ -35,7 +36,8 @@ class Consumers {
 
   const Needs needs_;
   const std::uint32_t shards_;
-  std::map<std::string, std::unique_ptr<Consumer>> consumers_;  // by subscription
+  // The key is the id of the subscription.
+  Usage<"kafka.consumers", std::map<std::string, std::unique_ptr<Consumer>>> consumers_;
   io::Group fibers_;
   bool is_stopping_ = false;
 };

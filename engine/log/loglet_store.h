@@ -27,6 +27,7 @@
 #include <span>
 #include <string_view>
 
+#include "engine/base/usage.h"
 #include "engine/io/fibers.h"
 #include "engine/io/trace.h"
 #include "engine/log/copy.h"
@@ -99,7 +100,7 @@ class LogletStore {
   io::Fibers& fibers_;
   io::Trace& trace_;
   bool lost_data_;
-  std::map<LogletId, std::unique_ptr<Entry>> entries_;
+  Usage<"log.open_loglets", std::map<LogletId, std::unique_ptr<Entry>>> entries_;
 };
 
 }  // namespace perdure::log

@@ -35,6 +35,7 @@
 #include <variant>
 #include <vector>
 
+#include "engine/base/usage.h"
 #include "engine/io/fibers.h"
 #include "engine/io/trace.h"
 #include "engine/log/chains.h"
@@ -105,7 +106,7 @@ class Reader {
   bool sealed_seen_ = false;  // of committed_of_
   Lsn fetched_, handed_out_;  // the next of either
   std::deque<Batch> ahead_;
-  std::size_t ahead_bytes_ = 0;
+  Usage<"log.read_ahead_bytes"> ahead_bytes_;
   TransferTimeout fetch_timeout_;
   std::optional<Error> broken_;
   io::Event changed_;  // for the pump and the watcher of the tail

@@ -41,6 +41,7 @@
 
 #include "engine/base/ids.h"
 #include "engine/base/result.h"
+#include "engine/base/usage.h"
 #include "engine/log/quorum.h"
 #include "engine/wal/ring.h"
 
@@ -133,7 +134,7 @@ class Sequencer {
   Offset next_;
   bool sealed_ = false;
   wal::Ring<std::string> in_flight_;  // offsets (committed_, next_), in order
-  std::uint64_t in_flight_bytes_ = 0;
+  Usage<"log.in_flight_bytes"> in_flight_bytes_;
   SequencerEffects gathering_, taken_;
 };
 

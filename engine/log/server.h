@@ -16,6 +16,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/base/usage.h"
 #include "engine/io/fibers.h"
 #include "engine/io/trace.h"
 #include "engine/log/loglet_store.h"
@@ -75,8 +76,8 @@ class Server final : private CopyWatcher {
   void failed(LogletId loglet, const Error& why) override;
 
   const Parts parts_;
-  std::map<LogletId, Correspondent> correspondents_;
-  std::map<LogletId, StoreAnswers*> writers_;
+  Usage<"log.remote_writers", std::map<LogletId, Correspondent>> correspondents_;
+  Usage<"log.writers", std::map<LogletId, StoreAnswers*>> writers_;
 };
 
 }  // namespace perdure::log

@@ -34,6 +34,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/base/usage.h"
 #include "engine/io/fibers.h"
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
@@ -168,7 +169,7 @@ class RaftMetadata final : public Metadata, private wal::Listener {
     raft::WriteNumber number;
     wal::Position at;
   };
-  std::deque<Written> written_;  // and not known durable
+  Usage<"metadata.unsynced_writes", std::deque<Written>> written_;  // and not known durable
   struct Compaction {
     raft::Snapshot snapshot;
     std::optional<wal::Position> at;  // none: not all of it is written yet
@@ -179,8 +180,9 @@ class RaftMetadata final : public Metadata, private wal::Listener {
   std::size_t bytes_since_snapshot_ = 0;
   bool told_large_ = false;
 
-  std::map<Index, Under> under_way_;
-  std::map<raft::ReadId, std::optional<Index>> reads_;  // confirmed from there
+  Usage<"metadata.proposals", std::map<Index, Under>> under_way_;
+  // Each with the index from which it is confirmed.
+  Usage<"metadata.reads", std::map<raft::ReadId, std::optional<Index>>> reads_;
   std::uint64_t next_read_ = 1;
   std::function<void()> role_changed_;
   raft::Role told_role_ = raft::Role::follower;

@@ -6,6 +6,7 @@
 
 #include <map>
 
+#include "engine/base/usage.h"
 #include "engine/cluster/cluster_state.h"
 #include "engine/invoker/invoker.h"
 #include "engine/processor/needs.h"
@@ -101,7 +102,7 @@ class InvokerHandlers final : public processor::Handlers {
   std::map<PartitionId, FlowLoad> flow_;
   std::size_t lanes_ = 0;
   bool is_paused_ = false;
-  std::map<wire::InvocationId, PartitionId> deferred_;
+  Usage<"node.deferred_starts", std::map<wire::InvocationId, PartitionId>> deferred_;
 };
 
 // The invoker's Journal.

@@ -9,6 +9,7 @@
 
 #include <map>
 
+#include "engine/base/usage.h"
 #include "engine/flow/scheduler.h"
 #include "engine/io/fibers.h"
 #include "engine/processor/changes.h"
@@ -37,7 +38,8 @@ class IdleCallers {
   tables::Store& store_;
   Handlers& handlers_;
   const flow::Scheduler& scheduler_;
-  std::map<wire::InvocationId, Instant> recent_;  // when each made its last call
+  // When each caller made its last call.
+  Usage<"processor.recent_callers", std::map<wire::InvocationId, Instant>> recent_;
   Instant next_recent_ = io::never;
   Instant next_all_ = io::never;
 };

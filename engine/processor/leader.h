@@ -24,6 +24,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/base/usage.h"
 #include "engine/processor/bounds.h"
 #include "engine/processor/changes.h"
 #include "engine/processor/dispatcher.h"
@@ -97,7 +98,7 @@ class Leader {
   Dispatcher dispatcher_;
   Schedules schedules_;
   const bool has_flow_control_;
-  std::multimap<wire::InvocationId, Waiting*> waiting_;
+  Usage<"processor.attached_clients", std::multimap<wire::InvocationId, Waiting*>> waiting_;
   std::set<wire::InvocationId> likely_running_;
   std::optional<std::set<wire::InvocationId>> touched_;  // while deriving: rows not as scanned
 };

@@ -21,6 +21,7 @@
 #include <map>
 #include <optional>
 
+#include "engine/base/usage.h"
 #include "engine/io/fibers.h"
 #include "engine/io/world.h"
 #include "engine/processor/bounds.h"
@@ -86,7 +87,8 @@ class Outbox {
   const PartitionId self_;
   const Bounds bounds_;
   io::Event changed_;
-  std::map<std::uint64_t, Message> window_;  // not yet applied where they go
+  // The messages that their destinations have not applied yet.
+  Usage<"processor.outbox_window", std::map<std::uint64_t, Message>> window_;
   std::map<PartitionId, Lane> lanes_;
   std::map<PartitionId, std::uint64_t> left_;  // only rows from that seq on, up to loaded_
   std::uint64_t loaded_;                       // all before it were loaded

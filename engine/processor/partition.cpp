@@ -207,7 +207,7 @@ void Partition::forget_pending(const Error& why) {
     if (pending.ticket) pending.ticket->resolve(std::unexpected(why));
   }
   pending_.clear();
-  pending_bytes_ = 0;
+  pending_bytes_.clear();
 }
 
 void Partition::break_down(const Error& why) {

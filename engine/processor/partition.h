@@ -40,6 +40,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/base/usage.h"
 #include "engine/io/fibers.h"
 #include "engine/io/world.h"
 #include "engine/log/log.h"
@@ -250,8 +251,8 @@ class Partition final : private log::Observer, private Proposer {
 
   Lsn applied_, committed_;
   Lsn last_change_;
-  std::deque<Pending> pending_;  // by LSN, without a gap
-  std::size_t pending_bytes_ = 0;
+  Usage<"processor.pending", std::deque<Pending>> pending_;  // by LSN, without a gap
+  Usage<"processor.pending_bytes"> pending_bytes_;
   std::size_t waiting_ = 0;  // fibers, each for a record of pending_
   Compressor compressor_{world_.clock};
   Changes changes_;

@@ -181,7 +181,7 @@ Result<std::string> Queries::run(std::string_view sql, Format format, Instant de
                                    std::to_string(options_.text_bytes_max) + " bytes");
   if (running_ >= options_.running_max)
     return fail(Code::retry_later, "too many queries are running; retry later");
-  const io::Counted counted(running_);
+  const io::Counted counted(running_.value());
   std::optional<Result<std::string>> done;
   io::Event ended(fibers_);
   io::Group fiber(fibers_);

@@ -16,6 +16,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/base/usage.h"
 #include "engine/io/clock.h"
 #include "engine/io/fibers.h"
 #include "engine/query/source.h"
@@ -50,7 +51,7 @@ class Queries {
   io::Fibers& fibers_;
   Source& source_;
   const Options options_;
-  std::size_t running_ = 0;
+  Usage<"query.running"> running_;
 };
 
 }  // namespace perdure::query

@@ -17,6 +17,7 @@
 #include <variant>
 #include <vector>
 
+#include "engine/base/usage.h"
 #include "engine/invoker/invoker.h"
 #include "engine/reads/read_journal.h"
 #include "engine/routing/partitions.h"
@@ -62,7 +63,7 @@ class Runner final : private invoker::Journal {
   io::World& world_;
   routing::Partitions& partitions_;
   const std::size_t journal_bytes_max_;
-  std::map<wire::InvocationId, std::shared_ptr<Running>> running_;
+  Usage<"reads.running", std::map<wire::InvocationId, std::shared_ptr<Running>>> running_;
   bool stopped_ = false;
   invoker::Invoker invoker_;
 };

@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/base/usage.h"
 #include "engine/query/queries.h"
 #include "engine/rpc/rpc.h"
 
@@ -34,7 +35,8 @@ class QueryShard {
   io::World& world_;
   rpc::Rpc& rpc_;
   query::Queries& queries_;
-  std::map<std::uint64_t, std::string> results_;  // as far as they have arrived, by query number
+  // The results as far as they have arrived, by query number.
+  Usage<"routing.query_results", std::map<std::uint64_t, std::string>> results_;
   std::uint64_t queries_sent_ = 0;
 };
 

@@ -12,6 +12,7 @@
 #include <optional>
 
 #include "engine/base/time.h"
+#include "engine/base/usage.h"
 #include "engine/io/admission.h"
 
 namespace perdure::routing {
@@ -21,7 +22,7 @@ class ShardLoad {
   static constexpr Duration reports_valid_for = std::chrono::milliseconds(500);
 
   // Counts a request of this shard's clients for as long as the result lives.
-  io::Counted count_request() { return io::Counted(own_requests_); }
+  io::Counted count_request() { return io::Counted(own_requests_.value()); }
   std::size_t own_requests() const { return own_requests_; }
 
   // Another shard had so many requests of its own clients. A node of an earlier release reports 0.
@@ -38,7 +39,7 @@ class ShardLoad {
   }
 
  private:
-  std::size_t own_requests_ = 0;
+  Usage<"routing.requests"> own_requests_;
   double others_ = 0;  // a moving average of the reports
   std::optional<Instant> reported_at_;
 };

@@ -42,6 +42,7 @@
 #include <string_view>
 
 #include "engine/base/result.h"
+#include "engine/base/usage.h"
 #include "engine/io/fibers.h"
 #include "engine/io/peers.h"
 #include "engine/io/world.h"
@@ -186,14 +187,14 @@ class Rpc {
   const RpcLimits limits_;
   std::map<Verb, ServeLong> serves_;
   std::map<Verb, Hear> hears_;
-  std::map<std::uint64_t, Pending> pending_;  // by question number
+  Usage<"rpc.pending", std::map<std::uint64_t, Pending>> pending_;  // by question number
   std::map<std::uint64_t, Watch> watches_;
   std::map<std::uint64_t, WatchSilence> silence_watches_;
   WatchLarge large_watch_;
   std::set<NodeId> silent_;
-  std::map<io::ShardAddress, std::uint64_t> connections_;  // that are up
-  std::multimap<Asker, io::FiberId> waits_;                // of those in serving_
-  std::size_t late_bytes_ = 0;                             // of answers that wait for room
+  std::map<io::ShardAddress, std::uint64_t> connections_;        // that are up
+  Usage<"rpc.waits", std::multimap<Asker, io::FiberId>> waits_;  // of those in serving_
+  Usage<"rpc.late_bytes"> late_bytes_;                           // of answers that wait for room
   std::uint64_t next_question_;
   std::uint64_t next_watch_ = 1;
   io::Group serving_;

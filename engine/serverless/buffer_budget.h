@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "engine/base/usage.h"
 #include "engine/io/fibers.h"
 
 namespace perdure::serverless {
@@ -46,7 +47,7 @@ class BufferBudget {
 
  private:
   const std::uint64_t bytes_max_;
-  std::uint64_t held_ = 0;
+  Usage<"serverless.buffer_bytes"> held_;
   io::Event released_;
 };
 

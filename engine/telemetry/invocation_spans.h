@@ -19,6 +19,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/base/usage.h"
 #include "engine/io/trace.h"
 #include "engine/telemetry/completion.h"
 #include "engine/telemetry/tracer.h"
@@ -68,8 +69,8 @@ class InvocationSpans {
 
   Tracer& tracer_;
   io::Trace& trace_;
-  Invocations open_;
-  std::size_t steps_ = 0;  // of all open invocations
+  Usage<"telemetry.open_invocations", Invocations> open_;
+  Usage<"telemetry.open_steps"> steps_;  // of all open invocations
 };
 
 }  // namespace perdure::telemetry

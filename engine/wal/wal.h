@@ -50,6 +50,7 @@
 #include "engine/base/ids.h"
 #include "engine/base/interval_set.h"
 #include "engine/base/result.h"
+#include "engine/base/usage.h"
 #include "engine/io/disk.h"
 #include "engine/io/fibers.h"
 #include "engine/io/trace.h"
@@ -342,13 +343,14 @@ class Wal {
   Position durable_;
   Position freed_at_;         // position of the last frame that set something free
   bool has_put_off_ = false;  // trims or drops
-  std::set<LogletId> drops_put_off_;
-  std::set<Position> moving_frames_;     // not durable here yet, but at their previous place
+  Usage<"wal.postponed_drops", std::set<LogletId>> drops_put_off_;
+  // These are not durable here yet, but at their previous place.
+  Usage<"wal.moving_frames", std::set<Position>> moving_frames_;
   std::uint32_t oldest_needed_ = 0;      // see Recovered
   std::optional<std::uint32_t> moving_;  // the segment for whose survivors room is kept
   Ring<Batch> batches_;                  // the front one may be in flight, the last one may be open
   std::vector<Touched> touched_unused_;  // its memory is
-  std::uint64_t unsynced_bytes_ = 0;
+  Usage<"wal.unsynced_bytes"> unsynced_bytes_;
   std::uint64_t records_appended_ = 0;  // of Kind::record
   std::optional<Error> failure_;
   std::optional<Error> no_next_;  // why the next segment could not be made
@@ -362,7 +364,7 @@ class Wal {
   bool is_tight_ = false;
   bool stopping_ = false;
 
-  std::map<LogletId, Listener*> listeners_;
+  Usage<"wal.listeners", std::map<LogletId, Listener*>> listeners_;
   io::Event work_;           // for the flusher
   mutable io::Event house_;  // for the housekeeper
   io::Event durable_grew_;   // or failed

@@ -353,6 +353,28 @@ void DiskStore::collect_garbage() {
   });
 }
 
+std::vector<DiskStore::ListedFile> DiskStore::all_files() const {
+  std::map<Inode, std::string> paths;
+  std::vector<std::pair<Inode, std::string>> folders = {{root, ""}};
+  for (std::size_t next = 0; next < folders.size(); ++next) {
+    const auto [folder, prefix] = folders[next];
+    for (const auto& [name, target] : folders_.at(folder).live) {
+      if (folders_.contains(target)) {
+        folders.emplace_back(target, prefix + name + "/");
+      } else {
+        paths.emplace(target, prefix + name);
+      }
+    }
+  }
+  std::vector<ListedFile> listed;
+  for (const auto& [inode, file] : files_) {
+    if (file.held > 0) paths.emplace(inode, "(deleted)");
+    if (paths.contains(inode))
+      listed.push_back({.path = paths.at(inode), .bytes = file.bytes.size(), .handles = file.held});
+  }
+  return listed;
+}
+
 std::optional<std::string> DiskStore::durable_bytes(std::string_view path) const {
   const std::string* bytes = durable(path);
   return bytes == nullptr ? std::nullopt : std::optional(*bytes);

@@ -96,6 +96,12 @@ class DiskStore {
   std::optional<std::string> durable_bytes(std::string_view path) const;
   const std::string* durable(std::string_view path) const;  // in place; null: no such file
   std::optional<std::string> bytes(std::string_view path) const;
+  struct ListedFile {
+    std::string path;  // one of its names, or "(deleted)" if only its handles keep it
+    std::uint64_t bytes = 0;
+    std::uint32_t handles = 0;
+  };
+  std::vector<ListedFile> all_files() const;  // each once
 
  private:
   struct Unsynced {

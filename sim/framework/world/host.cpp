@@ -10,6 +10,7 @@
 #include "sim/framework/network/network.h"
 #include "sim/framework/system.h"
 #include "sim/framework/tables/tables.h"
+#include "sim/framework/world/ledger.h"
 #include "sim/framework/world/universe.h"
 
 namespace perdure::sim {
@@ -110,7 +111,9 @@ void Host::restart() {
     process_->shards.push_back(std::make_unique<Shard>(universe_, *this, life_, i));
     worlds.push_back(process_->shards.back()->world());
   }
+  charge_usage_to(this);
   process_->guest = factory_(worlds);
+  charge_usage_to(nullptr);
   for (std::uint32_t i = 0; i < shards_; ++i) {
     process_->shards[i]->spawn_root("main", [guest = process_->guest.get(), i] { guest->run(i); });
   }

@@ -14,6 +14,7 @@
 #include "sim/framework/tables/tables.h"
 #include "sim/framework/world/held_fibers.h"
 #include "sim/framework/world/host.h"
+#include "sim/framework/world/ledger.h"
 #include "sim/framework/world/probes.h"
 #include "sim/framework/world/random.h"
 #include "sim/framework/world/universe.h"
@@ -238,6 +239,7 @@ void Shard::turn() {
   clock_->set(host_.clocks(), loop.now());
   host_.turn_begins();
   send_probes_to(&twins_->trace);
+  charge_usage_to(&host_);
   turn_cause_ = loop.cause();
   for (std::size_t count = inbox_.size(); count > 0; --count) {
     Delivery delivery = std::move(inbox_.front());
@@ -252,6 +254,7 @@ void Shard::turn() {
   firing_deadlines_ = false;
   scheduler_->run_ready();
   send_probes_to(nullptr);
+  charge_usage_to(nullptr);
   host_.turn_ends();
 
   const faults::Weather& weather = universe_.weather;
