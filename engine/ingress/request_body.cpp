@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "engine/base/growth.h"
+#include "engine/base/knob.h"
 #include "engine/ingress/request.h"
 #include "engine/io/admission.h"
 #include "engine/io/memory.h"
@@ -56,9 +57,11 @@ bool Request::hold_body(std::size_t more_bytes) {
   body_bytes_ += more_bytes;
   bodies_bytes_ += more_bytes;
   const std::size_t announced = io::announced_bytes(request_);
-  const bool is_large = std::max(body_bytes_, announced) > small_body_bytes;
+  const bool is_large =
+      std::max(body_bytes_, announced) > knob("ingress.small_body_bytes", small_body_bytes);
   if (is_large && bodies_bytes_ > bodies_limit(options_, body_bytes_, announced)) return false;
-  if (body_bytes_ <= unreserved_body_bytes || needs_.memory == nullptr) return true;
+  const std::size_t unreserved = knob("ingress.unreserved_body_bytes", unreserved_body_bytes);
+  if (body_bytes_ <= unreserved || needs_.memory == nullptr) return true;
   const std::uint64_t wanted = body_bytes_ * body_copies;
   if (!needs_.memory->reserve(wanted - reserved_bytes_)) return false;
   reserved_bytes_ = wanted;

@@ -65,6 +65,7 @@ class Conduit {
 
   // --- for the network ---
   bool between(const Host& a, const Host& b) const;
+  bool leads(const Host& from, const Host& to) const { return &from == &from_ && &to == &to_; }
   bool touches(const Host& host) const { return between(host, host); }
   void break_now(Side side, std::string_view why);  // what this end sees, at once
   void host_died(const Host& host, Death death);

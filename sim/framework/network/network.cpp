@@ -110,6 +110,14 @@ void Network::reset_connections(const Host& a, const Host& b) {
   peer_links_->break_between(a, b, "connection was reset");
 }
 
+void Network::reset_connections_opened_by(const Host& client, const Host& server) {
+  for (const auto& [id, conduit] : conduits_) {
+    if (!conduit->leads(client, server)) continue;
+    conduit->break_now(Side::opener, "connection was reset");
+    conduit->break_now(Side::acceptor, "connection was reset");
+  }
+}
+
 // What a cut was still to break breaks now: afterwards nothing does.
 void Network::heal() {
   const auto& hosts = universe_.hosts();

@@ -49,6 +49,7 @@ class Network {
   void cut(const Host& from, const Host& to, Nanos lasts, bool both_ways, bool breaking);
   void slow(const Host& from, const Host& to, std::uint32_t times, Nanos lasts);
   void reset_connections(const Host& a, const Host& b);
+  void reset_connections_opened_by(const Host& client, const Host& server);
   template <class Hosts>  // pointers, plain or owning
   void reset_connections_among(const Hosts& hosts) {
     for (const auto& one : hosts) {

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "engine/node/rooms.h"
+#include "sim/perdure/check/resources.h"
 #include "sim/perdure/cluster/node_guest.h"
 
 namespace perdure::sim {
@@ -20,9 +21,9 @@ constexpr Nanos invocation_round = 600 * millisecond;
 
 class IdleCluster {
  public:
-  explicit IdleCluster(const std::vector<Host*>& nodes) : nodes_(nodes) {}
+  IdleCluster(const std::vector<Host*>& nodes, bool helps) : nodes_(nodes), helps_(helps) {}
 
-  // Asks every replica for a checkpoint. Returns what is still wrong, if anything is.
+  // Returns what is still wrong, if anything is.
   std::optional<Finding> poll() {
     shards_.clear();
     for (Host* node : nodes_) std::ranges::copy(rooms_on(*node), std::back_inserter(shards_));
@@ -35,10 +36,11 @@ class IdleCluster {
       if (!rooms->replicas) continue;
       note("idle-health", unseen_by(*rooms));
       for (const auto& [id, replica] : rooms->replicas->all()) {
-        replica->checkpoint_soon();
+        if (helps_) replica->checkpoint_soon();
         if (replica->log()) note("log-freed", untrimmed(*replica->log()));
       }
     }
+    for (Host* node : nodes_) note("files-remain", surplus_files(*node));
     return wrong;
   }
 
@@ -69,6 +71,7 @@ class IdleCluster {
   }
 
   const std::vector<Host*>& nodes_;
+  const bool helps_;
   std::vector<const node::Shard::Rooms*> shards_;
   std::map<PartitionId, Lsn> goals_;  // what was committed at the first poll
 };
@@ -95,7 +98,7 @@ void wait_for_invocations(Universe& universe, const std::vector<Host*>& nodes) {
 }  // namespace
 
 void check_idle_cluster(Experiment& experiment, const std::vector<Host*>& nodes,
-                        const Host* corrupted) {
+                        const Host* corrupted, bool helps) {
   Universe& universe = experiment.universe();
   wait_for_invocations(universe, nodes);
   universe.recorder.observe([&universe, corrupted](const TraceEvent& event) {
@@ -110,11 +113,14 @@ void check_idle_cluster(Experiment& experiment, const std::vector<Host*>& nodes,
          .subject = std::string(event.name),
          .detail = fmt::format("{} logged {} {}", event.host, event.name, show_fields(event))});
   });
-  IdleCluster cluster(nodes);
-  for (int round = 0; !universe.loop.stopped(); ++round) {
+  IdleCluster cluster(nodes, helps);
+  // Unless they are asked for, two snapshots take two intervals.
+  const Duration interval = rooms_on(*nodes.front()).front()->options.checkpoint_every;
+  const auto rounds_max = trim_rounds_max + (helps ? 0 : 2 * nanos(interval) / trim_round);
+  for (std::uint64_t round = 0; !universe.loop.stopped(); ++round) {
     std::optional<Finding> wrong = cluster.poll();
     if (!wrong) return;
-    if (round == trim_rounds_max) return experiment.report(std::move(*wrong));
+    if (round == rounds_max) return experiment.report(std::move(*wrong));
     (void)universe.run_until(universe.loop.now() + trim_round, [] { return false; });
   }
 }

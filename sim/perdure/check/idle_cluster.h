@@ -2,6 +2,7 @@
 // no earlier check can require it.
 //
 //     log-freed     After two checkpoints, every copy of the log is trimmed.
+//     files-remain  No node keeps files that it does not need (resources.h).
 //     idle-health   Every node sees every node as alive, and none logs a warning meanwhile.
 #pragma once
 
@@ -12,8 +13,10 @@
 namespace perdure::sim {
 
 // The cluster must be at rest. This trims its logs, so it comes after all other checks.
-// The run has flipped bits on the host `corrupted`, which may be null.
+// The run has flipped bits on the host `corrupted`, which may be null. If it `helps`, the check
+// asks for the checkpoints; otherwise the nodes must free their disks by themselves, which takes
+// longer.
 void check_idle_cluster(Experiment& experiment, const std::vector<Host*>& nodes,
-                        const Host* corrupted);
+                        const Host* corrupted, bool helps);
 
 }  // namespace perdure::sim

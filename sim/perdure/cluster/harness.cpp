@@ -8,16 +8,20 @@
 #include "engine/wal/storage_marker.h"
 #include "faults/catalogue.h"
 #include "sim/framework/network/network.h"
+#include "sim/perdure/check/final_checks.h"
 #include "sim/perdure/check/idle_cluster.h"
 #include "sim/perdure/check/latent_corruption.h"
 #include "sim/perdure/check/liveness.h"
 #include "sim/perdure/check/replicas.h"
+#include "sim/perdure/check/resources.h"
 #include "sim/perdure/check/trims.h"
 #include "sim/perdure/cluster/checked_cluster.h"
 #include "sim/perdure/cluster/disk_accidents.h"
 #include "sim/perdure/cluster/disk_rotation.h"
 #include "sim/perdure/cluster/faults_at_rest.h"
 #include "sim/perdure/cluster/fleet.h"
+#include "sim/perdure/cluster/leader_pins.h"
+#include "sim/perdure/cluster/memory_limits.h"
 #include "sim/perdure/cluster/serving.h"
 #include "sim/perdure/cluster/wrong_volumes.h"
 #include "sim/perdure/workloads/backup/cluster_backup.h"
@@ -147,14 +151,16 @@ class ClusterRun {
   void run_with_accidents() {
     draw_events();
     draw_accidents();
-    if (forms() && survives_faults()) {
+    if (!forms()) return;
+    if (is_steady_) resources_.emplace(*experiment_, fleet());
+    if (survives_faults()) {
       const bool can_restore = restores_ && !backup_->latest_cut().empty();
       if (can_restore ? restored_cluster_recovers() : original_recovers()) {
         corruption_.stop_watching();
         workload_.check_end();
         const Fleet& last = restored_ ? restored_->fleet() : fleet();
         if (comes_to_rest(*experiment_, last))
-          check_idle_cluster(*experiment_, last.hosts(), corrupted_);
+          check_idle_cluster(*experiment_, last.hosts(), corrupted_, /*helps=*/!is_steady_);
       }
     }
   }
@@ -166,6 +172,8 @@ class ClusterRun {
     options_ = draw_node_options(experiment);
     options_.remove_stateless_after = seconds(1);  // All nodes have data, so none may be removed.
     if (!feature_) draw_lasting_settings();
+    // Beside a lasting fault, the core must serve every request.
+    if (!feature_ && !lasting_) memory_.emplace(experiment, options_);
     workload_.configure(experiment, original_.shape(), options_);
     Dice dice = experiment.dice("cluster.backups");
     const bool needs_bucket = lasting_ && lasting_->hits_bucket();
@@ -180,6 +188,7 @@ class ClusterRun {
     if (!feature_) draw_wrong_volumes();
     original_.start(options_, [this](Host& host, node::Options& options) {
       if (backup_) backup_->configure_original(host, options);
+      if (memory_) memory_->configure(host, options);
       return !original_.is_abandoned();
     });
     if (!feature_) draw_speeds();
@@ -250,6 +259,10 @@ class ClusterRun {
     const bool operated =
         experiment.dice("cluster.operated").below(experiment.explores() ? 2 : 3) == 0 && !lasting_;
     operated_ = experiment.setting("limit.operated", operated) != 0 && forms_first_;
+    // In the other seeds, further faults and the last restart come while the nodes are still busy.
+    const bool steady = experiment.dice("cluster.steady").below(2) == 0;
+    is_steady_ = experiment.extra("limit.steady", steady) != 0 && forms_first_ && !operated_ &&
+                 workload_.ends_all_work();
     operator_.emplace(experiment, OperatorOptions{.nodes = fleet().names(),
                                                   .copies = original_.shape().copies,
                                                   .zones = original_.shape().zones});
@@ -329,8 +342,10 @@ class ClusterRun {
     const Nanos sick_until = lasting_ ? check_liveness(experiment, fleet(), original_.shape(),
                                                        *lasting_, options_.replace_after)
                                       : 0;
+    if (memory_) memory_->set_pressure(true);
     const bool survived = experiment.chaos(victims, chaos_of_servers(experiment)) &&
                           (!lasting_ || outlasts(sick_until));
+    if (memory_) memory_->set_pressure(false);
     wrong_volumes.end();
     for (Host* host : small) {
       if (!has_quotas) check_disk_reserve(experiment, *host);
@@ -351,12 +366,21 @@ class ClusterRun {
     Experiment& experiment = *experiment_;
     workload_.stop();
     if (backup_) fleet().finish_upgrade();  // Backups wait for it.
+    if (is_steady_) pins_.emplace(experiment, fleet().names());
     return experiment.heal(heal_,
                            [this] { return operator_->finished() && workload_.is_finished(); }) &&
-           comes_to_rest(experiment, fleet()) &&
+           (!is_steady_ || finishes_under_same_leaders()) && comes_to_rest(experiment, fleet()) &&
            (!backup_ || comes_to_be(experiment, rest_at_most, "liveness.backup",
                                     [this] { return backup_->unarchived(); })) &&
            (!damages_bucket_ || repairs_bucket()) && survives_faults_at_rest(original_);
+  }
+
+  bool finishes_under_same_leaders() {
+    Experiment& experiment = *experiment_;
+    return comes_to_be(experiment, rest_at_most, "liveness.at-rest",
+                       [this] { return fleet().unformed(); }) &&
+           leaves_nothing_undone(experiment, fleet().hosts(), &original_.timeline()) &&
+           resources_->return_to_idle() && pins_->release();
   }
 
   bool repairs_bucket() {
@@ -452,10 +476,13 @@ class ClusterRun {
   std::optional<Migration> migration_;
   std::optional<CheckedCluster> restored_;
   std::optional<Operator> operator_;
+  std::optional<MemoryLimits> memory_;
+  std::optional<Resources> resources_;
+  std::optional<LeaderPins> pins_;
   Host* corrupted_ = nullptr;
   Duration heal_ = {}, probe_within_ = {}, loses_disk_at_ = {};
   bool restores_ = false, disks_go_ = false, forms_first_ = false, loses_disk_at_rest_ = false;
-  bool operated_ = false, corrupts_ = false, rotates_disks_ = false;
+  bool operated_ = false, corrupts_ = false, rotates_disks_ = false, is_steady_ = false;
   std::size_t small_disks_ = 0;
   WrongVolumes::Counts wrong_volumes_;
   bool fills_disk_at_rest_ = false, has_quota_at_rest_ = false, damages_bucket_ = false;

@@ -113,6 +113,8 @@ class GeneratedWorkload final : public ClusterWorkload {
 
   bool is_finished() const override { return phase_ == Phase::finished; }
 
+  bool ends_all_work() const override { return true; }
+
   void check_end() override {
     Experiment& experiment = cluster_->experiment;
     const std::vector<Host*>& nodes = cluster_->fleet.hosts();
