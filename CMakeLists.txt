@@ -18,7 +18,7 @@ set(COLD_CODE
   net net/config net/migration net/orchestration net/serverless net/tools net/verbs
   net/runner sim sim/framework sim/framework/api sim/framework/bucket sim/framework/cli sim/framework/selftest
   sim/framework/shrink sim/framework/trace
-  sim/perdure sim/perdure/cluster sim/perdure/fakes/kafka sim/perdure/fakes/s3 sim/perdure/fakes/serverless
+  sim/perdure sim/perdure/cluster sim/perdure/contract sim/perdure/fakes/kafka sim/perdure/fakes/s3 sim/perdure/fakes/serverless
   sim/perdure/workloads sim/perdure/workloads/backup sim/perdure/workloads/components sim/perdure/workloads/flow
   sim/perdure/workloads/generator sim/perdure/workloads/races sim/perdure/workloads/rehearsal sim/perdure/workloads/scripts
   sim/tools/mutation sim/tools/service_test sim/tools/upgrade_check tests/support)

@@ -6,6 +6,7 @@
 
 #include "sim/framework/scenario.h"
 #include "sim/framework/selftest/journal.h"
+#include "sim/perdure/contract/workload.h"
 #include "sim/perdure/workloads/backup/backup.h"
 #include "sim/perdure/workloads/components/log_cluster.h"
 #include "sim/perdure/workloads/components/raft_cluster.h"
@@ -44,14 +45,14 @@ struct Share {
 
 // The generated workload combines the features on a cluster, so it gets the most.
 constexpr auto shares =
-    std::to_array<Share>({{"generated", 40},        {"cluster", 10},       {"single_node", 6},
-                          {"log_cluster", 8},       {"raft_cluster", 6},   {"backup", 6},
-                          {"follower_reads", 2},    {"flow_control", 3},   {"bad_deployment", 3},
-                          {"handler_features", 1},  {"s3_client", 1},      {"table_store", 3},
-                          {"expiring_promises", 1}, {"expiring_state", 1}, {"canary", 1},
-                          {"schedules", 1},         {"kafka", 2},          {"serverless", 1},
-                          {"bulk_jobs", 1},         {"traced_calls", 1},   {"failover", 1},
-                          {"stateful_set", 1}});
+    std::to_array<Share>({{"generated", 35},     {"contract", 10},         {"cluster", 9},
+                          {"single_node", 5},    {"log_cluster", 7},       {"raft_cluster", 5},
+                          {"backup", 5},         {"follower_reads", 2},    {"flow_control", 3},
+                          {"bad_deployment", 3}, {"handler_features", 1},  {"s3_client", 1},
+                          {"table_store", 3},    {"expiring_promises", 1}, {"expiring_state", 1},
+                          {"canary", 1},         {"schedules", 1},         {"kafka", 2},
+                          {"serverless", 1},     {"bulk_jobs", 1},         {"traced_calls", 1},
+                          {"failover", 1},       {"stateful_set", 1}});
 constexpr std::size_t period = 100;
 
 // Smooth weighted round robin, so that every short range of seeds has about the same mix.
@@ -97,6 +98,9 @@ std::span<const Scenario> built_in_scenarios() {
       Scenario{"generated",
                "Random services, handlers and operations on a cluster behave as the model says.",
                generator::run_generated},
+      Scenario{"contract",
+               "Retries, timeouts, retention, jobs and settings do what the manual promises.",
+               contract::run_contract},
       Scenario{"backup",
                "A cluster that loses every disk is restored from its bucket, with each call "
                "exactly once.",
