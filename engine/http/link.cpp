@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::size_t read_bytes_first = 4 * 1024;
 constexpr Duration large_buffer_kept = std::chrono::milliseconds(250);  // of silence
+constexpr Duration flusher_idle_max = std::chrono::minutes(1);
 constexpr int rounds_per_turn = 4;  // of gather and write, so that others get their share
 
 }  // namespace
@@ -27,7 +28,8 @@ void Flusher::add(Link& link) {
 void Flusher::run() {
   while (true) {
     while (dirty_.empty()) {
-      if (!filled_.wait(io::never)) {
+      const Result<void> woken = filled_.wait(fibers_.now() + flusher_idle_max);
+      if (!woken && (woken.error().code == Code::cancelled || dirty_.empty())) {
         running_ = false;
         return;
       }
