@@ -35,14 +35,26 @@ bool is_short_of_space(const cluster::ClusterState& state) {
   return state.is_log_short_of_space() && !state.is_alone();
 }
 
+// A failed trim is simply repeated.
+void trim_by_snapshots(Replica& replica) {
+  const Lsn unneeded = replica.snapshots()->trim_point().value_or(Lsn(0));
+  if (unneeded > replica.log()->trim_point()) (void)replica.trim(unneeded);
+}
+
 // A trim otherwise follows only the leader's own checkpoints, and a full disk stops those before
-// another replica has caught up or been replaced. A failed trim is simply repeated.
+// another replica has caught up or been replaced.
 void trim_while_short_of_space(Replica& replica, const ReplicaNeeds& needs) {
   io::Fibers& fibers = needs.world.fibers;
-  while (fibers.sleep_until(fibers.now() + trim_retry_pause) && is_short_of_space(needs.state)) {
-    const Lsn unneeded = replica.snapshots()->trim_point().value_or(Lsn(0));
-    if (unneeded > replica.log()->trim_point()) (void)replica.trim(unneeded);
-  }
+  while (fibers.sleep_until(fibers.now() + trim_retry_pause) && is_short_of_space(needs.state))
+    trim_by_snapshots(replica);
+}
+
+// A trim follows each checkpoint, but stops at what other replicas and the archive have by then. An
+// idle partition has no further checkpoint.
+void repeat_trims(Replica& replica, const ReplicaNeeds& needs) {
+  io::Fibers& fibers = needs.world.fibers;
+  const Duration pause = std::max(needs.options.checkpoint_every, trim_retry_pause);
+  while (fibers.sleep_until(fibers.now() + pause)) trim_by_snapshots(replica);
 }
 
 }  // namespace
@@ -138,6 +150,7 @@ Result<void> Replica::lead_while_planned() {
     over = partition_->wait_until_it_leads_no_longer().has_value();
     changed_.notify_all();
   });
+  watching.start("node.replica.repeats_trims", [this] { repeat_trims(*this, needs_); });
   bool may_restart = false;  // as the leader, without repeating a step
   const auto is_behind = [this] { return partition_->features() < needs_.state.nodes().features; };
   const auto keeps_leading = [&] {
