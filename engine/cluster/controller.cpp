@@ -257,6 +257,10 @@ std::vector<PlacedNode> Controller::placed_nodes(const membership::Nodes& nodes)
       const std::uint64_t spare_kib =
           std::max(disk->spare_kib, overdue_.empty() ? 0 : disk->spare_after_trim_kib.value_or(0));
       placed.back().replicas_that_fit = static_cast<std::int64_t>(spare_kib / largest_kib);
+      // That log would fill the disk in any case, and most replicas are smaller than the largest.
+      if (!overdue_.empty() && disk->spare_after_trim_kib)
+        placed.back().replicas_that_fit =
+            std::max<std::int64_t>(placed.back().replicas_that_fit, 1);
     }
   }
   return placed;

@@ -198,9 +198,18 @@ class LivenessClient {
   }
 
   // Leaves each disk a little more than twice its reserve, less what its logs have grown since the
-  // first call. Tables and the reserve grow with the workload, and do not count. Returns the most.
+  // first call. Tables and the reserve grow with the workload, and do not count. A core suffices
+  // only if its nodes can take each other's replicas, so the reserve is the one that a node would
+  // have with the largest of them. Returns the most.
   std::uint64_t limit_log_growth() {
-    std::uint64_t free_max = 0;
+    std::uint64_t free_max = 0, largest_replica_kib = 0;
+    for (Host* host : fleet_.hosts()) {
+      for (const node::Shard::Rooms* shard : rooms_on(*host)) {
+        if (shard->state)
+          largest_replica_kib =
+              std::max(largest_replica_kib, shard->state->disk().report.largest_replica_kib);
+      }
+    }
     for (std::size_t index = 0; index < fleet_.hosts().size(); ++index) {
       Host* const host = fleet_.hosts()[index];
       const std::vector<const node::Shard::Rooms*> shards = rooms_on(*host);
@@ -214,7 +223,9 @@ class LivenessClient {
       // A full disk has a larger reserve, which must not earn it more space.
       if (disk.is_full()) continue;
       std::uint64_t& limit = log_bytes_max_[host];
-      limit = std::max(limit, first + disk.reserve_bytes * 5 / 2);
+      const std::uint64_t reserve =
+          disk.reserve_bytes + ((largest_replica_kib - disk.report.largest_replica_kib) << 10);
+      limit = std::max(limit, first + reserve * 5 / 2);
       const std::uint64_t free = limit - std::min(limit, log_bytes);
       host->disk().leave_free(free);
       free_max = std::max(free_max, free);
