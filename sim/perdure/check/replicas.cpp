@@ -348,6 +348,16 @@ void Replicas::inherit(const Replicas& original, const std::map<PartitionId, Lsn
   }
 }
 
+std::map<PartitionId, Lsn> Replicas::last_applied() const {
+  std::map<PartitionId, Lsn> lsns;
+  for (const auto& [partition, shadow] : shadows_) lsns[partition] = Lsn(shadow->applied());
+  return lsns;
+}
+
+std::uint64_t Replicas::digest_at(PartitionId partition, Lsn lsn) const {
+  return lsn == Lsn(0) ? 0 : shadows_.at(partition)->after.at(lsn.raw() - 1).rows;
+}
+
 // In the order that engine/migration/messages.h states.
 void Replicas::deliver_messages(WallTime at) {
   for (bool may_have_more = true; std::exchange(may_have_more, false);) {

@@ -102,6 +102,10 @@ class Replicas {
   // The rows of a host's replica after the last record that it applied. Null if they are unknown.
   const MirrorRows* rows_of(const Host& host, PartitionId partition) const;
 
+  std::map<PartitionId, Lsn> last_applied() const;  // by any replica
+  // MirrorRows::digest() after that record, which must have been applied.
+  std::uint64_t digest_at(PartitionId partition, Lsn lsn) const;
+
   std::uint64_t records() const { return records_; }    // of all partitions
   std::uint64_t compared() const { return compared_; }  // rows after a record, with the shadow's
   std::uint64_t openings() const { return openings_; }  // tables looked up at a start

@@ -20,12 +20,14 @@
 #include "sim/perdure/cluster/disk_rotation.h"
 #include "sim/perdure/cluster/faults_at_rest.h"
 #include "sim/perdure/cluster/fleet.h"
+#include "sim/perdure/cluster/full_cluster.h"
 #include "sim/perdure/cluster/leader_pins.h"
 #include "sim/perdure/cluster/memory_limits.h"
 #include "sim/perdure/cluster/serving.h"
 #include "sim/perdure/cluster/wrong_volumes.h"
 #include "sim/perdure/workloads/backup/cluster_backup.h"
 #include "sim/perdure/workloads/backup/migration.h"
+#include "sim/perdure/workloads/backup/recovery_drill.h"
 #include "sim/perdure/workloads/operator.h"
 
 namespace perdure::sim {
@@ -188,6 +190,7 @@ class ClusterRun {
     if (!feature_) draw_wrong_volumes();
     original_.start(options_, [this](Host& host, node::Options& options) {
       if (backup_) backup_->configure_original(host, options);
+      if (migration_) migration_->configure_original(options);
       if (memory_) memory_->configure(host, options);
       return !original_.is_abandoned();
     });
@@ -280,6 +283,12 @@ class ClusterRun {
     const bool can_move = !operated_ && shape.nodes > shape.copies + (shape.splits_roles ? 1 : 0);
     fills_disk_at_rest_ =
         experiment.extra("limit.full_disk_at_rest", dice.below(3) == 0 && can_move) != 0;
+    // An earlier release may have no bulk jobs, and large segments make a large reserve to fill.
+    const bool can_purge =
+        shape.upgraded_in.empty() && options_.segment_bytes <= lasting_segment_bytes_max;
+    fills_all_disks_ =
+        experiment.extra("limit.full_cluster_at_rest",
+                         experiment.dice("cluster.full").below(3) == 0 && can_purge) != 0;
     snapshot_at_ = milliseconds(
         experiment.extra("limit.volume_snapshot_at_ms",
                          dice.below(3) != 0 && disks_go_ ? dice.between(1, 20'000) : 0));
@@ -295,6 +304,9 @@ class ClusterRun {
         experiment.extra("limit.early_volume_snapshot_at_ms",
                          early.below(3) == 0 && disks_go_ ? early.log_between(5, 1000) : 0));
     if (early_snapshot_at > Duration()) take_snapshot_after(early_snapshot_at);
+    Dice end = experiment.dice("cluster.end");
+    drills_recovery_ = experiment.extra("limit.recovery_drill", end.below(3) == 0) != 0;
+    exports_live_ = restores_ && experiment.extra("limit.migrate_live", end.below(3) != 0) != 0;
     damages_bucket_ = backup_ && experiment.extra("limit.damage_bucket", dice.below(4) != 0) != 0;
   }
 
@@ -364,12 +376,15 @@ class ClusterRun {
 
   bool original_recovers() {
     Experiment& experiment = *experiment_;
+    if (drills_recovery_) drill_.emplace(experiment, original_);
     workload_.stop();
     if (backup_) fleet().finish_upgrade();  // Backups wait for it.
     if (is_steady_) pins_.emplace(experiment, fleet().names());
-    return experiment.heal(heal_,
-                           [this] { return operator_->finished() && workload_.is_finished(); }) &&
-           (!is_steady_ || finishes_under_same_leaders()) && comes_to_rest(experiment, fleet()) &&
+    const auto is_finished = [this] {
+      return operator_->finished() && workload_.is_finished() && (!drill_ || drill_->is_finished());
+    };
+    return experiment.heal(heal_, is_finished) && (!is_steady_ || finishes_under_same_leaders()) &&
+           comes_to_rest(experiment, fleet()) &&
            (!backup_ || comes_to_be(experiment, rest_at_most, "liveness.backup",
                                     [this] { return backup_->unarchived(); })) &&
            (!damages_bucket_ || repairs_bucket()) && survives_faults_at_rest(original_);
@@ -395,6 +410,7 @@ class ClusterRun {
     const bool has_snapshot = snapshot_ && &cluster == &original_;
     return goes_on_without_one(experiment, nodes, probe_within_) &&
            (!fills_disk_at_rest_ || goes_on_beside_full_disk(experiment, nodes)) &&
+           (!fills_all_disks_ || recovers_by_purge(experiment, nodes)) &&
            (!has_quota_at_rest_ || starts_under_quota(experiment, nodes)) &&
            (!has_snapshot || survives_old_files(experiment, cluster, *snapshot_)) &&
            (!loses_disk_at_rest_ || restores_copies(experiment, nodes)) &&
@@ -431,7 +447,15 @@ class ClusterRun {
     (void)universe_.run_until(universe_.loop.now() + nanos(rest_at_most), [] { return false; });
   }
 
+  bool exports_original() {
+    if (!experiment_->heal(heal_, [this] { return operator_->finished(); })) return false;
+    workload_.abandon();
+    return migration_->export_live(*experiment_, fleet(), original_.replicas());
+  }
+
   bool restored_cluster_recovers() {
+    const bool is_live = exports_live_ && migration_->uses_export();
+    if (is_live && !exports_original()) return false;
     lose_original();
     backup_->start_verifying();
     FleetShape shape = original_.shape();
@@ -454,7 +478,8 @@ class ClusterRun {
     });
     if (disks_go_) set_budget(*experiment_, restored.fleet(), restored.shape());
     workload_.move_to(view_of(restored));
-    restored.replicas().inherit(original_.replicas(), backup_->latest_cut());
+    restored.replicas().inherit(original_.replicas(),
+                                is_live ? migration_->cut() : backup_->latest_cut());
     if (!comes_to_be(*experiment_, form_at_most, "liveness.restore",
                      [&] { return restored.fleet().unformed(); }))
       return false;
@@ -479,6 +504,7 @@ class ClusterRun {
   std::optional<MemoryLimits> memory_;
   std::optional<Resources> resources_;
   std::optional<LeaderPins> pins_;
+  std::optional<RecoveryDrill> drill_;
   Host* corrupted_ = nullptr;
   Duration heal_ = {}, probe_within_ = {}, loses_disk_at_ = {};
   bool restores_ = false, disks_go_ = false, forms_first_ = false, loses_disk_at_rest_ = false;
@@ -486,6 +512,7 @@ class ClusterRun {
   std::size_t small_disks_ = 0;
   WrongVolumes::Counts wrong_volumes_;
   bool fills_disk_at_rest_ = false, has_quota_at_rest_ = false, damages_bucket_ = false;
+  bool fills_all_disks_ = false, drills_recovery_ = false, exports_live_ = false;
   Duration snapshot_at_ = {};
   std::optional<VolumeSnapshot> snapshot_;
   std::optional<LastingFault> lasting_;

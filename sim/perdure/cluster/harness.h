@@ -54,6 +54,8 @@ class ClusterWorkload {
   // records reach the observers of `restored` after this call.
   virtual bool can_move() const { return false; }
   virtual void move_to(const SimulatedCluster& /*restored*/) { UNREACHABLE(); }
+  // Takes its clients and handlers down before such a move, so that the cluster comes to rest.
+  virtual void abandon() { UNREACHABLE(); }
   virtual void stop() = 0;
   virtual bool is_finished() const = 0;
   // Whether no invocation runs or waits once it has finished. Some seeds then keep the leaders

@@ -90,6 +90,11 @@ class GeneratedWorkload final : public ClusterWorkload {
 
   bool can_move() const override { return true; }
 
+  void abandon() override {
+    for (const char* name : {"client", "handlers"})
+      cluster_->experiment.universe().host(name).crash(Death::process_crash);
+  }
+
   void move_to(const SimulatedCluster& restored) override {
     Universe& universe = restored.experiment.universe();
     for (const char* name : {"client", "handlers"}) {
