@@ -15,6 +15,7 @@
 #include "sim/perdure/check/replicas.h"
 #include "sim/perdure/check/resources.h"
 #include "sim/perdure/check/trims.h"
+#include "sim/perdure/cluster/accidents.h"
 #include "sim/perdure/cluster/checked_cluster.h"
 #include "sim/perdure/cluster/disk_accidents.h"
 #include "sim/perdure/cluster/disk_rotation.h"
@@ -152,7 +153,16 @@ class ClusterRun {
 
   void run_with_accidents() {
     draw_events();
-    draw_accidents();
+    accidents_ =
+        draw_accidents(*experiment_, original_.shape(),
+                       {.has_lasting_fault = lasting_.has_value(),
+                        .has_operator = operated_,
+                        .may_lose_disks = disks_go_,
+                        .has_backup = backup_.has_value(),
+                        .restores = restores_,
+                        .has_small_segments = options_.segment_bytes <= lasting_segment_bytes_max});
+    if (accidents_.early_snapshot_at > Duration())
+      take_snapshot_after(accidents_.early_snapshot_at);
     if (!forms()) return;
     if (is_steady_) resources_.emplace(*experiment_, fleet());
     if (survives_faults()) {
@@ -271,45 +281,6 @@ class ClusterRun {
                                                   .zones = original_.shape().zones});
   }
 
-  void draw_accidents() {
-    Experiment& experiment = *experiment_;
-    const FleetShape& shape = original_.shape();
-    Dice dice = experiment.dice("cluster.accidents");
-    small_disks_ = std::min<std::uint64_t>(
-        experiment.extra("limit.small_disks",
-                         dice.below(4) == 0 && !lasting_ ? dice.between(1, shape.nodes) : 0),
-        shape.nodes);
-    // The others must be able to take all replicas, which an operator may have frozen.
-    const bool can_move = !operated_ && shape.nodes > shape.copies + (shape.splits_roles ? 1 : 0);
-    fills_disk_at_rest_ =
-        experiment.extra("limit.full_disk_at_rest", dice.below(3) == 0 && can_move) != 0;
-    // An earlier release may have no bulk jobs, and large segments make a large reserve to fill.
-    const bool can_purge =
-        shape.upgraded_in.empty() && options_.segment_bytes <= lasting_segment_bytes_max;
-    fills_all_disks_ =
-        experiment.extra("limit.full_cluster_at_rest",
-                         experiment.dice("cluster.full").below(3) == 0 && can_purge) != 0;
-    snapshot_at_ = milliseconds(
-        experiment.extra("limit.volume_snapshot_at_ms",
-                         dice.below(3) != 0 && disks_go_ ? dice.between(1, 20'000) : 0));
-    has_quota_at_rest_ =
-        experiment.extra("limit.quota_at_rest",
-                         experiment.dice("cluster.quota_at_rest").below(3) == 0) != 0;
-    const bool can_rotate = disks_go_ && !operated_ && shape.copies > 1 && shape.voters() >= 3;
-    rotates_disks_ =
-        experiment.extra("limit.rotate_disks",
-                         experiment.dice("cluster.rotate_disks").below(3) == 0 && can_rotate) != 0;
-    Dice early = experiment.dice("cluster.early_snapshot");
-    const milliseconds early_snapshot_at(
-        experiment.extra("limit.early_volume_snapshot_at_ms",
-                         early.below(3) == 0 && disks_go_ ? early.log_between(5, 1000) : 0));
-    if (early_snapshot_at > Duration()) take_snapshot_after(early_snapshot_at);
-    Dice end = experiment.dice("cluster.end");
-    drills_recovery_ = experiment.extra("limit.recovery_drill", end.below(3) == 0) != 0;
-    exports_live_ = restores_ && experiment.extra("limit.migrate_live", end.below(3) != 0) != 0;
-    damages_bucket_ = backup_ && experiment.extra("limit.damage_bucket", dice.below(4) != 0) != 0;
-  }
-
   // The first one counts. A volume without a storage marker would be just an empty one.
   void take_snapshot_after(Duration delay) {
     universe_.loop.after(nanos(delay), Life(), Kind::nemesis, 0, [this] {
@@ -342,9 +313,9 @@ class ClusterRun {
       universe_.loop.after(nanos(loses_disk_at_), Life(), Kind::nemesis, 0,
                            [this] { lose_a_disk(*experiment_, fleet()); });
     }
-    if (snapshot_at_ > Duration()) take_snapshot_after(snapshot_at_);
+    if (accidents_.snapshot_at > Duration()) take_snapshot_after(accidents_.snapshot_at);
     WrongVolumes wrong_volumes(experiment, fleet(), original_.shape(), wrong_volumes_);
-    const auto small = std::span(fleet().hosts()).first(small_disks_);
+    const auto small = std::span(fleet().hosts()).first(accidents_.small_disks);
     const bool has_quotas =
         experiment.extra("limit.quotas", experiment.dice("cluster.quotas").below(3) == 0) != 0;
     for (Host* host : small)
@@ -376,7 +347,7 @@ class ClusterRun {
 
   bool original_recovers() {
     Experiment& experiment = *experiment_;
-    if (drills_recovery_) drill_.emplace(experiment, original_);
+    if (accidents_.drills_recovery) drill_.emplace(experiment, original_);
     workload_.stop();
     if (backup_) fleet().finish_upgrade();  // Backups wait for it.
     if (is_steady_) pins_.emplace(experiment, fleet().names());
@@ -387,7 +358,7 @@ class ClusterRun {
            comes_to_rest(experiment, fleet()) &&
            (!backup_ || comes_to_be(experiment, rest_at_most, "liveness.backup",
                                     [this] { return backup_->unarchived(); })) &&
-           (!damages_bucket_ || repairs_bucket()) && survives_faults_at_rest(original_);
+           (!accidents_.damages_bucket || repairs_bucket()) && survives_faults_at_rest(original_);
   }
 
   bool finishes_under_same_leaders() {
@@ -409,12 +380,12 @@ class ClusterRun {
     const Fleet& nodes = cluster.fleet();
     const bool has_snapshot = snapshot_ && &cluster == &original_;
     return goes_on_without_one(experiment, nodes, probe_within_) &&
-           (!fills_disk_at_rest_ || goes_on_beside_full_disk(experiment, nodes)) &&
-           (!fills_all_disks_ || recovers_by_purge(experiment, nodes)) &&
-           (!has_quota_at_rest_ || starts_under_quota(experiment, nodes)) &&
+           (!accidents_.fills_disk_at_rest || goes_on_beside_full_disk(experiment, nodes)) &&
+           (!accidents_.fills_all_disks || recovers_by_purge(experiment, nodes)) &&
+           (!accidents_.has_quota_at_rest || starts_under_quota(experiment, nodes)) &&
            (!has_snapshot || survives_old_files(experiment, cluster, *snapshot_)) &&
            (!loses_disk_at_rest_ || restores_copies(experiment, nodes)) &&
-           (!rotates_disks_ || survives_disk_rotation(experiment, nodes)) &&
+           (!accidents_.rotates_disks || survives_disk_rotation(experiment, nodes)) &&
            (!corrupts_ || repairs_latent_corruption(nodes, cluster.replicas()));
   }
 
@@ -454,7 +425,7 @@ class ClusterRun {
   }
 
   bool restored_cluster_recovers() {
-    const bool is_live = exports_live_ && migration_->uses_export();
+    const bool is_live = accidents_.exports_live && migration_->uses_export();
     if (is_live && !exports_original()) return false;
     lose_original();
     backup_->start_verifying();
@@ -508,12 +479,9 @@ class ClusterRun {
   Host* corrupted_ = nullptr;
   Duration heal_ = {}, probe_within_ = {}, loses_disk_at_ = {};
   bool restores_ = false, disks_go_ = false, forms_first_ = false, loses_disk_at_rest_ = false;
-  bool operated_ = false, corrupts_ = false, rotates_disks_ = false, is_steady_ = false;
-  std::size_t small_disks_ = 0;
+  bool operated_ = false, corrupts_ = false, is_steady_ = false;
+  Accidents accidents_;
   WrongVolumes::Counts wrong_volumes_;
-  bool fills_disk_at_rest_ = false, has_quota_at_rest_ = false, damages_bucket_ = false;
-  bool fills_all_disks_ = false, drills_recovery_ = false, exports_live_ = false;
-  Duration snapshot_at_ = {};
   std::optional<VolumeSnapshot> snapshot_;
   std::optional<LastingFault> lasting_;
 };
