@@ -100,7 +100,10 @@ std::string Resources::excess_in(const ResourceLedger& held) const {
 ResourceLedger Resources::sample() const {
   ResourceLedger ledger;
   for (Host* node : fleet_.hosts()) add_to_ledger(ledger, *node);
-  std::erase_if(ledger, [](const auto& entry) { return stores_data(entry.first); });
+  // RocksDB is opened with a node's first replica, and its handles are its own.
+  std::erase_if(ledger, [](const auto& entry) {
+    return stores_data(entry.first) || entry.first.starts_with("open file tables/");
+  });
   return ledger;
 }
 

@@ -1,8 +1,10 @@
 #include "sim/perdure/cluster/full_cluster.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -12,6 +14,7 @@
 #include "engine/io/random.h"
 #include "engine/node/rooms.h"
 #include "sim/framework/world/guests.h"
+#include "sim/framework/world/ledger.h"
 #include "sim/perdure/cluster/disk_accidents.h"
 #include "sim/perdure/cluster/faults_at_rest.h"
 #include "sim/perdure/cluster/node_guest.h"
@@ -24,6 +27,7 @@ constexpr std::size_t filler_bytes = 16 << 10;
 constexpr Duration filler_pause = std::chrono::milliseconds(50);
 constexpr Duration purge_pause = std::chrono::seconds(2);
 constexpr Duration filler_timeout = std::chrono::seconds(15);
+constexpr Nanos journal_commit_interval = 5 * second;
 constexpr Duration filled_and_purged_at_most = std::chrono::minutes(5);
 
 class FullClusterClient {
@@ -36,11 +40,13 @@ class FullClusterClient {
     while (!send(any_node(), filler_bytes).contains("disk is full")) {
       if (!pause(filler_pause)) return;
     }
-    // A call that was still running has to be purged by a later job.
+    // A call that was still running needs a later job. Each adds to the metadata, so they get
+    // rarer.
+    Duration wait = purge_pause;
     do {
       (void)request(any_node() + ":9070", "POST", "/jobs",
                     R"({"action":"purge","filter":"idempotency_key LIKE 'fill%'"})");
-      if (!pause(purge_pause)) return;
+      if (!pause(wait += purge_pause)) return;
     } while (!std::ranges::all_of(nodes_, [this](const std::string& node) { return works(node); }));
     awaited_.clear();
   }
@@ -91,6 +97,37 @@ class FullClusterClient {
   std::uint64_t calls_ = 0;
 };
 
+// A purge frees only what the calls have taken. The metadata's log does not shrink with the small
+// segments of a simulation, and the WAL may keep four times its size.
+std::uint64_t space_to_fill(Host& node) {
+  const node::Shard::Rooms& first = *rooms_on(node).front();
+  return 2 * first.state->disk().reserve_bytes + 4 * first.wals.begin()->second->live_bytes();
+}
+
+// The simulated disk frees a deleted file only when its directory is synced. A real file system
+// also does so every few seconds.
+void commit_journal(DiskStore& disk) {
+  for (std::vector<std::string> folders = {""}; !folders.empty();) {
+    const std::string folder = std::move(folders.back());
+    folders.pop_back();
+    const auto names = disk.list(folder);
+    if (!names) continue;
+    (void)disk.sync_folder(folder);
+    for (const std::string& name : *names)
+      folders.push_back(folder.empty() ? name : fmt::format("{}/{}", folder, name));
+  }
+}
+
+std::string largest_files(const Fleet& fleet) {
+  std::map<std::string, std::uint64_t> bytes;
+  for (Host* node : fleet.hosts()) {
+    for (const DiskStore::ListedFile& file : node->disk().all_files())
+      bytes[node->name() + ":" + kind_of_file(file.path)] += file.bytes;
+  }
+  std::erase_if(bytes, [](const auto& kind) { return kind.second < 4 * filler_bytes; });
+  return fmt::format("\nbytes by kind of file: {}", bytes);
+}
+
 }  // namespace
 
 bool recovers_by_purge(Experiment& experiment, const Fleet& fleet) {
@@ -99,20 +136,30 @@ bool recovers_by_purge(Experiment& experiment, const Fleet& fleet) {
   std::uint64_t failed_writes = 0;
   for (Host* node : fleet.hosts()) {
     failed_writes += node->disk().writes_beyond_capacity();
-    node->disk().leave_free(2 * rooms_on(*node).front()->state->disk().reserve_bytes);
+    node->disk().leave_free(space_to_fill(*node));
   }
   const auto awaited = std::make_shared<std::string>("the client has not started");
   universe.add_host({.name = "filler", .helper = true})
       .start(on_shard_0([nodes = fleet.names(), awaited](io::World& world) {
         FullClusterClient(world, nodes, *awaited).run();
       }));
-  if (!comes_to_be(experiment, filled_and_purged_at_most, "liveness.purge",
-                   [&] { return *awaited; }))
+  Nanos commit_at = 0;
+  const auto still_wrong = [&] {
+    if (universe.loop.now() >= commit_at) {
+      commit_at = universe.loop.now() + journal_commit_interval;
+      for (Host* node : fleet.hosts()) commit_journal(node->disk());
+    }
+    return awaited->empty() ? "" : *awaited + largest_files(fleet);
+  };
+  if (!comes_to_be(experiment, filled_and_purged_at_most, "liveness.purge", still_wrong))
     return false;
   for (Host* node : fleet.hosts()) failed_writes -= node->disk().writes_beyond_capacity();
-  if (!comes_to_be(experiment, Duration(), "disk-reserve",
-                   [&] { return failed_writes == 0 ? "" : "a write has found no space"; }))
+  // The reserve assumes that snapshots link to the tables' files. Fake tables copy them.
+  if (universe.rocks() && failed_writes != 0) {
+    experiment.report(
+        {.check = "disk-reserve", .subject = "disk", .detail = "a write has found no space"});
     return false;
+  }
   // The faults that follow assume that every node has space for all replicas.
   for (Host* node : fleet.hosts()) enlarge_disk(experiment, *node);
   return stops_moving_replicas(experiment, fleet);

@@ -18,9 +18,8 @@ class CountedGuard final : public host::MemoryGuard {
   using MemoryGuard::MemoryGuard;
 
   bool reserve(std::uint64_t bytes) override {
-    const bool fits = MemoryGuard::reserve(bytes);
-    if (fits) reserved_bytes_ += bytes;
-    return fits;
+    reserved_bytes_ += bytes;
+    return MemoryGuard::reserve(bytes);  // It calls release() if they do not fit.
   }
   void release(std::uint64_t bytes) override {
     MemoryGuard::release(bytes);
