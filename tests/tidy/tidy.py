@@ -38,6 +38,7 @@ EXEMPT = {"tests/tidy/tidy.py", "tests/symbols.py"}
 HOST_FILES = {  # what each pattern may be excused in, with the reason
     ("engine/query/virtual_tables.h", r"catch \(\.\.\.\)"): "SQLite is C: what unwinds is thrown again behind it",
     ("engine/base/check.cpp", r"printf"): "the last words of a process",
+    ("sim/perdure/contract/api_document.h", r"nlohmann"): "only the contract includes it, and each of its files needs JSON",
 }
 SOURCE = (".cpp", ".h", ".py", ".cmake", ".txt")
 
