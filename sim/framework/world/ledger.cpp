@@ -17,7 +17,6 @@ struct ChargedUsage {
 };
 
 thread_local const Host* charged_host = nullptr;
-// Only sums are taken from it, so its order has no effect on a run.
 thread_local std::unordered_map<const void*, ChargedUsage> charged_usages;
 
 }  // namespace
@@ -28,6 +27,7 @@ void add_to_ledger(ResourceLedger& ledger, Host& host) {
     for (const auto& fiber : host.shard(shard).scheduler().parked())
       ++ledger["fiber " + fiber.name];
   }
+  // NOLINTNEXTLINE(bugprone-nondeterministic-pointer-iteration-order): a sum has no order
   for (const auto& [usage, charged] : charged_usages) {
     const std::uint64_t amount = charged.host == &host ? charged.measure(usage) : 0;
     if (amount > 0) ledger[charged.name] += amount;

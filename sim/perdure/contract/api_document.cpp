@@ -69,6 +69,7 @@ ApiDocument::Route ApiDocument::route_of(std::string_view request) const {
 
 const Json& ApiDocument::resolve(const Json& schema, std::string* name) const {
   if (schema.contains("oneOf")) return resolve(schema.at("oneOf").back(), name);
+  // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): it is a part of the document
   if (!schema.contains("$ref")) return schema;
   const auto& reference = schema.at("$ref").get_ref<const std::string&>();
   const std::string last = reference.substr(reference.rfind('/') + 1);

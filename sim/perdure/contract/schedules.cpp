@@ -96,7 +96,8 @@ void check_ticks(Session& s) {
   WallTime first = s.wall() - s.clock_skew() - lateness_max;
   const WallTime last = first + every + 2 * s.clock_skew() + lateness_max;
   const auto text_at = [&](int tick) { return wire::instant_text(first + tick * every, 3, "Z"); };
-  while (first < last && text_at(0) != created.at("next_runs").at(0)) first += Ms(1);
+  const std::string first_run = created.at("next_runs").at(0);
+  while (first < last && text_at(0) != first_run) first += Ms(1);
   const auto time_of = [&](int tick) { return s.now() + (first + tick * every - s.wall()); };
   const auto expect_tick = [&](const Rule& rule, int tick, Instant from) {
     AttemptPtr attempt =
