@@ -35,6 +35,19 @@ std::vector<std::uint32_t> shards_of(const Fleet& fleet) {
   return shards;
 }
 
+// A log server keeps state for each open loglet whose nodeset it is in.
+std::size_t open_loglet_members(const Fleet& fleet) {
+  std::size_t members = 0;
+  for (Host* node : fleet.hosts()) {
+    for (const node::Shard::Rooms* shard : rooms_on(*node)) {
+      if (!shard->replicas) continue;
+      for (const auto& [partition, replica] : shard->replicas->all())
+        members += replica->log() ? replica->log()->chain().loglets.back().nodeset.size() : 0;
+    }
+  }
+  return members;
+}
+
 }  // namespace
 
 Resources::Resources(Experiment& experiment, const Fleet& fleet)
@@ -62,6 +75,7 @@ bool Resources::return_to_idle() {
   if (universe.loop.stopped() || excess_in(least).empty()) return !universe.loop.stopped();
 
   universe.recorder.count("check.resources.restarts", 1);
+  const std::size_t members = open_loglet_members(fleet_);
   for (Host* node : fleet_.hosts()) node->crash(Death::process_crash);
   for (Host* node : fleet_.hosts()) node->restart();
   if (!comes_to_be(experiment_, rest_at_most, "liveness.at-rest",
@@ -69,6 +83,11 @@ bool Resources::return_to_idle() {
     return false;
   if (shards_of(fleet_) != shards_) return true;
   raise_idle_levels();
+  // The first leaders after a restart may choose among fewer nodes. Each member that their loglets
+  // lack would hold one more of each type that the log and the WAL keep.
+  const std::size_t lacking = members - std::min(members, open_loglet_members(fleet_));
+  for (auto& [type, level] : idle_)
+    level += level > 0 && (type.starts_with("log.") || type.starts_with("wal.")) ? lacking : 0;
   return comes_to_be(experiment_, Duration(), "resources-remain", [&] { return excess_in(least); });
 }
 
