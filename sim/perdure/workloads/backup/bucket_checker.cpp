@@ -102,7 +102,12 @@ void BucketChecker::catalog_written(const std::string& key, const std::string& b
       if (!universe_.bucket().has(written)) damaged_.insert(written);
     }
   }
-  if (before != nullptr && !replaces_lost && next.generation != before->generation + 1) {
+  // What replaced a lost catalog may be older than its copies. A coordinator then goes past them.
+  const bool catches_up = lost_catalog_ && before != nullptr && next.is_behind &&
+                          before->generation <= lost_catalog_->generation &&
+                          next.generation > lost_catalog_->generation;
+  if (before != nullptr && !replaces_lost && !catches_up &&
+      next.generation != before->generation + 1) {
     return fail("backup-monotonic",
                 fmt::format("generation {} of the catalog replaced generation {}", next.generation,
                             before->generation));
