@@ -22,6 +22,9 @@ constexpr Rule lists_entries = {"sql.md#sys_journal", "Each entry has a row, wit
 constexpr Rule returns_outcome = {"concepts.md#errors",
                                   "The output or the terminal error is returned to the caller."};
 
+// The manual names no time. An outbox pauses for up to 250 ms when a small append window is full.
+constexpr Duration result_within = std::chrono::seconds(3);
+
 std::string shown_result(const wire::NotificationResult& result) {
   return wire::show(wire::Notification::of_completion(0, result));
 }
@@ -69,7 +72,7 @@ class JournalCase {
   wire::NotificationResult result_of(const Id& id) {
     s_.expect(has_result,
               s_.wait_for([&] { return attempt_->notification<index>(id).has_value(); },
-                          s_.now() + 2 * lateness_max),
+                          s_.now() + result_within),
               fmt::format("{} has none after {}", id, wire::name_of(commands_.back().type)));
     return *attempt_->notification<index>(id);
   }

@@ -191,8 +191,11 @@ bool Client::are_jobs_done() {
   if (job_ids_.empty()) return true;
   const auto list = configure("GET /jobs");
   if (!list) return false;
+  // The harness's own jobs may have displaced some.
+  const bool has_other_jobs = list->contains("LIKE 'fill%'");
+  const bool is_full = nlohmann::json::parse(*list).at("jobs").size() >= jobs_listed;
   for (const std::string& id : job_ids_) {
-    if (jobs_.size() <= jobs_listed && !list->contains(id))
+    if (jobs_.size() <= jobs_listed && !(is_full && has_other_jobs) && !list->contains(id))
       report("job", id + " is not in " + *list);
   }
   if (list->contains(R"("state":"failed")")) report("job", "one has failed: " + *list);
