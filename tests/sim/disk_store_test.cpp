@@ -5,6 +5,7 @@
 #include <rapidcheck/gtest.h>
 
 #include <map>
+#include <set>
 
 namespace perdure::sim {
 namespace {
@@ -73,6 +74,36 @@ TEST(DiskStore, IsFullInBytesAndForAWhile) {
 
 // Every synced byte survives, unless a later unsynced write went over it: then it is
 // the old one or one of the new ones.  Every other byte is one of those written, or 0.
+TEST(DiskStore, FreesAFileWithItsLastNameAndHandle) {
+  DiskStore disk(1, 0, 100);
+  ASSERT_TRUE(disk.make_folder("d"));
+  const DiskStore::Inode file = disk.open("d/a", io::Open::create).value();
+  ASSERT_TRUE(disk.write(file, 0, std::string(60, 'x')));
+  ASSERT_TRUE(disk.link("d/a", "b"));
+  ASSERT_TRUE(disk.remove_folder("d"));
+  EXPECT_EQ(disk.bytes_free(0), 40U);
+  ASSERT_TRUE(disk.remove("b"));
+  EXPECT_EQ(disk.bytes_free(0), 40U);
+  disk.release(file);
+  EXPECT_EQ(disk.bytes_free(0), 100U);
+}
+
+TEST(DiskStore, AFileThatAPowerLossBringsBackTakesItsSpaceAgain) {
+  std::set<bool> outcomes;
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    DiskStore disk(seed, 0, 100);
+    const DiskStore::Inode file = disk.open("a", io::Open::create).value();
+    ASSERT_TRUE(disk.write(file, 0, std::string(60, 'x')));
+    ASSERT_TRUE(disk.sync(file, disk.write_number()) && disk.sync_folder(""));
+    disk.release(file);
+    ASSERT_TRUE(disk.remove("a"));
+    disk.power_loss();
+    outcomes.insert(disk.bytes("a").has_value());
+    EXPECT_EQ(disk.bytes_free(0), disk.bytes("a") ? 40U : 100U);
+  }
+  EXPECT_EQ(outcomes.size(), 2U);
+}
+
 RC_GTEST_PROP(DiskStore, SyncedBytesSurviveAndOthersAreSomethingThatWasWritten,
               (std::uint64_t seed)) {
   DiskStore disk(seed, 1, capacity);

@@ -95,7 +95,8 @@ Result<DiskStore::Inode> DiskStore::open(std::string_view path, io::Open mode) {
 
 void DiskStore::release(Inode file) {
   const auto found = files_.find(file);
-  if (found != files_.end() && found->second.held > 0) --found->second.held;
+  if (found == files_.end() || found->second.held == 0) return;
+  if (--found->second.held == 0 && !found->second.has_name) count_used_space();
 }
 
 Result<void> DiskStore::rename(std::string_view from, std::string_view to) {
@@ -109,6 +110,7 @@ Result<void> DiskStore::rename(std::string_view from, std::string_view to) {
     change(target.folder, {{target.name, source.target}});
     change(source.folder, {{source.name, std::nullopt}});
   }
+  if (target.target) count_used_space();
   return {};
 }
 
@@ -127,6 +129,7 @@ Result<void> DiskStore::remove(std::string_view path) {
   if (!place.target) return absent(path);
   if (folders_.contains(*place.target)) return fail(Code::invalid, "is a folder");
   change(place.folder, {{place.name, std::nullopt}});
+  count_used_space();
   return {};
 }
 
@@ -149,6 +152,7 @@ Result<void> DiskStore::remove_folder(std::string_view path) {
   if (!place.target) return absent(path);
   if (!folders_.contains(*place.target)) return fail(Code::invalid, "is a file");
   change(place.folder, {{place.name, std::nullopt}});
+  count_used_space();
   return {};
 }
 
@@ -270,6 +274,7 @@ void DiskStore::power_loss() {
   for (auto& [inode, file] : files_) lose_unsynced(file);
   for (auto& [inode, folder] : folders_) lose_unsynced(folder);
   collect_garbage();
+  count_used_space();
 }
 
 void DiskStore::lose_unsynced(File& file) {
@@ -298,8 +303,6 @@ void DiskStore::lose_unsynced(File& file) {
         garble_physical_sector(write, file.durable);
     }
   }
-  used_ += file.durable.size();
-  used_ -= file.bytes.size();
   file.unsynced.clear();
   file.bytes = file.durable;
   file.held = 0;
@@ -327,6 +330,16 @@ void DiskStore::lose_unsynced(Folder& folder) {
   folder.live = folder.durable;
 }
 
+void DiskStore::count_used_space() {
+  for (auto& [inode, file] : files_) file.has_name = false;
+  for (const Entry& entry : all_entries()) {
+    if (!entry.is_folder) files_.at(entry.inode).has_name = true;
+  }
+  used_ = 0;
+  for (const auto& [inode, file] : files_)
+    used_ += file.has_name || file.held > 0 ? file.bytes.size() : 0;
+}
+
 void DiskStore::collect_garbage() {
   std::vector<bool> reached(next_inode_);
   std::vector<Inode> to_visit = {root};
@@ -346,26 +359,28 @@ void DiskStore::collect_garbage() {
     }
   }
   std::erase_if(folders_, [&](const auto& each) { return !reached[each.first]; });
-  std::erase_if(files_, [&](const auto& each) {
-    const bool gone = !reached[each.first] && each.second.held == 0;
-    if (gone) used_ -= each.second.bytes.size();
-    return gone;
-  });
+  std::erase_if(files_,
+                [&](const auto& each) { return !reached[each.first] && each.second.held == 0; });
+}
+
+std::vector<DiskStore::Entry> DiskStore::all_entries() const {
+  std::vector<Entry> entries;
+  const auto add_contents = [&](Inode folder, const std::string& prefix) {
+    for (const auto& [name, target] : folders_.at(folder).live) {
+      entries.push_back(
+          {.path = prefix + name, .inode = target, .is_folder = folders_.contains(target)});
+    }
+  };
+  add_contents(root, "");
+  for (std::size_t next = 0; next < entries.size(); ++next) {
+    if (entries[next].is_folder) add_contents(entries[next].inode, entries[next].path + "/");
+  }
+  return entries;
 }
 
 std::vector<DiskStore::ListedFile> DiskStore::all_files() const {
   std::map<Inode, std::string> paths;
-  std::vector<std::pair<Inode, std::string>> folders = {{root, ""}};
-  for (std::size_t next = 0; next < folders.size(); ++next) {
-    const auto [folder, prefix] = folders[next];
-    for (const auto& [name, target] : folders_.at(folder).live) {
-      if (folders_.contains(target)) {
-        folders.emplace_back(target, prefix + name + "/");
-      } else {
-        paths.emplace(target, prefix + name);
-      }
-    }
-  }
+  for (const Entry& entry : all_entries()) paths.emplace(entry.inode, entry.path);
   std::vector<ListedFile> listed;
   for (const auto& [inode, file] : files_) {
     if (file.held > 0) paths.emplace(inode, "(deleted)");

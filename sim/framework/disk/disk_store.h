@@ -13,6 +13,9 @@
 // process crash loses nothing that was written. On a disk with larger physical sectors, a torn
 // write may also garble one of them whole, including bytes that had been synced.
 //
+// A file's space is free once it has no name and no handle, although a power loss may bring it
+// back.
+//
 // Damage (damage.h) changes what is durable, and what is read.
 #pragma once
 
@@ -102,6 +105,12 @@ class DiskStore {
     std::uint32_t handles = 0;
   };
   std::vector<ListedFile> all_files() const;  // each once
+  struct Entry {
+    std::string path;
+    Inode inode = 0;
+    bool is_folder = false;
+  };
+  std::vector<Entry> all_entries() const;  // every name; a folder comes before its contents
 
  private:
   struct Unsynced {
@@ -113,6 +122,7 @@ class DiskStore {
     std::string bytes, durable;
     std::vector<Unsynced> unsynced;
     std::uint32_t held = 0;
+    bool has_name = true;
   };
   using Names = std::map<std::string, Inode, std::less<>>;
   using NameChange = std::vector<std::pair<std::string, std::optional<Inode>>>;  // atomic
@@ -135,6 +145,7 @@ class DiskStore {
   void lose_unsynced(File& file);
   void lose_unsynced(Folder& folder);
   void garble_physical_sector(const Unsynced& write, std::string& bytes);
+  void count_used_space();
   void collect_garbage();
 
   Dice dice_;

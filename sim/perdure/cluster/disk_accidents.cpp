@@ -37,15 +37,9 @@ cluster::WriteMarks marks_on(Host& host) {
 }
 
 std::vector<std::string> all_files(const DiskStore& disk) {
-  std::vector<std::string> files, paths = {""};
-  while (!paths.empty()) {
-    const std::string path = std::move(paths.back());
-    paths.pop_back();
-    const auto names = disk.list(path);
-    if (!names) files.push_back(path);
-    const std::string prefix = path.empty() ? "" : path + "/";
-    for (const std::string& name : names.value_or(std::vector<std::string>()))
-      paths.push_back(prefix + name);
+  std::vector<std::string> files;
+  for (const DiskStore::Entry& entry : disk.all_entries()) {
+    if (!entry.is_folder) files.push_back(entry.path);
   }
   return files;
 }

@@ -27,7 +27,6 @@ constexpr std::size_t filler_bytes = 16 << 10;
 constexpr Duration filler_pause = std::chrono::milliseconds(50);
 constexpr Duration purge_pause = std::chrono::seconds(2);
 constexpr Duration filler_timeout = std::chrono::seconds(15);
-constexpr Nanos journal_commit_interval = 5 * second;
 constexpr Duration filled_and_purged_at_most = std::chrono::minutes(5);
 
 class FullClusterClient {
@@ -104,20 +103,6 @@ std::uint64_t space_to_fill(Host& node) {
   return 2 * first.state->disk().reserve_bytes + 4 * first.wals.begin()->second->live_bytes();
 }
 
-// The simulated disk frees a deleted file only when its directory is synced. A real file system
-// also does so every few seconds.
-void commit_journal(DiskStore& disk) {
-  for (std::vector<std::string> folders = {""}; !folders.empty();) {
-    const std::string folder = std::move(folders.back());
-    folders.pop_back();
-    const auto names = disk.list(folder);
-    if (!names) continue;
-    (void)disk.sync_folder(folder);
-    for (const std::string& name : *names)
-      folders.push_back(folder.empty() ? name : fmt::format("{}/{}", folder, name));
-  }
-}
-
 std::string largest_files(const Fleet& fleet) {
   std::map<std::string, std::uint64_t> bytes;
   for (Host* node : fleet.hosts()) {
@@ -143,14 +128,7 @@ bool recovers_by_purge(Experiment& experiment, const Fleet& fleet) {
       .start(on_shard_0([nodes = fleet.names(), awaited](io::World& world) {
         FullClusterClient(world, nodes, *awaited).run();
       }));
-  Nanos commit_at = 0;
-  const auto still_wrong = [&] {
-    if (universe.loop.now() >= commit_at) {
-      commit_at = universe.loop.now() + journal_commit_interval;
-      for (Host* node : fleet.hosts()) commit_journal(node->disk());
-    }
-    return awaited->empty() ? "" : *awaited + largest_files(fleet);
-  };
+  const auto still_wrong = [&] { return awaited->empty() ? "" : *awaited + largest_files(fleet); };
   if (!comes_to_be(experiment, filled_and_purged_at_most, "liveness.purge", still_wrong))
     return false;
   for (Host* node : fleet.hosts()) failed_writes -= node->disk().writes_beyond_capacity();

@@ -46,18 +46,15 @@ class SurvivorFolder final : public io::Disk {
 void copy_after_power_cut(DiskStore from, DiskStore& to, const std::string& folder) {
   from.power_loss();
   from.heal();
-  for (std::vector<std::string> paths = {""}; !paths.empty();) {
-    const std::string path = std::move(paths.back());
-    paths.pop_back();
-    const std::string copy = path.empty() ? folder : fmt::format("{}/{}", folder, path);
-    if (const auto names = from.list(path)) {
+  CHECK(to.make_folder(folder).has_value());
+  for (const DiskStore::Entry& entry : from.all_entries()) {
+    const std::string copy = fmt::format("{}/{}", folder, entry.path);
+    if (entry.is_folder) {
       CHECK(to.make_folder(copy).has_value());
-      for (const std::string& name : *names)
-        paths.push_back(path.empty() ? name : fmt::format("{}/{}", path, name));
       continue;
     }
     const DiskStore::Inode file = to.open(copy, io::Open::create_new).value();
-    CHECK(to.write(file, 0, from.bytes(path).value()).has_value());
+    CHECK(to.write(file, 0, from.bytes(entry.path).value()).has_value());
     CHECK(to.sync(file, to.write_number()).has_value());
     to.release(file);
   }
