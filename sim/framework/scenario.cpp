@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <bit>
 #include <iterator>
 #include <utility>
 
@@ -23,11 +22,6 @@ namespace {
 constexpr std::uint64_t faults_entity = 0xFA17;
 constexpr std::size_t mishaps_kept = 100'000;
 constexpr std::string_view choice_prefix = "choice.";  // of a setting that forces a choice
-
-// For a draw of which only the lowest bits count.
-std::uint64_t decide_low_bits(ChoiceStream& stream, std::uint64_t drawn, int bits) {
-  return std::rotl(stream.decide(0, std::rotr(drawn, bits)), bits);
-}
 
 // The first draw of each stream is a choice: whether a fault is in, and how strong or frequent.
 class FaultRandom final : public io::Random {
@@ -135,6 +129,7 @@ Experiment::Experiment(const Config& config, const std::set<faults::Kind>& forbi
       .http_over_streams = system.http != nullptr ? config.plan.framed_http : false,
       .pick = config.plan.pick,
       .rocks = system.table_engine != nullptr && setting("limit.rocksdb", tables % 4 == 0) != 0});
+  universe_->choices = choices_.get();
   if (config.plan.mishaps) universe_->mishaps.only(*config.plan.mishaps);
   if (config.keep_plan) universe_->mishaps.keep(mishaps_kept);
   universe_->loop.stop_after(config.folds_max);

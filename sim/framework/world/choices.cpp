@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <bit>
 #include <charconv>
 
 namespace perdure::sim {
@@ -21,6 +22,10 @@ std::uint64_t ChoiceStream::decide(std::uint32_t ordinal, std::uint64_t drawn) {
   if (choice.forced) return *choice.forced * draws_per_position + drawn / choice_positions / 2;
   if (!choice.drawn) choice.drawn = drawn / draws_per_position;
   return drawn;
+}
+
+std::uint64_t decide_low_bits(ChoiceStream& stream, std::uint64_t drawn, int bits) {
+  return std::rotl(stream.decide(0, std::rotr(drawn, bits)), bits);
 }
 
 ChoiceStream& Choices::stream(std::string_view name) {

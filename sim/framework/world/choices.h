@@ -36,6 +36,9 @@ class ChoiceStream {
   std::vector<Choice> choices_;
 };
 
+// The same as the stream's first choice, for a draw of which only the lowest bits count.
+std::uint64_t decide_low_bits(ChoiceStream& stream, std::uint64_t drawn, int bits);
+
 class Choices {
  public:
   ChoiceStream& stream(std::string_view name);  // lives as long as this object

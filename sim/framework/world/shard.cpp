@@ -12,6 +12,7 @@
 #include "sim/framework/network/streams.h"
 #include "sim/framework/system.h"
 #include "sim/framework/tables/tables.h"
+#include "sim/framework/world/choices.h"
 #include "sim/framework/world/held_fibers.h"
 #include "sim/framework/world/host.h"
 #include "sim/framework/world/ledger.h"
@@ -66,8 +67,10 @@ class SimTrace final : public io::Trace {
     if (site.starts_with(io::delay_site_prefix)) return delays(site);
     Universe& universe = shard_.universe();
     if (universe.weather.code_sites == 0 || shard_.host().helper()) return false;
-    const bool open = draw(universe.seed(), "site.open", hash64(site), 0) % 2 == 0;
-    if (!open) return false;
+    std::uint64_t drawn = draw(universe.seed(), "site.open", hash64(site), 0);
+    if (universe.choices != nullptr)
+      drawn = decide_low_bits(universe.choices->stream(site), drawn, 1);
+    if (drawn % 2 != 0) return false;
     const double chance = universe.weather.code_sites;
     if (!universe.mishaps.befalls(faults::Kind::code_sites, site, chance)) return false;
     universe.recorder.count("mishap.code_sites", 1);

@@ -29,6 +29,7 @@
 namespace perdure::sim {
 
 class Bucket;
+class Choices;
 class Network;
 
 // Which of a shard's ready fibers runs next.
@@ -87,6 +88,7 @@ class Universe {
   Mishaps mishaps;
   faults::Weather weather;
   host::StackPool stacks;
+  Choices* choices = nullptr;       // If set, they decide which buggify points are on.
   bool narrow_connections = false;  // HTTP/2 clients with small stream windows have small ones here
   bool helpers_trigger_faults = true;  // False: only the marks that nodes reach can start a fault.
   std::uint64_t held_fibers_percent = 0;  // of the names of fibers; see held_fibers.h
