@@ -60,22 +60,10 @@ bool is_serving(Host& host) {
          std::ranges::all_of(shards, [](const auto* shard) { return shard->ingress != nullptr; });
 }
 
-void shrink_disk(Experiment& experiment, Host& host, std::uint64_t segment_bytes) {
-  const std::uint64_t reserve = (4 * host.shards() + 8) * segment_bytes;
-  Dice dice = experiment.dice("accidents.small_disk." + host.name());
-  host.disk().leave_free(reserve + dice.log_between(8 << 10, reserve));
-}
-
-void set_quota(Experiment& experiment, Host& host, std::uint64_t segment_bytes) {
-  shrink_disk(experiment, host, segment_bytes);
-  host.disk().overstate_free(experiment.universe().weather.disk_bytes);
-}
-
-void check_disk_reserve(Experiment& experiment, Host& host) {
-  if (host.disk().writes_beyond_capacity() == 0) return;
-  experiment.report({.check = "disk-reserve",
-                     .subject = "disk",
-                     .detail = host.name() + " has filled its disk, and a write has failed"});
+bool counts_disk_as_full(Host& host) {
+  return std::ranges::any_of(rooms_on(host), [](const node::Shard::Rooms* rooms) {
+    return rooms->state && rooms->state->disk().is_full();
+  });
 }
 
 void enlarge_disk(Experiment& experiment, Host& host) {

@@ -1,9 +1,6 @@
-// Accidents that last until an operator acts: a disk that is too small, and files that are put back
-// from an old copy. The harness calls these functions between events.
+// Files that are put back from an old copy. The harness calls these functions between events.
 //
-//     disk-reserve   A server never fills its disk so far that a write fails.
-//     old-copy       A node whose whole directory lacks records never serves, however often it
-//     starts.
+//     old-copy   A node whose whole directory lacks records never serves, however often it starts.
 #pragma once
 
 #include <optional>
@@ -18,12 +15,7 @@
 namespace perdure::sim {
 
 bool is_serving(Host& host);
-
-// Leaves so little free that the workload may use up all that is not reserved.
-void shrink_disk(Experiment& experiment, Host& host, std::uint64_t segment_bytes);
-// The same, but the file system does not show the limit.
-void set_quota(Experiment& experiment, Host& host, std::uint64_t segment_bytes);
-void check_disk_reserve(Experiment& experiment, Host& host);
+bool counts_disk_as_full(Host& host);
 void enlarge_disk(Experiment& experiment, Host& host);
 
 // What a snapshot of a running node's volume has.

@@ -40,12 +40,6 @@ bool has_all_copies(Experiment& experiment, const Fleet& fleet) {
                      [&fleet] { return missing_copies(fleet.hosts()); });
 }
 
-bool counts_disk_as_full(Host& host) {
-  return std::ranges::any_of(rooms_on(host), [](const node::Shard::Rooms* rooms) {
-    return rooms->state && rooms->state->disk().is_full();
-  });
-}
-
 bool stores_more_than_a_few_log_files(Host* host) {
   if (!is_serving(*host)) return false;
   std::uint64_t bytes = 0;

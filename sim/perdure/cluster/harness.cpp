@@ -25,6 +25,7 @@
 #include "sim/perdure/cluster/leader_pins.h"
 #include "sim/perdure/cluster/memory_limits.h"
 #include "sim/perdure/cluster/serving.h"
+#include "sim/perdure/cluster/small_disks.h"
 #include "sim/perdure/cluster/wrong_volumes.h"
 #include "sim/perdure/workloads/backup/cluster_backup.h"
 #include "sim/perdure/workloads/backup/migration.h"
@@ -315,11 +316,8 @@ class ClusterRun {
     }
     if (accidents_.snapshot_at > Duration()) take_snapshot_after(accidents_.snapshot_at);
     WrongVolumes wrong_volumes(experiment, fleet(), original_.shape(), wrong_volumes_);
-    const auto small = std::span(fleet().hosts()).first(accidents_.small_disks);
-    const bool has_quotas =
-        experiment.extra("limit.quotas", experiment.dice("cluster.quotas").below(3) == 0) != 0;
-    for (Host* host : small)
-      (has_quotas ? set_quota : shrink_disk)(experiment, *host, options_.segment_bytes);
+    small_disks_.emplace(experiment, std::span(fleet().hosts()).first(accidents_.small_disks),
+                         options_.segment_bytes);
     const faults::Victims victims = {
         .nodes = fleet().names(), .helpers = workload_.helpers(), .marks = crash_marks};
     const Nanos sick_until = lasting_ ? check_liveness(experiment, fleet(), original_.shape(),
@@ -330,10 +328,7 @@ class ClusterRun {
                           (!lasting_ || outlasts(sick_until));
     if (memory_) memory_->set_pressure(false);
     wrong_volumes.end();
-    for (Host* host : small) {
-      if (!has_quotas) check_disk_reserve(experiment, *host);
-      enlarge_disk(experiment, *host);
-    }
+    small_disks_->start_operator();
     operator_->finish();
     return survived;
   }
@@ -354,8 +349,9 @@ class ClusterRun {
     const auto is_finished = [this] {
       return operator_->finished() && workload_.is_finished() && (!drill_ || drill_->is_finished());
     };
-    return experiment.heal(heal_, is_finished) && (!is_steady_ || finishes_under_same_leaders()) &&
-           comes_to_rest(experiment, fleet()) &&
+    if (!experiment.heal(heal_, is_finished)) return false;
+    small_disks_->enlarge_all();
+    return (!is_steady_ || finishes_under_same_leaders()) && comes_to_rest(experiment, fleet()) &&
            (!backup_ || comes_to_be(experiment, rest_at_most, "liveness.backup",
                                     [this] { return backup_->unarchived(); })) &&
            (!accidents_.damages_bucket || repairs_bucket()) && survives_faults_at_rest(original_);
@@ -408,6 +404,7 @@ class ClusterRun {
   }
 
   void lose_original() {
+    small_disks_->enlarge_all();
     original_.abandon();
     trims_.stop();
     for (Host* host : fleet().hosts()) {
@@ -473,6 +470,7 @@ class ClusterRun {
   std::optional<CheckedCluster> restored_;
   std::optional<Operator> operator_;
   std::optional<MemoryLimits> memory_;
+  std::optional<SmallDisks> small_disks_;
   std::optional<Resources> resources_;
   std::optional<LeaderPins> pins_;
   std::optional<RecoveryDrill> drill_;
