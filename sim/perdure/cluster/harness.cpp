@@ -165,7 +165,7 @@ class ClusterRun {
     if (accidents_.early_snapshot_at > Duration())
       take_snapshot_after(accidents_.early_snapshot_at);
     if (!forms()) return;
-    if (is_steady_) resources_.emplace(*experiment_, fleet());
+    if (is_steady_ && workload_.ends_all_work()) resources_.emplace(*experiment_, fleet());
     if (survives_faults()) {
       const bool can_restore = restores_ && !backup_->latest_cut().empty();
       if (can_restore ? restored_cluster_recovers() : original_recovers()) {
@@ -275,8 +275,7 @@ class ClusterRun {
     operated_ = experiment.setting("limit.operated", operated) != 0 && forms_first_;
     // In the other seeds, further faults and the last restart come while the nodes are still busy.
     const bool steady = experiment.dice("cluster.steady").below(2) == 0;
-    is_steady_ = experiment.extra("limit.steady", steady) != 0 && forms_first_ && !operated_ &&
-                 workload_.ends_all_work();
+    is_steady_ = experiment.extra("limit.steady", steady) != 0 && forms_first_ && !operated_;
     operator_.emplace(experiment, OperatorOptions{.nodes = fleet().names(),
                                                   .copies = original_.shape().copies,
                                                   .zones = original_.shape().zones});
@@ -362,7 +361,7 @@ class ClusterRun {
     return comes_to_be(experiment, rest_at_most, "liveness.at-rest",
                        [this] { return fleet().unformed(); }) &&
            leaves_nothing_undone(experiment, fleet().hosts(), &original_.timeline()) &&
-           resources_->return_to_idle() && pins_->release();
+           (!resources_ || resources_->return_to_idle()) && pins_->release();
   }
 
   bool repairs_bucket() {

@@ -58,8 +58,8 @@ class ClusterWorkload {
   virtual void abandon() { UNREACHABLE(); }
   virtual void stop() = 0;
   virtual bool is_finished() const = 0;
-  // Whether no invocation runs or waits once it has finished. Some seeds then keep the leaders
-  // after the faults, and check that the nodes give back all they took (check/resources.h).
+  // Whether no invocation runs or waits once it has finished. The seeds that keep their leaders
+  // after the faults then check that the nodes give back all they took (check/resources.h).
   virtual bool ends_all_work() const { return false; }
   virtual void check_end() = 0;  // see final_checks.h
 };
