@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <mutex>
 
+#include "engine/base/check.h"
 #include "engine/rocks/adapted_env.h"
 #include "engine/rocks/table_format.h"
 
@@ -225,7 +226,8 @@ Core::Handle Core::find_family(std::string_view name) {
 
 Core::Handle Core::adopt(std::string_view name, Handle family) {
   const std::lock_guard guard(lock_);
-  handles_.emplace(name, family);
+  const bool is_new = handles_.emplace(name, family).second;
+  CHECK(is_new);
   return family;
 }
 

@@ -75,18 +75,25 @@ class RocksFamily : public io::Family {
     });
   }
   Result<void> ingest(io::Run run) override {
+    CHECK(!is_writing_);
+    is_writing_ = true;
     Core::Digests digests;
     Result<void> done = away(offload_, [&]() -> Result<void> {
       TRY(handle, made());
       return core_.ingest(handle, run, &digests);
     });
+    is_writing_ = false;
     digests_ = std::move(digests);
     return may_pass(std::move(done));
   }
   Result<bool> reclaim() override {
     const Core::Handle handle = this->handle();
     if (handle == nullptr) return false;
-    return away(offload_, [&] { return core_.reclaim(handle); });
+    CHECK(!is_writing_);
+    is_writing_ = true;
+    Result<bool> reclaimed = away(offload_, [&] { return core_.reclaim(handle); });
+    is_writing_ = false;
+    return reclaimed;
   }
 
   Result<void> export_to(std::string_view folder) override {
@@ -149,6 +156,7 @@ class RocksFamily : public io::Family {
   const std::string name_;
   Cursors cursors_{offload_, core_};
   Core::Digests digests_;          // of the last run
+  bool is_writing_ = false;        // A family has one writer (io/tables.h).
   SpinLock lock_;                  // handle_: set elsewhere, while the loop peeks
   Core::Handle handle_ = nullptr;  // null: it has never held anything
 };

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <cstring>
 
+#include "engine/base/check.h"
+
 namespace perdure::rocks {
 namespace {
 
@@ -79,6 +81,37 @@ void add_appended_files(std::vector<RunFile>& files, Changes changes, std::size_
   }
 }
 
+bool is_in_order(Ranges ranges) {
+  const auto is_empty = [](const io::EraseRange& range) { return range.from >= range.to; };
+  const auto overlap = [](const io::EraseRange& a, const io::EraseRange& b) {
+    return a.to > b.from;
+  };
+  return std::ranges::none_of(ranges, is_empty) &&
+         std::ranges::adjacent_find(ranges, overlap) == ranges.end();
+}
+
+std::size_t count_values(Changes changes) {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      changes, [](const io::Change& each) { return each.value.has_value(); }));
+}
+
+// RocksDB checks the order of the keys only within a file.
+void check_against(const io::Run& run, std::span<const RunFile> files,
+                   std::string_view stored_end) {
+  std::size_t values = 0;
+  std::optional<std::string_view> last;
+  for (const RunFile& file : files) {
+    values += count_values(file.changes);
+    if (file.changes.empty()) continue;
+    CHECK(!last || *last < file.changes.front().key);
+    last = file.changes.back().key;
+    // Erasures are left out of such a file, so nothing may be stored under its keys.
+    IMPLIES(file.holds == RunFile::Holds::appended,
+            file.ranges.empty() && file.changes.front().key >= stored_end);
+  }
+  CHECK(values == count_values(run.changes));
+}
+
 // The number of positions whose next eight bytes have occurred before.
 std::size_t count_repeats(std::string_view sample) {
   constexpr int slot_bits = 10;
@@ -109,6 +142,7 @@ bool has_appended_keys(const io::Run& run) {
 
 std::vector<RunFile> files_of_run(const io::Run& run, std::span<const KeySpan> stored,
                                   std::size_t bytes_max) {
+  CHECK(is_in_order(run.erase_ranges));
   std::vector<RunFile> files;
   Ranges ranges = run.erase_ranges;
   Changes changes = run.changes;
@@ -128,6 +162,7 @@ std::vector<RunFile> files_of_run(const io::Run& run, std::span<const KeySpan> s
       take_changes_before(changes, std::max<std::string_view>(stored_end, erased_end));
   add_erasure_files(files, ranges, of_stored, stored);
   add_appended_files(files, changes, bytes_max);
+  check_against(run, files, stored_end);
   return files;
 }
 
