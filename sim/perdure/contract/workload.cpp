@@ -9,6 +9,7 @@
 #include "engine/node/health_watch.h"
 #include "engine/node/rooms.h"
 #include "sim/framework/network/network.h"
+#include "sim/framework/world/choices.h"
 #include "sim/framework/world/guests.h"
 #include "sim/perdure/check/final_checks.h"
 #include "sim/perdure/cluster/faults_at_rest.h"
@@ -96,7 +97,8 @@ class ContractWorkload final : public ClusterWorkload {
   void configure(Experiment& experiment, const FleetShape& shape, node::Options& options) override {
     Dice dice = experiment.dice("contract.options");
     options.protocol_v7 = true;
-    // The cases must not wait for each other.
+    // The cases must not wait for each other, for a slot or for memory (operating.md#memory).
+    CHECK(experiment.choices().force("knob.invoker.bytes#0", choice_positions - 1).has_value());
     options.concurrent_invocations_max = std::max(options.concurrent_invocations_max, 200U);
     if (dice.below(2) == 0) options.invocation_defaults.retry_max_attempts = dice.between(2, 8);
     options.kafka =
