@@ -179,6 +179,8 @@ void Experiment::explore_races(Trigger::Where servers) {
   draw_knobs(config_.seed, extra("limit.small_knobs_percent", 30 * dice("knobs").below(3)),
              choices_.get());
   universe_->held_fibers_percent = extra("limit.held_fibers_percent", 25 * dice("fibers").below(2));
+  const std::uint64_t failing = dice("failing_sites").below(3);
+  universe_->failing_sites_percent = extra("limit.failing_sites_percent", 5 * failing * failing);
   if (!explores()) return;
   triggers_ = servers;
   if (forbidden_.contains(faults::Kind::code_sites) || drawn.below(3) == 0) return;

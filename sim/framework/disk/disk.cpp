@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/bytes.h"
+#include "sim/framework/world/failing_sites.h"
 #include "sim/framework/world/host.h"
 #include "sim/framework/world/universe.h"
 
@@ -50,8 +51,11 @@ class Calls {
                     Nanos latency, Effect&& effect) {
     // The caller parks at once, so nothing else is caused by this.
     if (shard_.telling()) shard_.loop().caused_by(shard_.tell(trace::What::disk, what, path));
-    Result<T> result =
-        shard_.perform<T>(Kind::disk, payload, latency, std::forward<Effect>(effect));
+    const Result<void> works = draw_site_error(shard_, what, path);
+    Result<T> result = shard_.perform<T>(Kind::disk, payload, latency, [&]() -> Result<T> {
+      TRY_VOID(works);
+      return effect();
+    });
     if (!result) shard_.tell(trace::What::disk, "failed", result.error().detail);
     return result;
   }

@@ -4,6 +4,7 @@
 #include "engine/base/check.h"
 #include "engine/io/disk.h"
 #include "sim/framework/disk/disk_store.h"
+#include "sim/framework/world/failing_sites.h"
 #include "sim/framework/world/host.h"
 #include "sim/framework/world/universe.h"
 
@@ -85,7 +86,9 @@ class MemCursor final : public io::Cursor {
     using Some = std::vector<std::pair<std::string, std::string>>;
     const Nanos latency =
         shard_.universe().latency(shard_.dice("tables"), shard_.universe().weather.table_read);
+    const Result<void> works = draw_site_error(shard_, "scan");
     return shard_.perform<Some>(Kind::tables, bytes_max, latency, [&]() -> Result<Some> {
+      TRY_VOID(works);
       Some some;
       for (std::size_t bytes = 0; next_ != rows_->end() && next_->first < to_; ++next_) {
         if (bytes >= bytes_max && !some.empty()) break;
@@ -192,7 +195,7 @@ class MemFamily final : public io::Family {
         std::min(tables_.shard_.universe().latency(dice(), weather().table_ingest) *
                      tables_.shard_.host().disk().slow(),
                  20 * second);
-    const bool fails = one_write_fails();
+    const bool fails = one_write_fails() || !draw_site_error(tables_.shard_, "ingest");
     auto done = perform<void>(hash_of(run), latency, [&]() -> Result<void> {
       if (fails) return fail(Code::failed, "ingest failed: input/output error");
       store().ingest(name_, run);
@@ -234,6 +237,7 @@ class MemFamily final : public io::Family {
   template <class T>
   Result<T> on_its_way_back(Result<T> read) {
     TRY_VOID(perform<void>(0, read_latency(), []() -> Result<void> { return {}; }));
+    TRY_VOID(draw_site_error(tables_.shard_, "get"));
     if (store().unreadable.contains(name_))
       return fail(Code::corrupt, name_ + " has a corrupt block");
     return read;
@@ -271,6 +275,7 @@ Result<std::unique_ptr<io::Family>> MemTables::open(std::string_view family) {
 Result<void> MemTables::drop(std::string_view family) {
   const bool is_open = open_.contains(family);
   CHECK(!is_open);
+  TRY_VOID(draw_site_error(shard_, "drop"));
   auto& families = shard_.host().tables().families;
   if (const auto found = families.find(family); found != families.end()) families.erase(found);
   auto& rotten = shard_.host().tables().rotten;

@@ -31,10 +31,20 @@ std::optional<Dice> Mishaps::befalls(faults::Kind kind, std::string_view where, 
 std::optional<Dice> Mishaps::holds(std::string_view site) {
   constexpr double halved_after = 20;   // calls
   constexpr double least_share = 0.02;  // of the chance of the first call
-  const auto found = counts_.find(Before::View(faults::Kind::code_sites, site));
-  const double calls = found == counts_.end() ? 0 : static_cast<double>(found->second);
+  const double calls = calls_at(faults::Kind::code_sites, site);
   const double share = std::max(halved_after / (halved_after + calls), least_share);
   return befalls(faults::Kind::code_sites, site, universe_.weather.held_calls * share);
+}
+
+bool Mishaps::fails(std::string_view site) {
+  constexpr double first_chance = 0.4, quartered_after = 3;  // about 1.4 errors in all
+  const double share = quartered_after / (quartered_after + calls_at(faults::Kind::io_error, site));
+  return befalls(faults::Kind::io_error, site, first_chance * share * share).has_value();
+}
+
+double Mishaps::calls_at(faults::Kind kind, std::string_view site) const {
+  const auto found = counts_.find(Before::View(kind, site));
+  return found == counts_.end() ? 0 : static_cast<double>(found->second);
 }
 
 }  // namespace perdure::sim

@@ -34,6 +34,8 @@ class Mishaps {
   // Whether a call at this site is held.  The chance falls with the number of calls there, so that
   // code that seldom runs is held as often as the hot path.
   std::optional<Dice> holds(std::string_view site);
+  // Whether a call at this site fails. Only the first few calls there are likely to.
+  bool fails(std::string_view site);
 
   void only(const std::vector<faults::Mishap>& these) { only_.emplace(these.begin(), these.end()); }
   // Keeps what happens from now on, so many at most.
@@ -55,6 +57,8 @@ class Mishaps {
       return view(a) < view(b);
     }
   };
+
+  double calls_at(faults::Kind kind, std::string_view site) const;
 
   const Universe& universe_;
   std::map<Place, std::uint64_t, Before> counts_;

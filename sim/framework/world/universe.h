@@ -91,7 +91,8 @@ class Universe {
   Choices* choices = nullptr;       // If set, they decide which buggify points are on.
   bool narrow_connections = false;  // HTTP/2 clients with small stream windows have small ones here
   bool helpers_trigger_faults = true;  // False: only the marks that nodes reach can start a fault.
-  std::uint64_t held_fibers_percent = 0;  // of the names of fibers; see held_fibers.h
+  std::uint64_t held_fibers_percent = 0;    // of the names of fibers; see held_fibers.h
+  std::uint64_t failing_sites_percent = 0;  // see failing_sites.h
 
   Network& network() { return *network_; }
   Bucket& bucket() { return *bucket_; }
