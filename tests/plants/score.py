@@ -17,6 +17,7 @@ def entry_of(mutant: dict[str, Any]) -> dict[str, Any]:
     seeds = mutant["ranges"][0]
     return {"id": mutant["id"], "description": mutant["description"],
             "verdict": mutant["verdict"], "check": mutant["check"], "gap": mutant["gap"],
+            "test": mutant.get("test"),
             "scenario": seeds.get("scenario"), "seeds": seeds["seeds"], "seeds_in": seeds["seeds_in"]}
 
 
@@ -32,8 +33,9 @@ def main() -> None:
     found = sum(entry["verdict"] == "found" for entry in entries)
     for entry in entries:
         if entry["verdict"] != "found":
-            print(entry["id"], entry["description"])
-    print(f"{found} of {len(entries)} were found")
+            print(entry["id"], entry["description"], f"(fails {entry['test']})" if entry["test"] else "")
+    by_tests = sum(entry["verdict"] != "found" and entry["test"] is not None for entry in entries)
+    print(f"of {len(entries)} mutants, the seeds found {found}, and the tests {by_tests} more")
 
 
 if __name__ == "__main__":

@@ -21,6 +21,13 @@ add_library(engine STATIC engine/sum.cpp engine/other.cpp)
 add_library(sim STATIC sim/framework/selftest/journal.cpp)
 add_executable(perdure-sim sim/main.cpp)
 target_link_libraries(perdure-sim PRIVATE sim engine)
+enable_testing()
+add_executable(unit unit.cpp)
+target_link_libraries(unit PRIVATE engine)
+add_test(NAME negative COMMAND unit)
+""",
+    "unit.cpp": """#include "engine/sum.h"
+int main() { return other(-1) == -1 ? 0 : 1; }
 """,
     "engine/sum.h": """#pragma once
 #include <vector>
@@ -126,6 +133,12 @@ def main():
             return done, {plant["id"]: plant for plant in plants_seen}
 
         done, results = examine()
+        subprocess.run(["ninja", "-C", folder / "build", "unit"], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run([sys.executable, pathlib.Path(__file__).with_name("with_tests.py"), folder / "results.json",
+                        "--source", tree, "--build", folder / "build", "--work", folder / "work",
+                        "--only", "harmless,binds"], check=True)
+        tested = {each["id"]: each["test"] for each in json.loads((folder / "results.json").read_text())["plants"]
+                  if "test" in each}
         before = {name: (tree / name).read_text() for name in TREE}
         # A check that sees what was harmless, in a file that no plant touches.
         _, without_new_check = examine("--only", "harmless")
@@ -146,6 +159,7 @@ def main():
         "what does not compile says where": "totale" in results["wrong"]["why"],
         "building tells how far it is": "built 1 of " in done.stderr,
         "the exit code says that some failed": done.returncode == 1,
+        "a unit test sees only the mutant that it executes": tested == {"harmless": "negative", "binds": None},
         "the tree is as it was": before == TREE,
         "a new check is in the planted programs": [
             seen["harmless"]["verdict"] for seen in (without_new_check, with_new_check)] == ["clean", "false alarm"],

@@ -219,6 +219,7 @@ class Exam {
       const bool is_surveyed = options_.survey > 0 && !is_canary && !planted[i].program.empty();
       exam::PlantResult result = is_surveyed ? examine_by_survey(plants_[i], planted[i])
                                              : examiner.examine(plants_[i], planted[i]);
+      if (planted[i].form != exam::Form::replacement) result.number = planted[i].number;
       workshop.forget(planted[i]);
       if (is_canary) canary_sang_ = result.verdict == exam::Verdict::found;
       add(std::move(result));

@@ -245,6 +245,7 @@ std::string to_json(const std::vector<PlantResult>& results, std::string_view bu
     plant["seeds_differed"] = result.seeds_differed;
     plant["timeouts"] = result.timeouts;
     plant["noise"] = result.noise;
+    plant["number"] = result.number;
     plant["seconds"] = std::round(result.seconds * 10) / 10;
     json["plants"].push_back(std::move(plant));
   }

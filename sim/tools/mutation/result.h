@@ -52,6 +52,7 @@ struct PlantResult {
   std::uint64_t noise = 0;  // findings that the unplanted program has too
   double seconds = 0;
   std::uint64_t timeouts = 0;  // seeds without a verdict
+  std::uint32_t number = 0;  // enables it in the binary that the mutants share; 0 if it has its own
 
   bool good() const {
     return verdict == Verdict::found || verdict == Verdict::clean || verdict == Verdict::fits;
