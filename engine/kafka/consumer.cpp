@@ -177,8 +177,8 @@ void Consumer::commit(Duration timeout) {
     commits.push_back(std::move(*progress));
   }
   if (commits.empty()) return;
-  if (!client_->commit(commits, world_.fibers.now() + timeout)) {
-    world_.trace.count("kafka.commits.failed");
+  if (const Result<void> done = client_->commit(commits, world_.fibers.now() + timeout); !done) {
+    if (done.error().code != Code::cancelled) world_.trace.count("kafka.commits.failed");
     return;
   }
   for (const io::KafkaCommit& each : commits) committed_[each.partition] = each.offset;
