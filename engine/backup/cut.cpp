@@ -82,7 +82,10 @@ Result<Cut> latest_consistent_cut(const std::vector<Timeline>& timelines) {
       to_examine.push_back(unmet.partition);
     }
   }
-  for (std::size_t p = 0; p < cut.size(); ++p) CHECK(cut[p] >= timelines[p].first);
+  for (std::size_t p = 0; p < cut.size(); ++p) {
+    CHECK(cut[p] >= timelines[p].first);
+    IMPLIES(!timelines[p].lost && !on[p].empty(), on[p].back().needs <= cut[p]);
+  }
   return cut;
 }
 

@@ -245,6 +245,7 @@ std::uint32_t Wal::opening_bytes() const {
 // --- into the batch that gathers ---
 
 Position Wal::put(const Frame& frame) {
+  CHECK(!drops_put_off_.contains(frame.loglet));  // Recovery would apply the drop after this frame.
   const std::uint32_t bytes = frame_bytes(static_cast<std::uint32_t>(frame.bytes.size()));
   while (!fits_here(bytes)) roll();
   if (is_fresh()) tell_all();
