@@ -19,6 +19,7 @@ void check_state(Session& session);
 void check_actions(Session& session);
 void check_journal(Session& session);
 void check_ticks(Session& session);
+void check_missing_target(Session& session);
 void check_delivery(Session& session);  // Only one may run, because all share one topic.
 void check_cluster_views(Session& session);
 

@@ -18,6 +18,8 @@ constexpr Rule stays_pinned = {"traffic_split.md#rollback",
 constexpr Rule shows_split = {"traffic_split.md#monitoring",
                               "The API and SQL show the role and share of each revision."};
 constexpr Rule registers = {"deployments.md#registration", "Each field has its effect."};
+constexpr Rule names_caller = {"deployments.md#registration",
+                               "A request names the cluster and the invocation."};
 constexpr Rule deletes = {"http_api.md#register-a-deployment", "A deletion needs force."};
 
 class SplitsCase {
@@ -209,11 +211,16 @@ void check_registered(Session& s, const Deployment& deployment, const Json& aske
       Json::array({{{"ty", "http"}, {"services", {s.name}}}}));
   s.send(s.name + "/auto");
   const AttemptPtr attempt = s.expect_attempt(registers, "auto");
-  const std::string* const header = io::find_header(attempt->head.headers, "x-label");
-  s.expect_equal(
-      registers,
-      {attempt->deployment, attempt->http == io::HttpVersion::http1, header ? *header : ""},
-      {deployment.name, uses_http1, headers.is_null() ? "" : headers.at("x-label")});
+  const auto header = [&attempt](std::string_view name) {
+    const std::string* const value = io::find_header(attempt->head.headers, name);
+    return value != nullptr ? *value : "";
+  };
+  s.expect_equal(registers,
+                 {attempt->deployment, attempt->http == io::HttpVersion::http1, header("x-label")},
+                 {deployment.name, uses_http1, headers.is_null() ? "" : headers.at("x-label")});
+  s.expect_equal(names_caller,
+                 {header("x-restate-cluster-name"), header("x-restate-invocation-id")},
+                 {s.setup().options.cluster_name, attempt->id()});
 }
 
 }  // namespace

@@ -210,7 +210,8 @@ class RetriesCase {
     s_.expect_members(shows_failure, row,
                       {{"last_attempt_server", "contract/1"},
                        {"last_failure_related_command_index", runs_},
-                       {"last_failure_related_command_name", "step"}});
+                       {"last_failure_related_command_name", "step"},
+                       {"last_failure_related_command_type", "Run"}});
     s_.expect(shows_failure, row.value("last_failure", "").contains(last_error_.message),
               row.dump());
   }

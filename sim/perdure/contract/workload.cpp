@@ -15,6 +15,7 @@
 #include "sim/perdure/cluster/faults_at_rest.h"
 #include "sim/perdure/cluster/harness.h"
 #include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/contract/alarms.h"
 #include "sim/perdure/contract/cases.h"
 #include "sim/perdure/workloads/requests.h"
 
@@ -46,6 +47,7 @@ constexpr auto calm_cases = std::to_array<NamedCase>({{"Retries", check_retries,
                                                       {"Actions", check_actions, 2},
                                                       {"Journal", check_journal},
                                                       {"Ticks", check_ticks},
+                                                      {"Missing", check_missing_target},
                                                       {"Delivery", check_delivery},
                                                       {"Views", check_cluster_views}});
 
@@ -129,8 +131,10 @@ class ContractWorkload final : public ClusterWorkload {
     (void)universe.run_until(universe.loop.now() + nanos(reconnected_within), [] { return false; });
     if (!stops_moving_replicas(experiment, cluster_->fleet) || !keeps_its_leaders()) return;
     phase_ = Phase::calm;
-    if (experiment.heal(cluster_->heal, [this] { return phase_ == Phase::done; }))
-      leaves_nothing_undone(experiment, cluster_->fleet.hosts(), &cluster_->timeline);
+    const Alarms alarms(universe);
+    if (!experiment.heal(cluster_->heal, [this] { return phase_ == Phase::done; })) return;
+    alarms.check_counters();
+    leaves_nothing_undone(experiment, cluster_->fleet.hosts(), &cluster_->timeline);
   }
 
  private:

@@ -1,0 +1,21 @@
+// What an operator's alerts would see while the cases run on a cluster without faults: no warning
+// in the log, and no counter of errors that grows, except for what the cases provoke.
+#pragma once
+
+#include "sim/framework/world/universe.h"
+
+namespace perdure::sim::contract {
+
+class Alarms {
+ public:
+  // Watches the log from now on. The universe keeps no reference to this object.
+  explicit Alarms(Universe& universe);
+
+  void check_counters() const;
+
+ private:
+  Universe& universe_;
+  const Recorder::Marks counters_at_start_;
+};
+
+}  // namespace perdure::sim::contract
