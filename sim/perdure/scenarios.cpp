@@ -44,15 +44,13 @@ struct Share {
 };
 
 // The generated workload combines the features on a cluster, so it gets the most.
-constexpr auto shares =
-    std::to_array<Share>({{"generated", 35},     {"contract", 10},         {"cluster", 9},
-                          {"single_node", 5},    {"log_cluster", 7},       {"raft_cluster", 5},
-                          {"backup", 5},         {"follower_reads", 2},    {"flow_control", 3},
-                          {"bad_deployment", 3}, {"handler_features", 1},  {"s3_client", 1},
-                          {"table_store", 3},    {"expiring_promises", 1}, {"expiring_state", 1},
-                          {"canary", 1},         {"schedules", 1},         {"kafka", 2},
-                          {"serverless", 1},     {"bulk_jobs", 1},         {"traced_calls", 1},
-                          {"failover", 1},       {"stateful_set", 1}});
+constexpr auto shares = std::to_array<Share>(
+    {{"generated", 37},   {"contract", 10},      {"cluster", 9},          {"single_node", 5},
+     {"log_cluster", 7},  {"raft_cluster", 5},   {"backup", 5},           {"follower_reads", 2},
+     {"flow_control", 3}, {"bad_deployment", 3}, {"handler_features", 1}, {"s3_client", 1},
+     {"table_store", 3},  {"canary", 1},         {"schedules", 1},        {"kafka", 2},
+     {"serverless", 1},   {"bulk_jobs", 1},      {"traced_calls", 1},     {"failover", 1},
+     {"stateful_set", 1}});
 constexpr std::size_t period = 100;
 
 // Smooth weighted round robin, so that every short range of seeds has about the same mix.

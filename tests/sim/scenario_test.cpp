@@ -80,7 +80,8 @@ TEST(Servers, OfEveryKindHaveTheirShareOfAnyPeriodOfSeeds) {
     }
     for (const Scenario& scenario : scenarios()) {
       const bool of_servers = !scenario.name.starts_with("journal");
-      const bool covered_by_generator = scenario.name == "scoped_objects";
+      const bool covered_by_generator =
+          scenario.name == "scoped_objects" || scenario.name.starts_with("expiring_");
       EXPECT_EQ(seeds.contains(std::string(scenario.name)), of_servers && !covered_by_generator)
           << scenario.name;
     }
