@@ -99,6 +99,8 @@ Result<void> SnapshotUpload::upload(const StoredFile& stored, const std::string&
     }
     return piece;
   };
+  // The pause for earlier transfers must not use up this request's time.
+  TRY_VOID(parts_.throttle.wait(0));
   TRY_VOID(parts_.repository.put_file(parts_.keys, parts_.partition, stored, next_piece,
                                       parts_.throttle.time_for(stored.file.size) * 2));
   parts_.world.trace.count("backup.snapshot_bytes", stored.file.size);
