@@ -51,6 +51,9 @@ constexpr auto calm_cases = std::to_array<NamedCase>({{"Retries", check_retries,
                                                       {"Delivery", check_delivery},
                                                       {"Views", check_cluster_views}});
 
+constexpr auto knobs_of_capacity = std::to_array<std::string_view>(
+    {"invoker.bytes", "log.window_bytes", "log.window_records", "processor.pending_records_max"});
+
 constexpr Rule can_clean_up = {"http_api.md#manage-invocations", "kill ends an invocation."};
 constexpr Duration phase_poll = std::chrono::milliseconds(100);
 constexpr Duration calm_cases_begin_within = seconds(1), reconnected_within = seconds(2);
@@ -99,8 +102,9 @@ class ContractWorkload final : public ClusterWorkload {
   void configure(Experiment& experiment, const FleetShape& shape, node::Options& options) override {
     Dice dice = experiment.dice("contract.options");
     options.protocol_v7 = true;
-    // The cases must not wait for each other, for a slot or for memory (operating.md#memory).
-    CHECK(experiment.choices().force("knob.invoker.bytes#0", choice_positions - 1).has_value());
+    // The cases must not wait for each other, as they would on a server at its limits.
+    for (const std::string_view knob : knobs_of_capacity)
+      CHECK(experiment.choices().force(fmt::format("knob.{}#0", knob), choice_positions - 1));
     options.concurrent_invocations_max = std::max(options.concurrent_invocations_max, 200U);
     if (dice.below(2) == 0) options.invocation_defaults.retry_max_attempts = dice.between(2, 8);
     options.kafka =
