@@ -85,8 +85,8 @@ def link_programs(source: Path, build: Path, work: Path, wanted: set[str]) -> di
         if step["output"].endswith(".o") and ours.exists():
             mutated[step["output"]] = str(ours)
     runtime = folder / "runtime.o"
-    subprocess.run(["c++", "-O1", "-include", work / "runtime/planted.h", "-x", "c++", "-c", "-", "-o", runtime],
-                   input=RUNTIME, text=True, check=True)
+    subprocess.run(["c++", "-std=c++20", "-O1", "-include", work / "runtime/planted.h", "-x", "c++", "-c", "-",
+                    "-o", runtime], input=RUNTIME, text=True, check=True)
     programs = {}
     for step in sorted(steps, key=lambda step: not step["output"].endswith(".a")):
         output, words = step["output"], step["command"].split()
