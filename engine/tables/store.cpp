@@ -408,6 +408,11 @@ void Store::check_invariants() const {
   if (frozen_) frozen_->check_invariants();
   for (const auto& layer : retired_) layer->check_invariants();
   IMPLIES(writing_, frozen_ != nullptr);
+  for (const Pins* pins : pins_) {
+    std::size_t bytes = 0;
+    for (const auto& [key, row] : pins->rows_) bytes += row.value ? row.value->size() : 0;
+    CHECK(bytes == pins->bytes());
+  }
 }
 
 }  // namespace perdure::tables

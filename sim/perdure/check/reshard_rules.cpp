@@ -112,6 +112,11 @@ class ReshardRules {
       const std::string wrong = unsafe_commit(host.disk(), event);
       return wrong.empty() ? premature_commit(universe_, host) : wrong;
     }
+    if (event.name == "reshard.committed" && !host.dying()) {
+      const std::optional<wal::StorageMarker> marker = durable_marker(host.disk());
+      if (!marker || marker->streams != event.number("shards"))
+        return "reports a commit that a power loss would undo";
+    }
     if (event.name == "reshard.stream.removing") {
       return unsafe_removal(host.disk(), event.number("stream"));
     }

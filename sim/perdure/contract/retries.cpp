@@ -123,10 +123,7 @@ class RetriesCase {
         asked = Ms(1000);
         attempt.refuse({.status = s_.one_of({429, 503}), .headers = {{"retry-after", "1"}}});
         break;
-      case Way::status:
-        attempt.refuse({.status = s_.one_of({400, 404, 413, 429, 500, 502, 503, 504}),
-                        .headers = {{"retry-after", s_.one_of({"0", "soon"})}}});
-        break;
+      case Way::status: attempt.refuse(draw_bad_response()); break;
       case Way::reset: attempt.reset(); break;
       case Way::violation:
         attempt.send(MessageType::end, wire::Void());
@@ -141,6 +138,15 @@ class RetriesCase {
     ++step_.told;
     return asked ? await_retry(obeys_delay, failed_at, *asked, *asked)
                  : follow_policy(failed_at, true);
+  }
+
+  // A proxy may answer in the deployment's place, also with a success.
+  io::Response draw_bad_response() {
+    io::Response response = {
+        .status = s_.one_of({200, 200, 400, 404, 413, 429, 500, 502, 503, 504}),
+        .headers = {{"retry-after", s_.one_of({"0", "soon"})}}};
+    if (s_.one_in(2)) response.headers.push_back({"content-type", "text/html"});
+    return response;
   }
 
   Way draw_way() {
