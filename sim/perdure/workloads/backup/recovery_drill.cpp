@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "engine/wal/storage_marker.h"
 #include "sim/framework/disk/disk_store.h"
 #include "sim/framework/tables/tables.h"
 #include "sim/framework/world/guests.h"
@@ -74,7 +75,9 @@ RecoveryDrill::RecoveryDrill(Experiment& experiment, CheckedCluster& cluster)
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     // It cannot know that a directory is an old copy, or lacks what its damage has taken.
     const bool survives = (chosen >> i & 1) != 0 && !nodes[i]->lost_data();
-    has_all_data_ = has_all_data_ && survives;
+    // The command refuses the directory of a node that has not joined yet.
+    const bool has_joined = nodes[i]->disk().durable(wal::marker_path) != nullptr;
+    has_all_data_ = has_all_data_ && survives && has_joined;
     if (!survives) continue;
     survivors_.push_back(nodes[i]->name());
     copy_after_power_cut(nodes[i]->disk(), host_.disk(), survivors_.back());
