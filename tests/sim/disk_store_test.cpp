@@ -72,8 +72,6 @@ TEST(DiskStore, IsFullInBytesAndForAWhile) {
   EXPECT_TRUE(disk.write(*file, 2, "x"));
 }
 
-// Every synced byte survives, unless a later unsynced write went over it: then it is
-// the old one or one of the new ones.  Every other byte is one of those written, or 0.
 TEST(DiskStore, FreesAFileWithItsLastNameAndHandle) {
   DiskStore disk(1, 0, 100);
   ASSERT_TRUE(disk.make_folder("d"));
@@ -104,6 +102,8 @@ TEST(DiskStore, AFileThatAPowerLossBringsBackTakesItsSpaceAgain) {
   EXPECT_EQ(outcomes.size(), 2U);
 }
 
+// Every synced byte survives, unless a later unsynced write went over it: then it is
+// the old one or one of the new ones.  Every other byte is one of those written, or 0.
 RC_GTEST_PROP(DiskStore, SyncedBytesSurviveAndOthersAreSomethingThatWasWritten,
               (std::uint64_t seed)) {
   DiskStore disk(seed, 1, capacity);
