@@ -1,7 +1,6 @@
 #include "sim/framework/bucket/bucket.h"
 
 #include "engine/base/bytes.h"
-#include "engine/base/knob.h"
 #include "sim/framework/world/host.h"
 #include "sim/framework/world/universe.h"
 
@@ -145,7 +144,9 @@ Result<io::Objects::Page> SimObjects::list_page(std::string_view prefix, std::st
     return token.empty() ? is_sorted && key <= after : place(key) <= place(token);
   });
   std::ranges::sort(keys, {}, place);
-  const std::size_t page_keys = knob("bucket.page_keys", std::size_t{1000}, 4);
+  // A run stores few objects, so it would never fill one of S3's pages of 1,000 keys.
+  Dice paging(shard_.universe().seed(), "bucket.page", 0);
+  const std::size_t page_keys = paging.below(2) == 0 ? 1000 : paging.between(3, 12);
   Page page{.keys = {}, .next = keys.size() > page_keys ? keys[page_keys - 1] : ""};
   keys.resize(std::min(keys.size(), page_keys));
   std::ranges::sort(keys);
