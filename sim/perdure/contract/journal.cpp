@@ -22,8 +22,8 @@ constexpr Rule lists_entries = {"sql.md#sys_journal", "Each entry has a row, wit
 constexpr Rule returns_outcome = {"concepts.md#errors",
                                   "The output or the terminal error is returned to the caller."};
 
-// The manual names no time. An outbox pauses for up to 250 ms when a small append window is full.
-constexpr Duration result_within = std::chrono::seconds(3);
+// The manual names no time. A call's result passes through two partitions, and each may be late.
+constexpr Duration result_within = 2 * lateness_max;
 
 std::string shown_result(const wire::NotificationResult& result) {
   return wire::show(wire::Notification::of_completion(0, result));
