@@ -21,6 +21,7 @@ set(CMAKE_CXX_FLAGS_SANITIZE "-Og -g1")  # compiles in two thirds of the time th
 set(PERDURE_SANITIZE "" CACHE STRING "address,undefined or thread")
 if(PERDURE_SANITIZE)
   add_compile_options(-fsanitize=${PERDURE_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
+  add_compile_definitions(_GLIBCXX_ASSERTIONS)  # ASan misses an empty optional, and an index below the capacity.
   add_compile_options(-Wno-maybe-uninitialized)  # g++ 12 sees it in moved variants once they are instrumented
   add_link_options(-fsanitize=${PERDURE_SANITIZE})
 endif()
