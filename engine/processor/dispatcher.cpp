@@ -205,6 +205,7 @@ Result<void> Dispatcher::withdraw_outdated_requests() {
     if (!row.flow || row.flow->stage != tables::FlowStage::requesting) continue;
     const auto group = flow::group_of(schema(), id, row.target, row.deployment, /*is_start=*/false);
     if (group.deployment == row.flow->deployment) continue;
+    CHECK(commands.size() < parts_.bounds.dispatched);
     commands.push_back(
         {.body = wire::Dispatch{
              .id = id, .ticket = row.flow->ticket, .action = wire::DispatchAction::set_aside}});

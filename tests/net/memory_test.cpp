@@ -105,6 +105,14 @@ TEST(MemoryPlan, ModulesStayWithinTheirBudgets) {
   EXPECT_LT(node::query_options(budgets).heap_bytes_max, budgets.queries_bytes);
 }
 
+TEST(MemoryPlan, ManyStreamsShareTheBudgetOfTheLog) {
+  const node::Budgets budgets{.log_bytes = 48 * mib};
+  const wal::Options wal = node::within_budget(wal::Options(), budgets, 4);
+  EXPECT_LE(4 * (wal.batch_bytes_max + wal.memory_bytes + wal.unsynced_bytes_max +
+                 wal.read_windows * wal.read_window_bytes),
+            budgets.log_bytes);
+}
+
 TEST(MemoryPlan, SendsAreRefusedBeforeCalls) {
   const node::Budgets budgets{.backlog_max = 800};
   EXPECT_FALSE(node::is_backlog_full(budgets, 699, /*is_send=*/true));

@@ -63,5 +63,38 @@ TEST(Handover, ReleasesAHeldInvocationIfTheLeaderStays) {
   EXPECT_EQ(row.status, "ended");
 }
 
+TEST(Handover, ReleasesASlowHandlerIfTheLeaderStays) {
+  Bench bench;
+  suspend_after(bench, 30s);
+  bench.begin();
+  bench.loop.run_for(1s);
+  EXPECT_FALSE(prepare(bench));
+  wire::InvocationId second = tests::caller_id();
+  ++second.uuid.low;
+  bench.begin("service", second);
+  bench.loop.run_for(4s);
+  EXPECT_EQ(bench.http.calls.size(), 1U);
+  bench.loop.run_for(2s);
+  EXPECT_EQ(bench.http.calls.size(), 2U);
+}
+
+TEST(Handover, AStopWaitsNoLongerThanTheLastStepTakes) {
+  Bench bench;
+  suspend_after(bench, 3s);
+  bench.begin();
+  bench.loop.run_for(1s);
+  bool has_returned = false;
+  io::Group caller(bench.loop.fibers);
+  caller.start("caller", [&] {
+    bench.invoker.wait_for_steps(bench.loop.in(1min));
+    has_returned = true;
+  });
+  bench.loop.run_for(2900ms);
+  EXPECT_FALSE(has_returned);
+  bench.loop.run_for(200ms);
+  EXPECT_TRUE(has_returned);
+  bench.loop.run_for(1min);
+}
+
 }  // namespace
 }  // namespace perdure::invoker

@@ -249,6 +249,23 @@ TEST(Cluster, ASpareTakesTheSilentOnesPlace) {
   EXPECT_EQ(nodes.trace.counts["log.hedges"], 1u);
 }
 
+TEST(Cluster, ASpareReplacesANodeThatFallsSilentBetweenTwoRecords) {
+  LogNodes nodes(3);
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& log = *nodes.must_open(1);
+    const NodeId second = log.chain().loglets.back().nodeset.at(1).node;
+    ASSERT_TRUE(log.append("a"));
+    ASSERT_TRUE(nodes.loop.fibers.sleep_until(nodes.loop.in(nodes.one_way / 2)));
+    nodes.drop = [second](NodeId /*from*/, NodeId to, std::string_view /*frame*/) {
+      return to == second;
+    };
+    EXPECT_TRUE(nodes.commits(log, "b", milliseconds(200)));
+    log.stop();
+  }));
+  EXPECT_EQ(nodes.trace.counts["log.rewinds"], 0U);
+}
+
 // A link that is down refuses at once; that is no reason to wait for it longer.
 TEST(Cluster, ASpareTakesThePlaceOfOneWhoseLinkIsDown) {
   LogNodes nodes(3);

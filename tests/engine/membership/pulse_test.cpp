@@ -2,8 +2,11 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <memory>
 #include <span>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/io/clock.h"
@@ -49,6 +52,43 @@ TEST(Pulse, WhoHasOnlyJustStartedIsCountedInUntilItIsTakenForDead) {
   const auto is_dead = [&] { return !heard.may_be(absent_node); };
   EXPECT_FALSE(universe.run_until(2 * sim::second, is_dead));
   EXPECT_TRUE(universe.run_until(5 * sim::second, is_dead));
+}
+
+// Reports a large message, and notes the longest grace period that follows.
+class LargeSender final : public sim::Guest {
+ public:
+  LargeSender(std::span<const io::World> worlds, Nodes nodes, Duration& grace)
+      : worlds_(worlds.begin(), worlds.end()), nodes_(std::move(nodes)), grace_(grace) {}
+  void run(std::uint32_t /*shard*/) override {
+    pulse_.on_grace([this](Duration grace) { grace_ = std::max(grace_, grace); });
+    pulse_.watch(nodes_);
+    pulse_.start();
+    (void)rpc_.tell({.node = absent_node, .shard = 0}, rpc::Verb::gossip,
+                    std::string(3 * rpc::Rpc::large_message_bytes, 'x'));
+  }
+
+ private:
+  std::vector<io::World> worlds_;
+  const Nodes nodes_;
+  Duration& grace_;
+  rpc::Rpc rpc_{worlds_[0]};
+  Pulse pulse_{worlds_[0], rpc_, NodeLife(1), {}, [] {}};
+};
+
+Duration grace_after_a_large_message(const Nodes& nodes) {
+  Duration grace{};
+  sim::Universe universe({.seed = 3});
+  universe.add_host({.name = "n1"}).start([&](std::span<const io::World> worlds) {
+    return std::make_unique<LargeSender>(worlds, nodes, grace);
+  });
+  (void)universe.run_until(sim::second, [] { return false; });
+  return grace;
+}
+
+TEST(Pulse, ALargeMessageExtendsTheTimeoutsOfACluster) {
+  EXPECT_EQ(grace_after_a_large_message({.nodes = {{.id = NodeId(1)}, {.id = absent_node}}}),
+            std::chrono::milliseconds(750));
+  EXPECT_EQ(grace_after_a_large_message({.nodes = {{.id = NodeId(1)}}}), Duration());
 }
 
 }  // namespace

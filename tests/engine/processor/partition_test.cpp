@@ -152,6 +152,21 @@ TEST(Partition, ASleeperIsWokenByTheNextProcess) {
   node.stop();
 }
 
+TEST(Partition, ALeaderThatCannotReadItsWorkStopsLeading) {
+  PartitionNode node;
+  node.start();
+  node.family(0).fails_scans = true;
+  ASSERT_TRUE(node.run([&] {
+    Partition& partition = *node.all[0];
+    (void)partition.lead(partition.epoch().next(), 0);
+    ASSERT_TRUE(node.node.loop->fibers.sleep_until(node.node.loop->in(std::chrono::seconds(1))));
+    ASSERT_TRUE(partition.broken());
+    EXPECT_EQ(partition.broken()->code, Code::corrupt);
+    EXPECT_FALSE(node.submit(0, PartitionNode::invoke(id_at(0, 1), "Echo", "a")));
+  }));
+  node.stop();
+}
+
 // T03: an earlier timer must wake the sleeper that waits for a later one.
 TEST(Partition, AnEarlierTimerIsNotHeldUpByALaterOne) {
   PartitionNode node;

@@ -2,8 +2,10 @@
 #include "engine/rocks/level_0.h"
 
 #include <gtest/gtest.h>
+#include <rocksdb/env.h>
 
 #include <algorithm>
+#include <atomic>
 #include <map>
 #include <numeric>
 #include <thread>
@@ -85,6 +87,53 @@ TEST(Level0, AMergeKeepsOverwritesErasuresAndTheFileBelow) {
     family = host.tables().open(name).value();
     for (const auto& [key, value] : expected) ASSERT_EQ(family->get(key).value(), value) << key;
   }
+}
+
+// Keeps RocksDB's threads for compactions busy, so that a merge stays in their queue.
+class BusyThreads {
+ public:
+  BusyThreads() {
+    rocksdb::Env& env = *rocksdb::Env::Default();
+    for (int i = env.GetBackgroundThreads(rocksdb::Env::LOW); i > 0; --i) {
+      ++busy_;
+      env.Schedule(&BusyThreads::wait, this);
+    }
+    while (env.GetThreadPoolQueueLen() > 0) std::this_thread::yield();
+  }
+  ~BusyThreads() {
+    is_released_ = true;
+    while (busy_ > 0) std::this_thread::yield();
+  }
+
+ private:
+  static void wait(void* argument) {
+    BusyThreads& threads = *static_cast<BusyThreads*>(argument);
+    while (!threads.is_released_) std::this_thread::yield();
+    --threads.busy_;
+  }
+
+  std::atomic<int> busy_ = 0;
+  std::atomic<bool> is_released_ = false;
+};
+
+TEST(Level0, TheDatabaseClosesWhileAMergeIsQueued) {
+  tests::RocksHost host;
+  auto family = host.tables().open("p").value();
+  std::map<std::string, std::string> many;
+  for (std::uint64_t i = 0; i < 10'000; ++i)
+    many["row" + std::to_string(i)] = std::to_string(hash64("value", i));
+  io::Run run;
+  for (const auto& [key, value] : many) run.changes.push_back({.key = key, .value = value});
+  ASSERT_TRUE(family->ingest(std::move(run)));
+  {
+    const BusyThreads busy;
+    while (host.database().usage().files_at_level_0 < level_0_files_max - 2)
+      ASSERT_TRUE(family->ingest({.changes = {{.key = "row0", .value = "newer"}}}));
+    ASSERT_GT(rocksdb::Env::Default()->GetThreadPoolQueueLen(), 0U);
+    family.reset();
+    host.restart();
+  }
+  EXPECT_EQ(host.tables().open("p").value()->get("row0").value(), "newer");
 }
 
 }  // namespace

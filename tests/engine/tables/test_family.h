@@ -32,6 +32,7 @@ class TestFamily : public io::Family {
   Rows rows;
   Fate next_ingest = Fate::ok;
   bool caches_know = false;  // peek() answers half of the keys; else none
+  bool fails_scans = false;
   int ingests = 0;
 
   io::Peek peek(std::string_view key, std::string& value) override {
@@ -49,6 +50,7 @@ class TestFamily : public io::Family {
   }
   Result<std::unique_ptr<io::Cursor>> scan(std::string_view from, std::string_view to) override {
     dawdle();
+    if (fails_scans) return fail(Code::corrupt, "a block of the scan is damaged");
     auto cursor = std::make_unique<TestCursor>(*this);
     for (auto row = rows.lower_bound(from); row != rows.end() && row->first < to; ++row) {
       cursor->rows.emplace_back(*row);
