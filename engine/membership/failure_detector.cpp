@@ -12,12 +12,41 @@ namespace {
 constexpr std::size_t relays = 3;
 constexpr std::uint32_t relayed_age_max = 2;  // ticks: one at the relay, and one at the receiver
 constexpr std::uint32_t stall_ticks = 3;
+constexpr std::uint32_t whole_gossip_every = 32;  // ticks
+constexpr std::uint64_t abridged_ages = 8, abridged_lives = std::uint64_t{1} << 32;
 
 std::uint32_t add(std::uint32_t age, std::uint32_t intervals) {
   return intervals > UINT32_MAX - age ? UINT32_MAX : age + intervals;
 }
 
+// The other fields of a report change all the time, and may arrive a few seconds late.
+bool is_short_of_space(const DiskReport& disk) {
+  return disk.level != DiskLevel::ok || disk.spare_after_trim_kib;
+}
+
+bool can_abridge(const HeardOf& heard) {
+  return heard.age < abridged_ages && heard.life.raw() < abridged_lives && !heard.leaving &&
+         !heard.report && heard.grace == 0 && !(heard.disk && is_short_of_space(*heard.disk));
+}
+
 }  // namespace
+
+std::vector<HeardOf> entries_of(const Gossip& gossip) {
+  std::vector<HeardOf> entries = gossip.heard;
+  entries.reserve(entries.size() + gossip.abridged.size());
+  std::uint64_t node = 0;
+  for (auto at = gossip.abridged.begin(); at != gossip.abridged.end(); ++at) {
+    const std::uint64_t packed = *at / 2;
+    if (*at % 2 == 1) {
+      if (++at == gossip.abridged.end()) break;
+      node += *at;
+    }
+    entries.push_back({.node = NodeId(++node),
+                       .life = NodeLife(packed / abridged_ages),
+                       .age = static_cast<std::uint32_t>(packed % abridged_ages)});
+  }
+  return entries;
+}
 
 std::string_view name_of(Health health) {
   switch (health) {
@@ -47,6 +76,8 @@ void FailureDetector::tick(std::uint32_t intervals) {
   silence_ = add(silence_, intervals);
   own_grace_left_ -= std::min(own_grace_left_, intervals);
   if (own_grace_left_ == 0) own_grace_ = 0;
+  ++ticks_;
+  if (whole_gossip_left_ > 0) --whole_gossip_left_;
   for (auto& [node, peer] : peers_) {
     peer.age = add(peer.age, intervals);
     if (peer.lost_for) peer.lost_for = add(*peer.lost_for, intervals);
@@ -103,16 +134,17 @@ void FailureDetector::become(NodeId node, Peer& peer, Health health) {
 }
 
 void FailureDetector::hear(const Gossip& gossip) {
+  const std::vector<HeardOf> entries = entries_of(gossip);
   // From strangers, too: an old copy of a disk does not know those who came later.
-  superseded_ = superseded_ || std::ranges::any_of(gossip.heard, [this](const HeardOf& heard) {
+  superseded_ = superseded_ || std::ranges::any_of(entries, [this](const HeardOf& heard) {
                   return heard.node == self_ && heard.life > life_;
                 });
   const auto from = peers_.find(gossip.from);
   if (from == peers_.end()) return;  // a stranger, or one that was removed
   silence_ = 0;
-  const auto about_us = std::ranges::find(gossip.heard, self_, &HeardOf::node);
-  from->second.misses_us |= about_us == gossip.heard.end() || about_us->age > relayed_age_max;
-  for (const HeardOf& heard : gossip.heard) {
+  const auto about_us = std::ranges::find(entries, self_, &HeardOf::node);
+  from->second.misses_us |= about_us == entries.end() || about_us->age > relayed_age_max;
+  for (const HeardOf& heard : entries) {
     const auto found = peers_.find(heard.node);
     if (found == peers_.end()) continue;  // or ourselves
     Peer& peer = found->second;
@@ -121,6 +153,9 @@ void FailureDetector::hear(const Gossip& gossip) {
     if (heard.age == peer.age) peer.grace = std::max(peer.grace, heard.grace);  // between ticks
     if (!newer && peer.heard && heard.age >= peer.age) continue;                // we know better
     CHECK(heard.life >= peer.life);
+    const bool has_disk_news = heard.disk && (!peer.disk || is_short_of_space(*peer.disk) !=
+                                                                is_short_of_space(*heard.disk));
+    if (newer || has_disk_news) whole_gossip_left_ = options_.steady_after;
     peer.life = heard.life;
     peer.age = newer ? heard.age : std::min(peer.age, heard.age);
     peer.leaving = heard.leaving || (peer.leaving && !newer);
@@ -165,6 +200,25 @@ Gossip FailureDetector::gossip() const {
                             .grace = peer.grace});
   }
   return gossip;
+}
+
+Gossip FailureDetector::abridged_gossip() const {
+  Gossip whole = gossip();
+  if (whole_gossip_left_ > 0 || ticks_ % whole_gossip_every == 0) return whole;
+  Gossip brief{.from = self_, .heard = {}};
+  std::uint64_t previous = 0;
+  for (HeardOf& heard : whole.heard) {
+    if (heard.node == self_ || !can_abridge(heard)) {
+      brief.heard.push_back(std::move(heard));
+      continue;
+    }
+    CHECK(heard.node.raw() > previous);
+    const std::uint64_t skipped = heard.node.raw() - std::exchange(previous, heard.node.raw()) - 1;
+    const std::uint64_t packed = heard.life.raw() * abridged_ages + heard.age;
+    brief.abridged.push_back(packed * 2 + (skipped > 0 ? 1 : 0));
+    if (skipped > 0) brief.abridged.push_back(skipped);
+  }
+  return brief;
 }
 
 std::vector<NodeId> FailureDetector::take_gossip_targets() {

@@ -28,6 +28,10 @@
 // them. Two nodes also gossip directly while either has stale news of the other. That begins well
 // before a suspicion, so relays that fail or disagree about who is one cause no false alarm.
 //
+// Most of an entry seldom changes, so gossip about a healthy node is abridged to its incarnation
+// and age. It is whole every few seconds, and for a while after any news of an incarnation or a
+// disk.
+//
 // A large message delays gossip: it occupies a link, and each node that handles it copies it. The
 // first node to see one therefore asks for a grace period in its gossip, and all nodes add the
 // longest such period to their timeouts. A lost connection is still noticed at once.
@@ -78,9 +82,15 @@ struct HeardOf {
 struct Gossip {
   NodeId from;
   std::vector<HeardOf> heard;
+  // Further nodes, by rising id: (life * 8 + age) * 2 for each. If ids are skipped before it, that
+  // is one more, and their number follows. Needs `wire::abridged_gossip`.
+  std::vector<std::uint64_t> abridged = {};
   static constexpr auto fields =
-      wire::list(wire::field(1, "from", &Gossip::from), wire::field(2, "heard", &Gossip::heard));
+      wire::list(wire::field(1, "from", &Gossip::from), wire::field(2, "heard", &Gossip::heard),
+                 wire::field(3, "abridged", &Gossip::abridged));
 };
+// Those of `heard`, then those of `abridged`.
+std::vector<HeardOf> entries_of(const Gossip&);
 
 struct HealthChange {
   NodeId node;
@@ -106,6 +116,7 @@ class FailureDetector {
   bool ask_for_grace(std::uint32_t ticks);
 
   Gossip gossip() const;
+  Gossip abridged_gossip() const;
   std::vector<NodeId> take_gossip_targets();  // once after each tick
   std::vector<HealthChange> take_changes();   // in the order in which they came about
 
@@ -148,6 +159,8 @@ class FailureDetector {
   bool skipped_judging_ = false;  // at the last tick
   std::uint32_t own_grace_ = 0;
   std::uint32_t own_grace_left_ = 0;  // ticks
+  std::uint32_t ticks_ = 0;
+  std::uint32_t whole_gossip_left_ = 0;  // ticks
   bool leaving_ = false;
   bool superseded_ = false;
   std::optional<DiskReport> disk_;

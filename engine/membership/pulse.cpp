@@ -7,6 +7,7 @@
 #include "engine/io/clock.h"
 #include "engine/io/peers.h"
 #include "engine/io/trace.h"
+#include "engine/wire/features.h"
 
 namespace perdure::membership {
 namespace {
@@ -92,6 +93,7 @@ void Pulse::watch(const Nodes& nodes) {
     if (node.id != self) others_.emplace(node.id, node.life);
   }
   detector_.watch(all);
+  may_abridge_ = nodes.features >= wire::abridged_gossip;
   work_.notify_all();
 }
 
@@ -149,7 +151,8 @@ void Pulse::report_grace() {
 
 // What does not leave is lost, as gossip may be.
 void Pulse::send() {
-  const std::string words = wire::encode(detector_.gossip());
+  const std::string words =
+      wire::encode(may_abridge_ ? detector_.abridged_gossip() : detector_.gossip());
   for (const NodeId node : detector_.take_gossip_targets()) {
     const NodeLife life = others_.at(node);
     const io::ShardAddress to = {.node = node, .shard = 0};

@@ -107,6 +107,7 @@ class Pulse {
   std::map<NodeId, NodeLife> others_;
   std::set<NodeId> excluded_;
   bool excluded_are_silent_ = false;
+  bool may_abridge_ = false;
   std::function<void(Duration)> on_grace_;
   std::uint32_t reported_grace_ = 0;
   Opinion told_;

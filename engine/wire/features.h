@@ -53,5 +53,6 @@ inline constexpr std::uint32_t release_7 = 7;
 inline constexpr std::uint32_t release_8 = 8;
 inline constexpr std::uint32_t release_9 = 9;
 inline constexpr std::uint32_t release_10 = 10;
+inline constexpr std::uint32_t abridged_gossip = 11;  // membership/failure_detector.h
 
 }  // namespace perdure::wire

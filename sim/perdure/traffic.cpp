@@ -18,10 +18,10 @@ namespace {
 class MeasureTraffic final : public Verb {
  public:
   explicit MeasureTraffic(CLI::App& command) {
-    command.add_option("--nodes", sizes_, "Cluster sizes from 3 to 64 (default: 3,9,27)")
+    command.add_option("--nodes", sizes_, "Cluster sizes from 3 to 128 (default: 3,9,27)")
         ->type_name("N,N")
         ->delimiter(',')
-        ->check(CLI::Range(3, 64).description(""));
+        ->check(CLI::Range(3, 128).description(""));
     command.add_flag("--all-vote", options_.all_vote,
                      "Give every node the metadata role, instead of three nodes");
     command.add_option("--seed", options_.seed, "The seed of each run (default: 1)")

@@ -3,8 +3,9 @@
 //   open n=1 [suspect=3] [dead=6] [steady=3] [listen=0] [life=1] others=2,3
 //   tick [by=1] [times=1]               by: how many intervals have passed since the last
 //   hear from=2 of=2,3 [ages=0,4] [lives=1,1] [leaving=3] [graces=0,5]
+//        [disks=0,2] │ hear from=2 abridged=16,19,1
 //   ask grace=5
-//   lost of=2 │ found of=2 │ leave │ gossip │ show │ targets │ silent
+//   lost of=2 │ found of=2 │ leave │ gossip │ abridged │ show │ targets │ silent
 #include "engine/membership/failure_detector.h"
 
 #include <optional>
@@ -38,11 +39,9 @@ class Bench {
     } else if (c.verb == "leave") {
       detector_->leave();
     } else if (c.verb == "gossip") {
-      for (const HeardOf& heard : detector_->gossip().heard) {
-        out << 'n' << heard.node.raw() << " life " << heard.life.raw() << " age " << heard.age
-            << (heard.leaving ? " leaving" : "")
-            << (heard.grace > 0 ? " grace " + std::to_string(heard.grace) : "") << '\n';
-      }
+      show(detector_->gossip(), out);
+    } else if (c.verb == "abridged") {
+      show(detector_->abridged_gossip(), out);
     } else if (c.verb == "targets") {
       out << "to";
       for (const NodeId node : detector_->take_gossip_targets()) out << " n" << node.raw();
@@ -69,6 +68,16 @@ class Bench {
   }
 
  private:
+  static void show(const Gossip& gossip, std::ostream& out) {
+    std::size_t shown = 0;
+    for (const HeardOf& heard : entries_of(gossip)) {
+      out << 'n' << heard.node.raw() << " life " << heard.life.raw() << " age " << heard.age
+          << (heard.leaving ? " leaving" : "")
+          << (heard.grace > 0 ? " grace " + std::to_string(heard.grace) : "");
+      if (heard.disk) out << " disk " << name_of(heard.disk->level);
+      out << (shown++ < gossip.heard.size() ? "\n" : " (abridged)\n");
+    }
+  }
   static std::uint64_t number(const tests::Command& c, const std::string& field,
                               std::uint64_t otherwise) {
     const auto found = c.fields.find(field);
@@ -97,9 +106,10 @@ class Bench {
     detector_->watch(nodes_);
   }
   void hear(const tests::Command& c) {
-    Gossip gossip{.from = NodeId(number(c, "from", 0)), .heard = {}};
+    Gossip gossip{
+        .from = NodeId(number(c, "from", 0)), .heard = {}, .abridged = numbers(c, "abridged")};
     const auto of = numbers(c, "of"), ages = numbers(c, "ages"), lives = numbers(c, "lives");
-    const auto graces = numbers(c, "graces");
+    const auto graces = numbers(c, "graces"), disks = numbers(c, "disks");
     for (std::size_t i = 0; i < of.size(); ++i) {
       gossip.heard.push_back(
           {.node = NodeId(of[i]),
@@ -107,6 +117,7 @@ class Bench {
            .age = static_cast<std::uint32_t>(i < ages.size() ? ages[i] : 0),
            .leaving = number(c, "leaving", 0) == of[i],
            .grace = static_cast<std::uint32_t>(i < graces.size() ? graces[i] : 0)});
+      if (i < disks.size()) gossip.heard.back().disk = {.level = static_cast<DiskLevel>(disks[i])};
     }
     detector_->hear(gossip);
   }
