@@ -50,6 +50,11 @@ Versioned MetadataState::get(std::string_view key) const {
   return found == objects_.end() ? Versioned{} : found->second;
 }
 
+std::uint64_t MetadataState::version_of(std::string_view key) const {
+  const auto found = objects_.find(key);
+  return found == objects_.end() ? 0 : found->second.version;
+}
+
 Result<MetadataState::Verdict> MetadataState::check(const Proposal& proposal,
                                                     const MetadataLimits& limits) const {
   if (std::ranges::find(happened_, proposal.id) != happened_.end()) return Verdict::happened;
@@ -70,7 +75,9 @@ Result<MetadataState::Verdict> MetadataState::check(const Proposal& proposal,
                                      " bytes, which exceeds the limit of " +
                                      std::to_string(limits.value_bytes) + " bytes");
     }
-    const Versioned now = get(write->key);
+    const Versioned absent;
+    const auto found = objects_.find(write->key);
+    const Versioned& now = found == objects_.end() ? absent : found->second;
     if (now.version != write->expected) {
       return fail(Code::conflict, "'" + write->key + "' is at version " +
                                       std::to_string(now.version) + ", expected " +
@@ -95,7 +102,7 @@ Result<void> MetadataState::decide(std::string_view bytes) {
     return fail(Code::corrupt, "the metadata entry is not a proposal that this release supports");
   if (std::ranges::find(happened_, id_of(proposal->id)) != happened_.end()) return {};
   for (const ObjectRow& row : proposal->writes) {
-    const std::uint64_t now = get(row.key).version;
+    const std::uint64_t now = version_of(row.key);
     if (now + 1 != row.version) {
       return fail(Code::conflict, "'" + row.key + "' is at version " + std::to_string(now) +
                                       ", expected " + std::to_string(row.version - 1));
@@ -139,7 +146,7 @@ Result<void> MetadataState::apply(std::string_view bytes) {
       },
       [&](ProposalEntry proposal) -> Result<void> {
         for (const ObjectRow& row : proposal.writes) {
-          if (get(row.key).version + 1 != row.version) {
+          if (version_of(row.key) + 1 != row.version) {
             return fail(Code::corrupt, "metadata entry writes '" + row.key + "' out of order");
           }
         }

@@ -32,6 +32,7 @@ class MetadataState {
   enum class Verdict { write, happened };  // happened: this very proposal, before
 
   Versioned get(std::string_view key) const;
+  std::uint64_t version_of(std::string_view key) const;  // does not copy the value
   // Errors: conflict, naming the key; invalid; full.
   Result<Verdict> check(const Proposal&, const MetadataLimits&) const;
 

@@ -131,7 +131,7 @@ Result<void> RaftMetadata::compare_and_set(Proposal proposal, Instant deadline) 
 Result<Versioned> RaftMetadata::wait_newer(std::string_view key, std::uint64_t seen,
                                            Instant deadline) {
   for (;;) {
-    if (Versioned local = state_.get(key); local.version > seen) return local;
+    if (state_.version_of(key) > seen) return state_.get(key);
     if (failure_) return std::unexpected(*failure_);
     if (!is_copy_stale()) {
       TRY_VOID(changed_.wait(deadline));
@@ -231,8 +231,7 @@ Result<std::string> RaftMetadata::Everybody::ask(NodeId to, std::string_view que
 
 Result<Versioned> RaftMetadata::watch(std::string_view key, std::uint64_t seen, Instant deadline) {
   for (;;) {
-    Versioned now = state_.get(key);
-    if (now.version > seen) return now;
+    if (state_.version_of(key) > seen) return state_.get(key);
     if (failure_) return std::unexpected(*failure_);
     TRY_VOID(changed_.wait(deadline));
   }
@@ -274,7 +273,7 @@ Result<void> RaftMetadata::lead_swap(const Proposal& proposal, Instant deadline)
   if (early && *early == MetadataState::Verdict::happened) return {};
   if (!early) {
     const bool hopeless = std::ranges::any_of(proposal.writes, [&](const Write& write) {
-      return state_.get(write.key).version > write.expected;
+      return state_.version_of(write.key) > write.expected;
     });
     if (early.error().code != Code::conflict || hopeless) return std::unexpected(early.error());
   }

@@ -9,7 +9,7 @@ namespace perdure::node {
 SchemaView::SchemaView(io::World& world, metadata::Metadata& metadata)
     : watched_(world, metadata, registry::schema_key,
                [this, &trace = world.trace] {
-                 schema_ = watched_.now();
+                 schema_ = watched_.release();
                  schema_.version = watched_.version();
                  trace.event(io::Level::debug, "node.schema.seen", {{"version", schema_.version}});
                }),

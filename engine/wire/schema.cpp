@@ -1,6 +1,7 @@
 #include "engine/wire/schema.h"
 
 #include <algorithm>
+#include <functional>
 
 namespace perdure::wire {
 namespace {
@@ -9,6 +10,14 @@ template <class Found, class List, class Key, class Projection>
 const Found* find_in(const List& list, const Key& key, Projection projection) {
   const auto found = std::ranges::find(list, key, projection);
   return found == list.end() ? nullptr : &*found;
+}
+
+// The registry keeps its lists sorted, but a program that builds a schema itself need not.
+template <class Found, class Key, class Projection>
+const Found* find_in_sorted(const std::vector<Found>& list, const Key& key, Projection projection) {
+  const auto found = std::ranges::lower_bound(list, key, {}, projection);
+  if (found != list.end() && std::invoke(projection, *found) == key) return &*found;
+  return find_in<Found>(list, key, projection);
 }
 
 void override_by(EffectiveOptions& options, const HandlerOptions& said) {
@@ -32,11 +41,11 @@ void override_by(EffectiveOptions& options, const HandlerOptions& said) {
 }  // namespace
 
 const Service* Schema::find_service(std::string_view name) const {
-  return find_in<Service>(services, name, &Service::name);
+  return find_in_sorted(services, name, &Service::name);
 }
 
 const Deployment* Schema::find_deployment(DeploymentId id) const {
-  return find_in<Deployment>(deployments, id, &Deployment::id);
+  return find_in_sorted(deployments, id, &Deployment::id);
 }
 
 const Handler* find_handler(const Service& service, std::string_view name) {
