@@ -1,5 +1,8 @@
 #include "engine/registry/registry.h"
 
+#include <algorithm>
+
+#include "engine/base/probe.h"
 #include "engine/registry/cloud_address.h"
 #include "engine/registry/support.h"
 #include "engine/wire/features.h"
@@ -8,7 +11,8 @@ namespace perdure::registry {
 namespace {
 
 constexpr Duration metadata_within = std::chrono::seconds(10);
-constexpr int rounds_max = 16;  // against somebody who is faster every time
+// Each conflict is another node's success, so only an endless stream of changes reaches this.
+constexpr Duration conflicts_within = std::chrono::minutes(1);
 // The controller raises the feature level shortly after the last node has been upgraded.
 constexpr Duration features_within = std::chrono::seconds(3);
 constexpr Duration features_poll = std::chrono::milliseconds(50);
@@ -62,6 +66,42 @@ OrSchemaError<Address> address_after(const wire::Deployment& known,
 }
 
 }  // namespace
+
+class Registry::Turns {
+ public:
+  struct End {
+    void operator()(Turns* turns) const {
+      turns->is_taken_ = false;
+      turns->ended_.notify_all();
+    }
+  };
+  using Turn = std::unique_ptr<Turns, End>;
+
+  explicit Turns(io::Fibers& fibers) : fibers_(fibers), ended_(fibers) {}
+
+  // Parks for as long as the store answers the changes ahead. Errors: timed_out, cancelled.
+  Result<Turn> take() {
+    const Instant began = fibers_.now();
+    while (is_taken_) {
+      const Instant deadline = std::max(began, answered_) + metadata_within;
+      if (fibers_.now() >= deadline) return fail(Code::timed_out, "an earlier change still waits");
+      const Result<void> woken = ended_.wait(deadline);
+      if (!woken && woken.error().code == Code::cancelled) return std::unexpected(woken.error());
+    }
+    is_taken_ = true;
+    return Turn(this);
+  }
+  void note_answer() { answered_ = fibers_.now(); }
+
+ private:
+  io::Fibers& fibers_;
+  io::Event ended_;
+  bool is_taken_ = false;
+  Instant answered_;
+};
+
+Registry::Registry(Needs needs)
+    : needs_(std::move(needs)), turns_(std::make_shared<Turns>(needs_.fibers)) {}
 
 OrSchemaError<wire::Schema> Registry::current() {
   const auto object = needs_.metadata.get(schema_key, needs_.fibers.now() + metadata_within);
@@ -125,14 +165,21 @@ OrSchemaError<Registry::Written> Registry::write(const wire::Schema& schema) {
 
 template <class Decide>
 OrSchemaError<wire::Schema> Registry::change(Decide decide) {
-  for (int round = 0; round < rounds_max; ++round) {
+  const Result<Turns::Turn> turn = turns_->take();
+  if (!turn) return no_metadata(turn.error());
+  for (const Instant began = needs_.fibers.now(); needs_.fibers.now() < began + conflicts_within;) {
     const auto before = current();
     if (!before) return before;
     OrSchemaError<wire::Schema> after = decide(*before);
-    if (!after || after->version == before->version) return after;
+    if (!after || after->version == before->version) {
+      turns_->note_answer();
+      return after;
+    }
     const auto written = write(*after);
     if (!written) return std::unexpected(written.error());
+    turns_->note_answer();
     if (*written == Written::done) return after;
+    PROBE("registry.change_conflicted");
   }
   return refuse(503, "", "the change kept conflicting with concurrent schema changes; try again");
 }
@@ -142,11 +189,13 @@ OrSchemaError<Changed> Registry::add(Registration wanted) {
   if (!uri) return std::unexpected(uri.error());
   wanted.address.uri = *uri;
 
-  const auto before = current();
-  if (!before) return std::unexpected(before.error());
-  const wire::Deployment* known = find_by_uri(*before, *uri);
-  if (known && !wanted.options.force) {
-    return Changed{.schema = *before, .deployment = known->id, .created = false};
+  {  // A registration that waits for its turn holds no copy of the schema.
+    const auto before = current();
+    if (!before) return std::unexpected(before.error());
+    const wire::Deployment* known = find_by_uri(*before, *uri);
+    if (known && !wanted.options.force) {
+      return Changed{.schema = *before, .deployment = known->id, .created = false};
+    }
   }
   if (wanted.options.traffic_share && !wait_for_features(wire::release_6)) {
     return refuse(

@@ -6,11 +6,14 @@
 //     register ─► known and not forced? ─► discover ─► rules ─► compare_and_set("schema")
 //                                                        └────── conflict: again ──┘
 //
+// A node makes one change at a time, so only the changes of other nodes cause conflicts.
+//
 // The schema's own version is the version of its object in the metadata store.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -53,7 +56,7 @@ class Registry {
     std::function<std::uint32_t()> features = {};  // in use by the cluster; if empty, all
     std::uint32_t protocol_offered = protocol_version_max;
   };
-  explicit Registry(Needs needs) : needs_(std::move(needs)) {}
+  explicit Registry(Needs needs);
 
   // All park; what they return is durable (or, for a dry run, what it would be).
   OrSchemaError<wire::Schema> current();
@@ -72,6 +75,7 @@ class Registry {
 
  private:
   enum class Written { done, somebody_was_faster };
+  class Turns;
 
   // Discovers the deployment, and checks that the cluster supports all that it declares.
   OrSchemaError<Declared> discover(Address);
@@ -82,6 +86,7 @@ class Registry {
   OrSchemaError<wire::Schema> change(Decide decide);
 
   Needs needs_;
+  std::shared_ptr<Turns> turns_;
 };
 
 }  // namespace perdure::registry

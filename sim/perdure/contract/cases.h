@@ -14,6 +14,7 @@ void check_invocation_pauses(Session& session);
 void check_flow_pauses(Session& session);
 void check_deployments(Session& session);
 void check_registration(Session& session);
+void check_concurrent_registrations(Session& session);
 void check_retention(Session& session);
 void check_state(Session& session);
 void check_actions(Session& session);

@@ -20,6 +20,8 @@ constexpr Rule shows_split = {"traffic_split.md#monitoring",
 constexpr Rule registers = {"deployments.md#registration", "Each field has its effect."};
 constexpr Rule names_caller = {"deployments.md#registration",
                                "A request names the cluster and the invocation."};
+constexpr Rule takes_turns = {"deployments.md#registration",
+                              "Changes that arrive together take effect one after the other."};
 constexpr Rule deletes = {"http_api.md#register-a-deployment", "A deletion needs force."};
 
 class SplitsCase {
@@ -276,6 +278,27 @@ void check_registration(Session& s) {
   s.expect_status(registers, s.admin("POST /deployments", other_type), is_breaking ? 201 : 409);
   s.expect_equal(registers, s.admin_ok("GET /services/" + s.name).at("ty"),
                  is_breaking ? "VirtualObject" : "Service");
+}
+
+void check_concurrent_registrations(Session& s) {
+  std::vector<Json> bodies(s.one_of<std::size_t>({2, 5, 24}));
+  const Json services =
+      Json::array({service_of(s.name, "SERVICE", Json::array({handler_of("auto")}))});
+  for (Json& body : bodies) body = {{"uri", s.describe(services).uri()}};
+  std::map<std::size_t, Json> ids;  // by revision
+  for (const Response& response : s.admin_at_once("POST /deployments", bodies)) {
+    s.expect_status(takes_turns, response, 201);
+    ids[response.json.at("services").at(0).at("revision")] = response.json.at("id");
+  }
+  s.expect_equal(takes_turns, ids.size(), bodies.size());
+  s.expect_members(takes_turns, s.admin_ok("GET /services/" + s.name),
+                   {{"revision", bodies.size()}, {"deployment_id", ids.rbegin()->second}});
+  Json all = Json::array();
+  for (const auto& [revision, id] : ids) all.push_back(id);
+  s.expect_members(
+      deletes,
+      s.admin_ok("POST /deployments/bulk-delete", {{"deployment_ids", all}, {"force", true}}),
+      {{"failed", Json::array()}});
 }
 
 }  // namespace perdure::sim::contract

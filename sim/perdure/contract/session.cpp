@@ -134,6 +134,26 @@ Json Session::admin_ok(const std::string& request, const Json& body) {
   return std::move(response.json);
 }
 
+std::vector<Response> Session::admin_at_once(const std::string& request,
+                                             const std::vector<Json>& bodies) {
+  std::vector<Response> responses(bodies.size());
+  bool is_over = false;
+  io::Group senders(around_.world.fibers);
+  for (std::size_t i = 0; i < bodies.size(); ++i) {
+    const auto send_one = [&, i] {
+      try {
+        responses[i] = admin(request, bodies[i]);
+      } catch (const Over&) {
+        is_over = true;
+      }
+    };
+    senders.start("contract.request", send_one, io::Stack::large);
+  }
+  senders.join();
+  if (is_over) throw Over();
+  return responses;
+}
+
 Response Session::ingress(const std::string& request, const std::string& body,
                           io::Headers headers) {
   if (!body.empty()) headers.push_back({"content-type", "application/json"});

@@ -89,6 +89,8 @@ class Session {
   // --- requests, each a method and a target, to a node that is drawn ---
   Response admin(const std::string& request, const Json& body = nullptr, io::Headers headers = {});
   Json admin_ok(const std::string& request, const Json& body = nullptr);
+  // Sends one request for each body, all at once.
+  std::vector<Response> admin_at_once(const std::string& request, const std::vector<Json>& bodies);
   Response ingress(const std::string& request, const std::string& body = "",
                    io::Headers headers = {});
   Response node_port(const std::string& request, const std::string& node);

@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
+#include <span>
+
 #include "engine/metadata/metadata_state.h"
 #include "host/manual_loop.h"
 #include "tests/support/counting_random.h"
@@ -13,7 +16,8 @@ namespace {
 class MemoryMetadata : public metadata::Metadata {
  public:
   Result<metadata::Versioned> get(std::string_view key, Instant) override { return state.get(key); }
-  Result<void> compare_and_set(metadata::Proposal proposal, Instant) override {
+  Result<void> compare_and_set(metadata::Proposal proposal, Instant deadline) override {
+    if (before_write) TRY_VOID(before_write(deadline));
     if (rival) {
       metadata::Proposal theirs{.id = {.high = 9, .low = 9}};
       theirs.writes = {{.key = "schema", .expected = state.get("schema").version, .value = *rival}};
@@ -31,6 +35,7 @@ class MemoryMetadata : public metadata::Metadata {
 
   metadata::MetadataState state;
   std::optional<std::string> rival;
+  std::function<Result<void>(Instant deadline)> before_write;
 };
 
 // A deployment that answers what the test wants.
@@ -176,6 +181,48 @@ TEST(registry, decides_again_when_somebody_was_faster) {
   ASSERT_TRUE(changed);
   EXPECT_EQ(changed->schema.version, 2u);
   EXPECT_EQ(f.schema().find_service("S")->revision, 42u);
+}
+
+// Returns how many of the registrations were refused.
+int register_at_once(Fixture& f, std::span<Registry> nodes, std::size_t count) {
+  int refused = 0;
+  EXPECT_TRUE(f.loop.run([&] {
+    io::Group clients(f.loop.fibers);
+    for (std::size_t i = 0; i < count; ++i) {
+      const auto add = [&, i] {
+        if (!nodes[i % nodes.size()].add(at("http://a:" + std::to_string(i + 1)))) ++refused;
+      };
+      clients.start("client", add, io::Stack::large);
+    }
+    clients.join();
+  }));
+  return refused;
+}
+
+TEST(Registry, RefusesNoneOfManyConcurrentRegistrations) {
+  Fixture f;
+  int writes = 0;
+  f.metadata.before_write = [&](Instant /*deadline*/) {
+    ++writes;
+    return f.loop.fibers.sleep_until(f.loop.in(std::chrono::milliseconds(400)));
+  };
+  const Registry::Needs needs{f.metadata, f.discovery, f.loop.fibers, f.loop.clock, f.random};
+  std::array nodes = {Registry(needs), Registry(needs), Registry(needs)};
+  EXPECT_EQ(register_at_once(f, nodes, 60), 0);
+  EXPECT_EQ(f.schema().deployments.size(), 60U);
+  EXPECT_EQ(f.schema().find_service("S")->revision, 60U);
+  EXPECT_LE(writes, 3 * 60);
+}
+
+TEST(Registry, ChangesDoNotTimeOutOneAfterTheOther) {
+  Fixture f;
+  f.metadata.before_write = [&](Instant deadline) -> Result<void> {
+    TRY_VOID(f.loop.fibers.sleep_until(deadline));
+    return fail(Code::timed_out, "no quorum");
+  };
+  const Instant began = f.loop.fibers.now();
+  EXPECT_EQ(register_at_once(f, std::span(&f.registry, 1), 10), 10);
+  EXPECT_LE(f.loop.fibers.now() - began, std::chrono::seconds(20));
 }
 
 TEST(registry, tries_again_while_that_may_help) {
