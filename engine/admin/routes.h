@@ -91,6 +91,7 @@ MaybeReply update_deployment(Call&);
 MaybeReply replace_deployment(Call&);
 MaybeReply delete_deployment(Call&);
 MaybeReply delete_deployments(Call&);
+MaybeReply prune_deployments(Call&);
 MaybeReply list_services(Call&);
 MaybeReply get_service(Call&);
 MaybeReply modify_service(Call&);

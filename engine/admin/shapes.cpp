@@ -82,6 +82,8 @@ constexpr Shape all_shapes[] = {
     {"Precondition", "type! PreconditionType, version? number"},
     {"PreconditionType", "none | matches | does_not_exist"},
     {"ProtocolType", "RequestResponse | BidiStream"},
+    {"PruneDeploymentsRequest", "dry_run? bool"},
+    {"PruneDeploymentsResponse", "removed! [ReplacedDeployment], draining! [ReplacedDeployment]"},
     {"PutScheduleRequest",
      "target! text, cron? text, every? text, timezone? text, input? any, headers? {text}, overlap? "
      "ScheduleOverlap, catch_up? ScheduleCatchUp, scope? text, limit_key? text, paused? bool"},
@@ -99,6 +101,7 @@ constexpr Shape all_shapes[] = {
     {"ReplaceDeploymentRequest",
      "uri? text, use_http_11? bool, arn? text, assume_role_arn? text, additional_headers? {text}, "
      "force? bool, overwrite? bool, dry_run? bool, metadata? {text}, auth? HttpAuth"},
+    {"ReplacedDeployment", "id! text, endpoint! text, invocations! number"},
     {"RestartAsNewInvocationResponse", "new_invocation_id! text"},
     {"RestartedInvocation", "old_invocation_id! text, new_invocation_id! text"},
     {"RetryPolicyMetadata",

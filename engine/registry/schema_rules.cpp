@@ -185,17 +185,7 @@ OrSchemaError<wire::Schema> remove_deployment(const wire::Schema& schema, wire::
 wire::Schema without_deployments(const wire::Schema& schema,
                                  const std::vector<wire::DeploymentId>& ids) {
   wire::Schema next = schema;
-  const auto is_listed = [&](const wire::Deployment& one) {
-    return std::ranges::find(ids, one.id) != ids.end();
-  };
-  if (std::erase_if(next.deployments, is_listed) == 0) return next;
-  std::erase_if(next.flow.cluster_limits, [&](const wire::ClusterLimit& limit) {
-    if (!limit.subject.starts_with('/')) return false;
-    const auto id = wire::DeploymentId::from_text(std::string_view(limit.subject).substr(1));
-    return id && next.find_deployment(*id) == nullptr;
-  });
-  wire::resolve_services(next);
-  ++next.version;
+  if (wire::erase_deployments(next, ids)) ++next.version;
   return next;
 }
 

@@ -157,6 +157,20 @@ void resolve_services(Schema& schema) {
   schema.services = std::move(services);
 }
 
+bool erase_deployments(Schema& schema, const std::vector<DeploymentId>& ids) {
+  const auto is_listed = [&](const Deployment& one) {
+    return std::ranges::find(ids, one.id) != ids.end();
+  };
+  if (std::erase_if(schema.deployments, is_listed) == 0) return false;
+  std::erase_if(schema.flow.cluster_limits, [&](const ClusterLimit& limit) {
+    if (!limit.subject.starts_with('/')) return false;
+    const auto id = DeploymentId::from_text(std::string_view(limit.subject).substr(1));
+    return id && schema.find_deployment(*id) == nullptr;
+  });
+  resolve_services(schema);
+  return true;
+}
+
 const Service* find_revision(const Schema& schema, DeploymentId id, std::string_view service) {
   const Deployment* deployment = schema.find_deployment(id);
   if (deployment == nullptr) return nullptr;

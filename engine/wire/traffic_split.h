@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <expected>
 #include <string_view>
+#include <vector>
 
 #include "engine/wire/schema.h"
 #include "engine/wire/schema_change.h"
@@ -36,6 +37,9 @@ DeploymentId choose_deployment(const Schema& schema, const Service& service, con
 // Derives `schema.services` from the deployments. A service keeps its `state_ttl` for as long as it
 // is a virtual object.
 void resolve_services(Schema& schema);
+
+// Also erases their limits, and leaves the version alone. Returns whether any of them existed.
+bool erase_deployments(Schema& schema, const std::vector<DeploymentId>& ids);
 
 // The revision of a service that a deployment declares, or null.
 const Service* find_revision(const Schema& schema, DeploymentId id, std::string_view service);

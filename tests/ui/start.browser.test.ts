@@ -178,6 +178,10 @@ consoleTest("an old deployment drains, and can then be removed", shop, async (ui
   await ui.button("Remove", old).click();
   await ui.sees(ui.dialog, "1 unfinished invocation needs it");
   await ui.confirm("Back");
+  await ui.button("Remove drained").click();
+  await ui.sees(ui.dialog, "1 deployment stays for unfinished invocations");
+  assert.ok(await ui.button("Remove", ui.dialog).isDisabled());
+  await ui.confirm("Back");
 
   await ui.link("1 invocation", old).click();
   await ui.link("Tools/sleep").click();
@@ -200,4 +204,18 @@ consoleTest("an old deployment drains, and can then be removed", shop, async (ui
   await ui.confirm("Remove");
   await old.waitFor({ state: "detached" });
   assert.equal((await shop.adminCall("GET", "/deployments")).body.deployments.length, 1);
+});
+
+consoleTest("all drained deployments are removed at once", shop, async (ui) => {
+  for (const build of [1, 2, 3])
+    await shop.adminCall("POST", "/deployments", { uri: `http://127.0.0.1:${next.servicesPort}/?build=${build}` });
+  await ui.open("/deployments");
+  await ui.button("Remove drained").click();
+  await ui.sees(ui.dialog, "2 deployments are drained");
+  await ui.sees(ui.dialog, "?build=2");
+  await ui.audit("prune");
+  assert.equal((await shop.adminCall("GET", "/deployments")).body.deployments.length, 4);
+  await ui.confirm("Remove");
+  await ui.region(/build=1/).waitFor({ state: "detached" });
+  assert.equal((await shop.adminCall("GET", "/deployments")).body.deployments.length, 2);
 });

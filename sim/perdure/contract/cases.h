@@ -24,6 +24,9 @@ void check_missing_target(Session& session);
 void check_delivery(Session& session);  // Only one may run, because all share one topic.
 void check_cluster_views(Session& session);
 
+// This one affects the deployments of all cases, so it runs after them.
+void check_pruning(Session& session);
+
 // These read settings back, which must also work under faults.
 void check_service_settings(Session& session);
 void check_limit_settings(Session& session);

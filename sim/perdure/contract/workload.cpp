@@ -203,6 +203,7 @@ class ContractWorkload final : public ClusterWorkload {
       for (int copy = 0; copy < each.copies; ++copy) start_case(each, true, soon());
     }
     cases.join();
+    Session::run(check_pruning, around, "Prune", true);
     Session::run(clean_up, around, "CleanUp", true);
     phase_ = Phase::done;
     (void)world.fibers.sleep_until(io::never);  // The endpoint must outlive its exchanges.

@@ -105,5 +105,17 @@ export async function register(registration: Registration, dryRun: boolean): Pro
 
 export const removeDeployment = (id: string) => request("DELETE", `${urlPath("deployments", id)}?force=true`);
 
+interface ReplacedDeployment {
+  id: string;
+  endpoint: string;
+  invocations: number;
+}
+
+export const pruneDeployments = (dryRun: boolean, signal?: AbortSignal) =>
+  requestJson<{ removed: ReplacedDeployment[]; draining: ReplacedDeployment[] }>("POST", "/deployments/prune", {
+    json: { dry_run: dryRun },
+    signal,
+  });
+
 export const changeService = (name: string, changes: Partial<ServiceSettings>) =>
   requestJson<Service>("PATCH", urlPath("services", name), { json: changes });

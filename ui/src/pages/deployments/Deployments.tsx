@@ -11,6 +11,7 @@ import { clip, formatCount, plural } from "../../model/format.ts";
 import { ALL_STATUSES, isCompleted } from "../../model/invocation.ts";
 import { links } from "../../model/links.ts";
 import { cloudFacts } from "../../model/serverless.ts";
+import { PruneButton } from "./PruneDialog.tsx";
 import { RegisterButton } from "./RegisterDialog.tsx";
 import { percentOf, TrafficButtons } from "./TrafficButtons.tsx";
 
@@ -141,7 +142,12 @@ export function DeploymentsPage() {
       title={id === null ? "Deployments" : "Deployment"}
       parent={id === null ? undefined : { label: "Deployments", to: "/deployments" }}
       summary="New invocations go to a service's latest deployment. Those that have started stay on theirs."
-      actions={<RegisterButton />}
+      actions={
+        <>
+          {id === null && (deployments.data?.length ?? 0) > 1 && <PruneButton />}
+          <RegisterButton />
+        </>
+      }
     >
       {!deployments.error && <Problem error={pinned.error} />}
       <Loaded query={deployments}>
