@@ -101,7 +101,11 @@ class Registry::Turns {
 };
 
 Registry::Registry(Needs needs)
-    : needs_(std::move(needs)), turns_(std::make_shared<Turns>(needs_.fibers)) {}
+    : needs_(std::move(needs)), turns_(std::make_unique<Turns>(needs_.fibers)) {}
+
+Registry::Registry(const Registry& other) : Registry(other.needs_) {}
+
+Registry::~Registry() = default;
 
 OrSchemaError<wire::Schema> Registry::current() {
   const auto object = needs_.metadata.get(schema_key, needs_.fibers.now() + metadata_within);

@@ -57,6 +57,8 @@ class Registry {
     std::uint32_t protocol_offered = protocol_version_max;
   };
   explicit Registry(Needs needs);
+  Registry(const Registry& other);  // The copy makes its changes as another node would.
+  ~Registry();
 
   // All park; what they return is durable (or, for a dry run, what it would be).
   OrSchemaError<wire::Schema> current();
@@ -86,7 +88,7 @@ class Registry {
   OrSchemaError<wire::Schema> change(Decide decide);
 
   Needs needs_;
-  std::shared_ptr<Turns> turns_;
+  const std::unique_ptr<Turns> turns_;
 };
 
 }  // namespace perdure::registry
