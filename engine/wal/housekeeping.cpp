@@ -209,7 +209,6 @@ Result<void> Wal::move_survivors() {
   }
   auto moved = move_each(oldest);
   moving_.reset();
-  if (!moved && moved.error().code == Code::full) moved = move_rest_at_once(oldest);
   return moved;
 }
 
@@ -238,30 +237,6 @@ std::uint32_t Wal::bytes_to_move(std::uint32_t segment) const {
   const std::uint64_t batches =
       2 + live / options_.read_window_bytes + live / options_.batch_bytes_max;
   return static_cast<std::uint32_t>(live + batches * options_.physical_sector_bytes);
-}
-
-// In one turn, so that nobody takes the room meanwhile: it frees the file, and may take the last.
-Result<void> Wal::move_rest_at_once(std::uint32_t segment) {
-  if (loglets_.live_in(segment).bytes > bytes_left(0)) return no_room();
-  std::vector<Survivor> rest;
-  for (const Loglets::Found& found : loglets_.found_in(segment)) {
-    TRY(frame, fetch(found.place));
-    rest.push_back({.found = found, .kind = frame.kind, .bytes = std::string(frame.bytes)});
-  }
-  std::erase_if(rest, [this](const Survivor& copied) {  // gone meanwhile
-    const Loglets::Found& found = copied.found;
-    return loglets_.place_of(found.loglet, found.offset) != found.place;
-  });
-  std::uint32_t wanted = 0;
-  for (const Survivor& copied : rest) wanted += frame_bytes(copied.found.place.length);
-  wanted += wanted / options_.batch_bytes_max * options_.physical_sector_bytes;  // for padding
-  if (!fits_here(wanted) && !fits_in_a_ready_one(wanted)) return no_room();
-  if (bytes_left(wanted) < wanted + held_back(Admission::freeing)) return no_room();
-  for (const Survivor& copied : rest) {
-    TRY_VOID(admit(copied.bytes.size(), Admission::freeing));
-    move(copied.found, copied.kind, copied.bytes);
-  }
-  return {};
 }
 
 Result<void> Wal::move_one(const Survivor& survivor) {

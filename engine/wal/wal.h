@@ -315,7 +315,6 @@ class Wal {
   Result<void> move_each(std::uint32_t segment);
   std::uint32_t bytes_to_move(std::uint32_t segment) const;
   Result<void> move_one(const Survivor& survivor);
-  Result<void> move_rest_at_once(std::uint32_t segment);
   void move(const Loglets::Found& found, Kind kind, std::string_view bytes);
   Result<void> prepare_next();
   Result<void> prepare_smaller();
