@@ -11,6 +11,7 @@
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
 #include "engine/registry/registry.h"
+#include "engine/wire/features.h"
 
 namespace perdure::backup {
 namespace {
@@ -125,6 +126,8 @@ void Coordinator::want_snapshots(const std::set<std::uint64_t>& pending, const R
 }
 
 std::size_t Coordinator::snapshots_left(const Request& request, const Catalog& catalog) const {
+  IMPLIES(!request.wanted.empty(), request.asked.snapshot || request.asked.full);
+  CHECK(request.wanted.empty() || request.wanted.size() == catalog.partitions());
   const Cut repaired = intact_from(catalog);
   std::size_t left = 0;
   for (std::size_t p = 0; p < catalog.partitions(); ++p) {

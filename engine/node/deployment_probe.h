@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/io/fibers.h"
 #include "engine/io/world.h"
 #include "engine/membership/health_report.h"
 #include "engine/wire/schema.h"

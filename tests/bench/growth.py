@@ -75,7 +75,8 @@ def register(server: Server, kind: str, count: int) -> None:
 
 
 def add_rules(server: Server, count: int) -> None:
-    change(server, "PUT", "/limits/rules", [{"pattern": f"tenant{i}", "limits": {"concurrency": 5}} for i in range(count)])
+    rules = [{"pattern": f"tenant{number}", "limits": {"concurrency": 5}} for number in range(count)]
+    change(server, "PUT", "/limits/rules", rules)
 
 
 def add_schedules(server: Server, count: int) -> None:

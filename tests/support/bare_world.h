@@ -16,13 +16,15 @@ struct BareParts {
   perdure::io::Http* http = nullptr;  // absent, too
   perdure::io::Random& random;
   perdure::io::Trace& trace;
+  perdure::io::Disk* disk = nullptr;
+  perdure::io::Tables* tables = nullptr;
 };
 
 class BareWorld {
  public:
   explicit BareWorld(BareParts parts)
       : world{.clock = parts.clock,
-              .disk = absent<perdure::io::Disk>(),
+              .disk = parts.disk != nullptr ? *parts.disk : absent<perdure::io::Disk>(),
               .fibers = parts.fibers,
               .http = parts.http ? *parts.http : absent<perdure::io::Http>(),
               .names = absent<perdure::io::Names>(),
@@ -30,7 +32,7 @@ class BareWorld {
               .peers = absent<perdure::io::Peers>(),
               .random = parts.random,
               .streams = absent<perdure::io::Streams>(),
-              .tables = absent<perdure::io::Tables>(),
+              .tables = parts.tables != nullptr ? *parts.tables : absent<perdure::io::Tables>(),
               .trace = parts.trace} {}
 
  private:

@@ -41,6 +41,20 @@ TEST(Handover, WaitsUntilASlowHandlerHasSuspended) {
   EXPECT_EQ(bench.http.calls.size(), 1U);
 }
 
+TEST(Handover, HoldsNoOtherHandlerWhileASlowOneRuns) {
+  Bench bench;
+  suspend_after(bench, 30s);
+  bench.begin();
+  bench.loop.run_for(1s);
+  EXPECT_FALSE(prepare(bench));
+  io::Group caller(bench.loop.fibers);
+  caller.start("caller", [&] { EXPECT_FALSE(bench.invoker.prepare_handover(PartitionId(0), 1h)); });
+  bench.begin("object", tests::other(2));
+  bench.loop.run_for(50ms);
+  EXPECT_EQ(bench.http.calls.size(), 2U);
+  bench.loop.run_for(1s);
+}
+
 TEST(Handover, GivesUpAtTheLimit) {
   Bench bench;
   suspend_after(bench, 30s);

@@ -56,6 +56,21 @@ TEST(Slots, WaitersAreSuspendedForThoseTheyWaitFor) {
   }
 }
 
+// Each request counts as a slot that will soon be free.
+TEST(Slots, AnIdleAttemptIsAskedToSuspendOnlyOnce) {
+  Bench bench;
+  bench.handler([](Served& served) {
+    served.say({"sleep:1"});
+    served.sleep(10s);
+    served.say({"suspend:1"});
+  });
+  bench.begin("object", other(1));
+  bench.loop.run_for(1s);
+  EXPECT_TRUE(bench.invoker.suspend_if_idle(other(1), bench.loop.fibers.now()));
+  bench.loop.run_for(1s);
+  EXPECT_FALSE(bench.invoker.suspend_if_idle(other(1), bench.loop.fibers.now()));
+}
+
 // Its silence is work, which would be cut off and done twice.
 TEST(Slots, WhoRunsAStepIsNotAskedToSuspend) {
   Options options;

@@ -45,6 +45,7 @@ TEST(JobFilter, MayBeTypedAsAClause) {
   for (const char* typed : {"a = 1", " WHERE a = 1;\n", "where\na = 1 ; "})
     EXPECT_EQ(condition_in(typed), "a = 1");
   EXPECT_EQ(condition_in("whereabouts = 1"), "whereabouts = 1");
+  EXPECT_EQ(condition_in(std::string_view("where (").substr(0, 5)), "where");
   for (const std::string& typed : {std::string(), std::string(" ;"), std::string("where "),
                                    std::string(filter_bytes_max + 1, '1')}) {
     EXPECT_FALSE(condition_in(typed)) << typed;

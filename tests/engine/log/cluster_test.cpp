@@ -266,6 +266,21 @@ TEST(Cluster, ASpareReplacesANodeThatFallsSilentBetweenTwoRecords) {
   EXPECT_EQ(nodes.trace.counts["log.rewinds"], 0U);
 }
 
+TEST(Cluster, ASpareWhoseConnectionIsLostIsNotChosen) {
+  LogNodes nodes(3);
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& log = *nodes.must_open(1);
+    const std::vector<Member> nodeset = log.chain().loglets.back().nodeset;
+    nodes.at(1).server->lost(nodeset.at(2).node);
+    nodes.isolate(nodeset.at(1).node.raw());
+    EXPECT_FALSE(nodes.commits(log, "a", milliseconds(300)));
+    EXPECT_EQ(nodes.trace.counts["log.hedges"], 0U);
+    EXPECT_TRUE(log.wait_committed(Lsn(1), nodes.loop.in(seconds(2))));  // once it is tried again
+    log.stop();
+  }));
+}
+
 // A link that is down refuses at once; that is no reason to wait for it longer.
 TEST(Cluster, ASpareTakesThePlaceOfOneWhoseLinkIsDown) {
   LogNodes nodes(3);

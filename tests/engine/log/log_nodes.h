@@ -79,6 +79,12 @@ class LogNodes {
         TRY_VOID(nodes.loop.fibers.sleep_until(deadline));
         return fail(Code::timed_out, "no answer");
       }
+      if (nodes.takes) {
+        const Instant done =
+            nodes.loop.in(nodes.takes(to, wire::decode<Question>(question).value()));
+        TRY_VOID(nodes.loop.fibers.sleep_until(std::min(done, deadline)));
+        if (done > deadline) return fail(Code::timed_out, "the node is too slow");
+      }
       auto answer = nodes.at(to).server->answer(question);
       if (!nodes.connected(to, id)) return fail(Code::timed_out, "no answer");
       if (answer && question.size() + answer->size() >= large_bytes) {
@@ -258,6 +264,7 @@ class LogNodes {
   std::set<std::pair<NodeId, NodeId>> cut;
   std::set<NodeId> no_way;  // links to them are down, and say so
   std::function<bool(NodeId from, NodeId to, std::string_view frame)> drop;
+  std::function<Duration(NodeId to, const Question&)> takes;  // before a node answers
   std::vector<std::unique_ptr<Log>> logs;
 };
 

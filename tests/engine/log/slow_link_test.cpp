@@ -50,5 +50,31 @@ TEST(SlowLink, ASuccessorRepairsAndReadsALargeRecord) {
   }));
 }
 
+// Node 1 has the only copy of the last record. It is the first to seal, and the last to say what it
+// holds, so each attempt needs an answer that the first one did not wait for.
+TEST(SlowLink, ARepairWaitsLongerEachTimeForTheOnlyCopy) {
+  using std::chrono::milliseconds;
+  LogNodes nodes(3);
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& first = *nodes.must_open(1);
+    nodes.drop = [](NodeId from, NodeId /*to*/, std::string_view /*frame*/) {
+      return from == NodeId(1);
+    };
+    EXPECT_FALSE(nodes.commits(first, "a", milliseconds(20)));
+    nodes.takes = [](NodeId to, const Question& question) {
+      if (std::holds_alternative<DigestAsk>(question.what))
+        return milliseconds(to == NodeId(1) ? 500 : 0);
+      return milliseconds(to == NodeId(2) && std::holds_alternative<SealAsk>(question.what) ? 50
+                                                                                            : 0);
+    };
+    Log* const second = nodes.must_open(3);
+    first.stop();
+    ASSERT_NE(second, nullptr);
+    EXPECT_EQ(second->tail(), Lsn(2));
+    second->stop();
+  }));
+}
+
 }  // namespace
 }  // namespace perdure::log

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -54,31 +55,39 @@ TEST(Pulse, WhoHasOnlyJustStartedIsCountedInUntilItIsTakenForDead) {
   EXPECT_TRUE(universe.run_until(5 * sim::second, is_dead));
 }
 
-// Reports a large message, and notes the longest grace period that follows.
+// Sends a large message from its last shard, and notes the longest grace period that follows.
 class LargeSender final : public sim::Guest {
  public:
   LargeSender(std::span<const io::World> worlds, Nodes nodes, Duration& grace)
       : worlds_(worlds.begin(), worlds.end()), nodes_(std::move(nodes)), grace_(grace) {}
-  void run(std::uint32_t /*shard*/) override {
-    pulse_.on_grace([this](Duration grace) { grace_ = std::max(grace_, grace); });
-    pulse_.watch(nodes_);
-    pulse_.start();
-    (void)rpc_.tell({.node = absent_node, .shard = 0}, rpc::Verb::gossip,
-                    std::string(3 * rpc::Rpc::large_message_bytes, 'x'));
+  void run(std::uint32_t shard) override {
+    if (shard == 0) {
+      pulse_.on_grace([this](Duration grace) { grace_ = std::max(grace_, grace); });
+      pulse_.watch(nodes_);
+      pulse_.start();
+    }
+    if (shard + 1 < worlds_.size()) return;
+    if (shard > 0) report_large_messages(other_rpc_.emplace(worlds_[shard]));
+    io::Fibers& fibers = worlds_[shard].fibers;
+    (void)fibers.sleep_until(fibers.now() + std::chrono::milliseconds(10));
+    (void)(other_rpc_ ? *other_rpc_ : rpc_)
+        .tell({.node = absent_node, .shard = 0}, rpc::Verb::gossip,
+              std::string(3 * rpc::Rpc::large_message_bytes, 'x'));
   }
 
  private:
   std::vector<io::World> worlds_;
   const Nodes nodes_;
   Duration& grace_;
+  std::optional<rpc::Rpc> other_rpc_;
   rpc::Rpc rpc_{worlds_[0]};
   Pulse pulse_{worlds_[0], rpc_, NodeLife(1), {}, [] {}};
 };
 
-Duration grace_after_a_large_message(const Nodes& nodes) {
+Duration grace_after_a_large_message(const Nodes& nodes, std::uint32_t shards) {
   Duration grace{};
   sim::Universe universe({.seed = 3});
-  universe.add_host({.name = "n1"}).start([&](std::span<const io::World> worlds) {
+  universe.add_host({.name = "n1", .shards = shards}).start([&](std::span<const io::World> worlds) {
     return std::make_unique<LargeSender>(worlds, nodes, grace);
   });
   (void)universe.run_until(sim::second, [] { return false; });
@@ -86,9 +95,10 @@ Duration grace_after_a_large_message(const Nodes& nodes) {
 }
 
 TEST(Pulse, ALargeMessageExtendsTheTimeoutsOfACluster) {
-  EXPECT_EQ(grace_after_a_large_message({.nodes = {{.id = NodeId(1)}, {.id = absent_node}}}),
-            std::chrono::milliseconds(750));
-  EXPECT_EQ(grace_after_a_large_message({.nodes = {{.id = NodeId(1)}}}), Duration());
+  const Nodes cluster{.nodes = {{.id = NodeId(1)}, {.id = absent_node}}};
+  for (const std::uint32_t shards : {1U, 2U})
+    EXPECT_EQ(grace_after_a_large_message(cluster, shards), std::chrono::milliseconds(750));
+  EXPECT_EQ(grace_after_a_large_message({.nodes = {{.id = NodeId(1)}}}, 1), Duration());
 }
 
 }  // namespace

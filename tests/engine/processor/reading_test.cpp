@@ -35,6 +35,10 @@ TEST(Reader, KeepsNoMoreStateThanItMay) {
       ASSERT_EQ(replay->state.size(), 1u);
       EXPECT_LE(reader.pinned_bytes(), 2 * (bytes_max + 2 * bytes_each));
     }
+    const std::size_t pinned = reader.pinned_bytes();
+    ASSERT_LE(pinned, 2 * bytes_max);
+    reader.release_excess();
+    EXPECT_EQ(reader.pinned_bytes(), pinned);
   }));
 }
 

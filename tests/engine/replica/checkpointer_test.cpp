@@ -27,6 +27,9 @@ class CheckpointerTest : public testing::Test {
           loop->clock.advance(std::chrono::milliseconds(1));  // it costs time
           return false;
         });
+    add();
+  }
+  void add() {
     checkpointer->add({.partition = *partition.all[0],
                        .family = partition.family(0),
                        .snapshots = snapshots,
@@ -76,6 +79,28 @@ TEST_F(CheckpointerTest, WhatIsCleanIsCopiedWhenSomebodyAsks) {
     EXPECT_EQ(begun_after(std::chrono::seconds(20)), 2u);  // nothing by itself
     checkpointer->ask(PartitionId(0));
     EXPECT_EQ(begun_after(std::chrono::seconds(20)), 3u);
+  }));
+}
+
+TEST_F(CheckpointerTest, AFullDiskTakesACleanPartitionAtOnce) {
+  ASSERT_TRUE(partition.run([this] {
+    const auto begun_within = [this](Duration span) {
+      const std::uint64_t before = trace.events["node.checkpoint.started"];
+      EXPECT_TRUE(loop->fibers.sleep_until(loop->in(span)));
+      return trace.events["node.checkpoint.started"] - before;
+    };
+    const auto begun_after_adding = [&] {
+      checkpointer->remove(PartitionId(0));
+      add();
+      return begun_within(std::chrono::seconds(20));
+    };
+    checkpointer->start();
+    begun_within(std::chrono::seconds(20));
+    EXPECT_EQ(begun_after_adding(), 0U);
+    checkpointer->set_pressure(Checkpointer::Pressure::reclaim);
+    EXPECT_GT(begun_within(std::chrono::seconds(1)), 0U);
+    begun_within(std::chrono::seconds(20));
+    EXPECT_GT(begun_after_adding(), 0U);
   }));
 }
 

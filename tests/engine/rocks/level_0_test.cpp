@@ -136,5 +136,17 @@ TEST(Level0, TheDatabaseClosesWhileAMergeIsQueued) {
   EXPECT_EQ(host.tables().open("p").value()->get("row0").value(), "newer");
 }
 
+TEST(Reclaim, CompactsTwoFilesThatShareOnlyOneRow) {
+  tests::RocksHost host;
+  const auto family = host.tables().open("p").value();
+  ASSERT_TRUE(
+      family->ingest({.changes = {{.key = "a", .value = "1"}, {.key = "b", .value = "1"}}}));
+  ASSERT_TRUE(
+      family->ingest({.changes = {{.key = "b", .value = "2"}, {.key = "c", .value = "2"}}}));
+  EXPECT_EQ(family->reclaim(), true);
+  EXPECT_EQ(family->reclaim(), false);
+  EXPECT_EQ(family->get("b").value(), "2");
+}
+
 }  // namespace
 }  // namespace perdure::rocks::level_0_test

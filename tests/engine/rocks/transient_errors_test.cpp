@@ -6,6 +6,8 @@
 #include <filesystem>
 #include <memory>
 #include <string>
+#include <thread>
+#include <utility>
 #include <vector>
 
 #include "engine/rocks/database.h"
@@ -43,6 +45,62 @@ class FailingEnv final : public rocksdb::EnvWrapper {
 
   std::atomic<int> calls_left_;
 };
+
+// Counts the MANIFEST files that are begun, and fails the `failing_sync`th sync from now on.
+class ManifestEnv final : public rocksdb::EnvWrapper {
+ public:
+  ManifestEnv() : EnvWrapper(rocksdb::Env::Default()) {}
+
+  rocksdb::Status NewWritableFile(const std::string& path,
+                                  std::unique_ptr<rocksdb::WritableFile>* file,
+                                  const rocksdb::EnvOptions& options) override {
+    const rocksdb::Status opened = target()->NewWritableFile(path, file, options);
+    if (!opened.ok() || !path.contains("MANIFEST")) return opened;
+    ++manifests;
+    *file = std::make_unique<Manifest>(std::move(*file), failing_sync);
+    return opened;
+  }
+
+  std::atomic<int> manifests = 0, failing_sync = 0;
+
+ private:
+  class Manifest final : public rocksdb::WritableFileWrapper {
+   public:
+    Manifest(std::unique_ptr<rocksdb::WritableFile> file, std::atomic<int>& syncs_left)
+        : WritableFileWrapper(file.get()), file_(std::move(file)), syncs_left_(syncs_left) {}
+    rocksdb::Status Sync() override {
+      return --syncs_left_ == 0 ? rocksdb::Status::NoSpace("No space left") : file_->Sync();
+    }
+
+   private:
+    const std::unique_ptr<rocksdb::WritableFile> file_;
+    std::atomic<int>& syncs_left_;
+  };
+};
+
+// RocksDB would resume on a thread of its own, and then abort at the next ingestion.
+TEST(RocksDatabase, StaysStoppedAfterItsManifestLackedSpace) {
+  std::string folder = testing::TempDir() + "perdure_rocks_XXXXXX";
+  ASSERT_TRUE(mkdtemp(folder.data()));
+  ManifestEnv env;
+  tests::AtOnce offload;
+  {
+    const auto database = Database::open({.data_folder = folder}, &env).value();
+    const auto tables = database->front(offload);
+    const auto family = tables->open("p").value();
+    for (const char* value : {"old", "new"})
+      ASSERT_TRUE(family->ingest({.changes = {{.key = "key", .value = value}}}));
+    env.manifests = 0;
+    env.failing_sync = 1;
+    ASSERT_FALSE(family->reclaim());
+    for (int attempt = 0; attempt < 10'000; ++attempt) {
+      ASSERT_FALSE(family->ingest({.changes = {{.key = "key", .value = "value"}}}));
+      std::this_thread::yield();
+    }
+  }
+  EXPECT_EQ(env.manifests, 0);
+  std::filesystem::remove_all(folder);
+}
 
 TEST(RocksDatabase, AnIoErrorAtOpenDeletesNothing) {
   std::string folder = testing::TempDir() + "perdure_rocks_XXXXXX";

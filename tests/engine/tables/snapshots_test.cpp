@@ -98,6 +98,14 @@ TEST_F(SnapshotsTest, TwoAreKeptAndTheOlderSaysWhatMayBeTrimmed) {
   EXPECT_EQ(imports.imported, "thirty");
 }
 
+TEST_F(SnapshotsTest, TheirRemovalIsDurable) {
+  take(snapshots, 10, "ten");
+  disk.synced.clear();
+  ASSERT_TRUE(Snapshots(disk, events, PartitionId(7)).remove_all());
+  EXPECT_TRUE(disk.files.empty());
+  EXPECT_TRUE(disk.synced.contains("snapshots"));
+}
+
 TEST_F(SnapshotsTest, AreFoundAgainAfterARestart) {
   take(snapshots, 10, "ten");
   take(snapshots, 20, "twenty");

@@ -103,6 +103,12 @@ TEST_F(WalSizing, TheLargestRecordWaitsOnlyForItsSegment) {
   ASSERT_TRUE(node_.run([&] { EXPECT_EQ(node_.read(1, 1), std::string(largest, 'r')); }));
 }
 
+TEST_F(WalSizing, ATightDiskStillTakesARecordLargerThanASmallSegment) {
+  node_.wal->share_disk(/*is_tight=*/true, /*left_free=*/0);
+  write(1, 2 * small_bytes, fast_pace);
+  ASSERT_TRUE(node_.run([&] { EXPECT_EQ(node_.read(1, 1).size(), 2 * small_bytes); }));
+}
+
 TEST_F(WalSizing, LargeRecordsAreWrittenOnce) {
   constexpr std::size_t count = 100, bytes = 64 << 10;
   write(count, bytes, fast_pace);
