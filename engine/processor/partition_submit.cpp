@@ -18,6 +18,13 @@ constexpr Duration long_after = std::chrono::seconds(1);  // what was begun may 
 // A full disk still takes such a record, so that operators can kill, purge and clear state.
 constexpr std::size_t small_record_bytes = 4 << 10;
 
+Result<void> check_feature_level(const wire::Record& record, std::uint32_t in_use) {
+  const std::uint32_t level = feature_level_of(record);
+  if (level <= std::max(in_use, wire::release_1)) return {};
+  return fail(Code::retry_later,
+              "the partition does not use feature level " + std::to_string(level) + " yet");
+}
+
 }  // namespace
 
 bool Partition::is_disk_full() const {
@@ -53,11 +60,7 @@ Result<Submitted> Partition::submit(std::string bytes, wire::Record record, Inst
                                     const wire::InvocationId* unseen) {
   if (!leads() || log_ended()) return std::unexpected(elsewhere());
   TRY_VOID(check_submitted(record));
-  if (const std::uint32_t level = feature_level_of(record);
-      level > std::max(features_, wire::release_1)) {
-    return fail(Code::retry_later,
-                "the partition does not use feature level " + std::to_string(level) + " yet");
-  }
+  TRY_VOID(check_feature_level(record, features_));
   if (leaves_it_to_the_handler(record)) return Submitted{.lsn = applied_};
   TRY_VOID(admit(record, bytes.size()));
   if (unseen) {
@@ -159,6 +162,8 @@ Result<Lsn> Partition::append_own(std::vector<wire::Command>&& commands,
   const std::size_t size = wire::encoded_size(record);
   Result<void> space =
       about ? handlers_.check_disks(owner_.partition, size, /*is_new_work=*/false) : Result<void>();
+  // An attempt goes by the node list, which reaches a new level before the partition does.
+  if (about && space) space = check_feature_level(record, features_);
   // The log's window counts compressed bytes, so it does not bound the records in memory.
   if (about && pending_bytes_ >= options_.bounds.append_bytes)
     space = fail(Code::retry_later, "the partition is busy");

@@ -30,6 +30,8 @@ std::uint32_t feature_level_of(const Command& command) {
   if (index == 0) return features_known + 1;
   const auto* invoke = std::get_if<Invoke>(&command.body);
   if (invoke != nullptr && (!invoke->target.scope.empty() || invoke->trigger)) return release_6;
+  const auto* entry = std::get_if<Entry>(&command.body);
+  if (entry != nullptr && entry->callee && !entry->callee->target.scope.empty()) return release_6;
   const auto* patch = std::get_if<PatchState>(&command.body);
   if (patch != nullptr && !patch->target.scope.empty()) return release_6;
   return command_kinds[index - 1].feature_level;

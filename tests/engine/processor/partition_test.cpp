@@ -152,6 +152,35 @@ TEST(Partition, ASleeperIsWokenByTheNextProcess) {
   node.stop();
 }
 
+// In an upgrade, the node list reaches a feature level before the partitions do.
+TEST(Partition, AScopedCallWaitsUntilItsCallersPartitionHasScopes) {
+  PartitionNode node;
+  node.start();
+  const auto id = id_at(0, 1);
+  const auto call_in_a_scope = [&] {
+    std::vector<wire::Command> commands;
+    commands.push_back(
+        {.body = wire::Entry{
+             .id = id,
+             .type = wire::MessageType::one_way_call_command,
+             .payload = wire::encode(wire::OneWayCallCommand{.invocation_id_notification_idx = 1}),
+             .callee =
+                 wire::Callee{.id = id_at(0, 2),
+                              .target = {.service = "Hang", .handler = "run", .scope = "a"}}}});
+    return node.all[0]->propose(id, std::move(commands));
+  };
+  node.lead(wire::births);
+  ASSERT_TRUE(node.run([&] {
+    ASSERT_TRUE(node.submit(0, PartitionNode::invoke(id, "Hang", "")));
+    const Result<Lsn> early = call_in_a_scope();
+    ASSERT_FALSE(early);
+    EXPECT_EQ(early.error().code, Code::retry_later);
+  }));
+  node.lead(wire::release_6);
+  ASSERT_TRUE(node.run([&] { EXPECT_TRUE(call_in_a_scope()); }));
+  node.stop();
+}
+
 TEST(Partition, ALeaderThatCannotReadItsWorkStopsLeading) {
   PartitionNode node;
   node.start();
