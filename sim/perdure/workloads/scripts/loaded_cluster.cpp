@@ -94,14 +94,16 @@ bool LoadedCluster::run_for(Duration span) {
 }
 
 bool LoadedCluster::wait_until(const std::string& check, const std::function<bool()>& is_true) {
-  const Nanos deadline = universe().loop.now() + nanos(condition_timeout);
+  // The controller moves two leaders at a time, so a large cluster takes longer to come to rest.
+  const Duration timeout =
+      condition_timeout * std::max<Duration::rep>(1, std::ssize(fleet().hosts()) / 25);
+  const Nanos deadline = universe().loop.now() + nanos(timeout);
   while (!universe().loop.stopped() && !is_true()) {
     if (universe().loop.now() >= deadline) {
-      experiment_->report(
-          {.check = check,
-           .subject = "cluster",
-           .detail = fmt::format("still waiting after {}: {}", faults::show(condition_timeout),
-                                 fleet().unformed())});
+      experiment_->report({.check = check,
+                           .subject = "cluster",
+                           .detail = fmt::format("still waiting after {}: {}",
+                                                 faults::show(timeout), fleet().unformed())});
     }
     run_for(condition_poll);
   }
