@@ -4,6 +4,7 @@
 #include <set>
 
 #include "engine/base/probe.h"
+#include "engine/cluster/capacity.h"
 #include "engine/cluster/removal.h"
 #include "engine/cluster/takeover.h"
 #include "engine/io/clock.h"
@@ -227,11 +228,11 @@ std::optional<ReplicaProgress> Controller::progress_of(PartitionId partition, No
 }
 
 std::vector<PlacedNode> Controller::placed_nodes(const membership::Nodes& nodes) const {
-  std::uint64_t largest_kib = 1;
+  std::map<NodeId, membership::DiskReport> disks;
   for (const membership::NodeEntry& node : nodes.nodes) {
-    const auto disk = pulse_.detector().disk_of(node.id);
-    if (disk) largest_kib = std::max(largest_kib, disk->largest_replica_kib);
+    if (const auto disk = pulse_.detector().disk_of(node.id)) disks.emplace(node.id, *disk);
   }
+  const std::map<NodeId, std::int64_t> fitting = replicas_that_fit(disks, !overdue_.empty());
   const std::set<NodeId> alive = pulse_.opinion().alive;
   std::vector<PlacedNode> placed;
   for (const membership::NodeEntry& node : nodes.nodes) {
@@ -251,16 +252,9 @@ std::vector<PlacedNode> Controller::placed_nodes(const membership::Nodes& nodes)
                       .use = use,
                       .is_sick = pulse_.is_excluded(node.id),
                       .avoids_leading = avoiding_lead_.contains(node.id)});
-    if (const auto disk = pulse_.detector().disk_of(node.id)) {
-      placed.back().is_disk_full = disk->level >= DiskLevel::full;
-      // The log that is kept for an overdue node is trimmed once its replicas are replaced.
-      const std::uint64_t spare_kib =
-          std::max(disk->spare_kib, overdue_.empty() ? 0 : disk->spare_after_trim_kib.value_or(0));
-      placed.back().replicas_that_fit = static_cast<std::int64_t>(spare_kib / largest_kib);
-      // That log would fill the disk in any case, and most replicas are smaller than the largest.
-      if (!overdue_.empty() && disk->spare_after_trim_kib)
-        placed.back().replicas_that_fit =
-            std::max<std::int64_t>(placed.back().replicas_that_fit, 1);
+    if (const auto disk = disks.find(node.id); disk != disks.end()) {
+      placed.back().is_disk_full = disk->second.level >= DiskLevel::full;
+      placed.back().replicas_that_fit = fitting.at(node.id);
     }
   }
   return placed;

@@ -10,6 +10,7 @@
 #include "engine/log/nodeset.h"
 #include "engine/metadata/metadata_update.h"
 #include "engine/replica/log_renewal.h"
+#include "engine/replica/repeated_trims.h"
 #include "engine/replica/replica.h"
 #include "engine/replica/replicas.h"
 
@@ -20,7 +21,6 @@ constexpr Duration metadata_patience = std::chrono::seconds(30);  // with the me
 constexpr Duration drain_patience = std::chrono::seconds(1);
 constexpr Duration copies_pause = std::chrono::seconds(10);  // between two tries to restore them
 constexpr Duration handover_poll_interval = std::chrono::milliseconds(250);
-constexpr Duration trim_retry_pause = std::chrono::milliseconds(250);
 
 // A leader that was frozen or cut off may still see itself in an old placement. If it led again, it
 // would seal the log of its successor, which would then have to take over a second time.
@@ -39,22 +39,6 @@ bool is_short_of_space(const cluster::ClusterState& state) {
 void trim_by_snapshots(Replica& replica) {
   const Lsn unneeded = replica.snapshots()->trim_point().value_or(Lsn(0));
   if (unneeded > replica.log()->trim_point()) (void)replica.trim(unneeded);
-}
-
-// A trim otherwise follows only the leader's own checkpoints, and a full disk stops those before
-// another replica has caught up or been replaced.
-void trim_while_short_of_space(Replica& replica, const ReplicaNeeds& needs) {
-  io::Fibers& fibers = needs.world.fibers;
-  while (fibers.sleep_until(fibers.now() + trim_retry_pause) && is_short_of_space(needs.state))
-    trim_by_snapshots(replica);
-}
-
-// A trim follows each checkpoint, but stops at what other replicas and the archive have by then. An
-// idle partition has no further checkpoint.
-void repeat_trims(Replica& replica, const ReplicaNeeds& needs) {
-  io::Fibers& fibers = needs.world.fibers;
-  const Duration pause = std::max(needs.options.checkpoint_every, trim_retry_pause);
-  while (fibers.sleep_until(fibers.now() + pause)) trim_by_snapshots(replica);
 }
 
 }  // namespace
@@ -144,13 +128,20 @@ Result<void> Replica::lead() {
 // Until the plan says otherwise, the log has ended, or is better opened anew.
 Result<void> Replica::lead_while_planned() {
   io::Clock& clock = needs_.world.clock;
-  bool over = false, restoring = false, trimming = false, freeing = false;
+  bool over = false, restoring = false, trimming = false;
   io::Group watching(needs_.world.fibers);
   watching.start("node.replica.leads", [this, &over] {
     over = partition_->wait_until_it_leads_no_longer().has_value();
     changed_.notify_all();
   });
-  watching.start("node.replica.repeats_trims", [this] { repeat_trims(*this, needs_); });
+  watching.start("node.replica.repeats_trims", [this] {
+    RepeatedTrims{.fibers = needs_.world.fibers,
+                  .changed = changed_,
+                  .usual_pause = needs_.options.checkpoint_every,
+                  .is_short_of_space = [this] { return is_short_of_space(needs_.state); },
+                  .trim = [this] { trim_by_snapshots(*this); }}
+        .run();
+  });
   bool may_restart = false;  // as the leader, without repeating a step
   const auto is_behind = [this] { return partition_->features() < needs_.state.nodes().features; };
   const auto keeps_leading = [&] {
@@ -176,13 +167,6 @@ Result<void> Replica::lead_while_planned() {
       watching.start("node.replica.trims", [this, &trimming] {
         trim_for_who_leaves();
         trimming = false;
-      });
-    }
-    if (!freeing && is_short_of_space(needs_.state)) {
-      freeing = true;
-      watching.start("node.replica.frees_space", [this, &freeing] {
-        trim_while_short_of_space(*this, needs_);
-        freeing = false;
       });
     }
     const LogRenewal::Step step = renewal.poll(fitness_of_log(), clock.steady());

@@ -20,6 +20,7 @@
 
 #include "engine/processor/partition.h"
 #include "engine/tables/scan.h"
+#include "engine/wire/schema.h"
 #include "tests/engine/log/log_node.h"
 #include "tests/engine/tables/test_family.h"
 #include "tests/support/bare_world.h"
@@ -166,8 +167,10 @@ class PartitionNode final : private processor::Handlers, private processor::Outb
   int attempts = 0, deliveries = 0, drops = 0, stops = 0, times_dirty = 0;
   std::function<void()> on_drop;  // called when a leadership ends, which must not park here
   int lose_deliveries = 0;        // so many take effect, and look as if they might not have
+  std::optional<wire::Schema> limits;
 
  private:
+  const wire::Schema* schema() override { return limits ? &*limits : nullptr; }
   void start(PartitionId partition, const wire::InvocationId& id) override {
     if (!started_.insert(id).second) return void(again_.emplace(id, partition));
     node.loop->scheduler.spawn_root("attempt", [this, partition, id] { attempt(partition, id); });
