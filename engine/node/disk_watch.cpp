@@ -87,6 +87,7 @@ cluster::DiskUse DiskWatch::own_use() {
 }
 
 Result<cluster::DiskSpace> DiskWatch::assess(std::uint32_t shard, const cluster::DiskUse& use) {
+  const io::Counted counted(assessing_);
   shards_.at(shard) = use;
   TRY(free_bytes, r_.world.disk.bytes_free());
   const cluster::DiskSpace space =

@@ -24,6 +24,8 @@ class DiskWatch {
   void note_write() {
     if (!std::exchange(has_written_, true)) written_.notify_all();
   }
+  // Whether it is between a measurement and the change of the ballast that follows from it.
+  bool is_assessing() const { return assessing_ > 0; }
 
  private:
   void run();
@@ -37,6 +39,7 @@ class DiskWatch {
   std::vector<cluster::DiskUse> shards_;  // on shard 0
   Ballast ballast_;                       // likewise
   std::uint64_t failed_checkpoints_ = 0;
+  std::size_t assessing_ = 0;  // fibers
   bool has_written_ = true;
   io::Event written_;
 };

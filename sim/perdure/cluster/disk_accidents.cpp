@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/cluster/identity.h"
+#include "engine/node/disk_watch.h"
 #include "engine/node/rooms.h"
 #include "engine/wal/mark_loglet.h"
 #include "engine/wal/storage_marker.h"
@@ -64,6 +65,16 @@ bool counts_disk_as_full(Host& host) {
   return std::ranges::any_of(rooms_on(host), [](const node::Shard::Rooms* rooms) {
     return rooms->state && rooms->state->disk().is_full();
   });
+}
+
+void await_disk_measurements(Universe& universe, std::span<Host* const> hosts) {
+  const auto is_assessing = [](Host* host) {
+    return std::ranges::any_of(rooms_on(*host), [](const node::Shard::Rooms* rooms) {
+      return rooms->disk_watch && rooms->disk_watch->is_assessing();
+    });
+  };
+  const auto are_done = [&] { return std::ranges::none_of(hosts, is_assessing); };
+  (void)universe.run_until(universe.loop.now() + second, are_done);
 }
 
 void enlarge_disk(Experiment& experiment, Host& host) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "engine/cluster/write_marks.h"
@@ -16,6 +17,9 @@ namespace perdure::sim {
 
 bool is_serving(Host& host);
 bool counts_disk_as_full(Host& host);
+// Runs until no node acts on a measurement of its disk. A disk that shrank just then would refuse
+// the ballast, which is no failure of the reserve.
+void await_disk_measurements(Universe& universe, std::span<Host* const> hosts);
 void enlarge_disk(Experiment& experiment, Host& host);
 
 // What a snapshot of a running node's volume has.

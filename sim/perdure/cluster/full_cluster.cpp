@@ -126,6 +126,7 @@ std::string largest_files(const Fleet& fleet) {
 bool recovers_by_purge(Experiment& experiment, const Fleet& fleet) {
   Universe& universe = experiment.universe();
   universe.recorder.count("check.full_clusters", 1);
+  await_disk_measurements(universe, fleet.hosts());
   std::uint64_t failed_writes = 0;
   for (Host* node : fleet.hosts()) {
     failed_writes += node->disk().writes_beyond_capacity();

@@ -17,6 +17,7 @@ SmallDisks::SmallDisks(Experiment& experiment, std::span<Host* const> hosts,
       has_quotas_(
           experiment.extra("limit.quotas", experiment.dice("cluster.quotas").below(3) == 0) != 0),
       small_(hosts.begin(), hosts.end()) {
+  await_disk_measurements(experiment.universe(), small_);
   for (Host* host : small_) {
     const std::uint64_t reserve = (4 * host->shards() + 8) * segment_bytes;
     Dice dice = experiment.dice("accidents.small_disk." + host->name());
