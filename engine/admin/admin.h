@@ -79,6 +79,21 @@ class Registry {
     return std::unexpected(Refused{
         .status = 501, .code = "", .message = "This server does not have " + std::string(feature)});
   }
+  // Like current() and edit(), but without a copy of all deployments, unless these defaults are
+  // used. Their functions must not park.
+  virtual OrRefused<void> read(const std::function<void(const wire::Schema&)>& see) {
+    const OrRefused<wire::Schema> schema = current();
+    if (!schema) return std::unexpected(schema.error());
+    see(*schema);
+    return {};
+  }
+  using FlowEdit = std::function<OrRefused<void>(const wire::Schema&, wire::FlowRules&)>;
+  virtual OrRefused<void> edit_flow(std::string_view feature, const FlowEdit& apply) {
+    const auto edited =
+        edit(feature, [&apply](wire::Schema& schema) { return apply(schema, schema.flow); });
+    if (!edited) return std::unexpected(edited.error());
+    return {};
+  }
 };
 
 // Where an invocation is in its life, as far as the verbs care.

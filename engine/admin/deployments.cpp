@@ -9,6 +9,7 @@
 #include "engine/admin/unread_fields.h"
 #include "engine/admin/views.h"
 #include "engine/wire/id_text.h"
+#include "engine/wire/packed_revisions.h"
 #include "engine/wire/values.h"
 
 namespace perdure::admin {
@@ -182,7 +183,10 @@ Reply described(const wire::Schema& schema, wire::DeploymentId id, const Options
                 bool was_updated = false) {
   const wire::Deployment* found = schema.find_deployment(id);
   if (!found) return refused(404, "The requested deployment '" + id.text() + "' does not exist");
-  ordered_json view = view_of<ordered_json>(*found, Services::full, options.handler_defaults);
+  wire::Deployment whole = *found;
+  for (wire::Service& revision : whole.services)
+    revision = wire::unpacked(schema, revision).value();
+  ordered_json view = view_of<ordered_json>(whole, Services::full, options.handler_defaults);
   if (was_updated) note_shrinking_delays(*found, view);
   return json_reply(200, view);
 }

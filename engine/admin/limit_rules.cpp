@@ -138,15 +138,26 @@ std::expected<std::vector<RuleChange>, Reply> rule_changes_in(
   return changes;
 }
 
-RuleBook rule_book_of(const wire::Schema& schema) {
+// Removes the rules that the changes name, and returns them.
+RuleBook take_rules(std::vector<wire::LimitRule>& rules, const std::vector<RuleChange>& changes) {
   RuleBook book;
-  for (const wire::LimitRule& rule : schema.flow.rules) book.emplace(rule.pattern, rule);
+  std::vector<bool> is_taken(rules.size());
+  for (const RuleChange& change : changes) {
+    const auto found =
+        std::ranges::lower_bound(rules, change.rule.pattern, {}, &wire::LimitRule::pattern);
+    if (found == rules.end() || found->pattern != change.rule.pattern) continue;
+    book.emplace(found->pattern, *found);
+    is_taken[static_cast<std::size_t>(found - rules.begin())] = true;
+  }
+  std::erase_if(rules, [&](const wire::LimitRule& rule) {
+    return is_taken[static_cast<std::size_t>(&rule - rules.data())];
+  });
   return book;
 }
 
-void store_rule_book(RuleBook book, wire::Schema& schema) {
-  schema.flow.rules.clear();
-  for (auto& entry : book) schema.flow.rules.push_back(std::move(entry.second));
+void put_rules(std::vector<wire::LimitRule>& rules, const RuleBook& book) {
+  for (const auto& [pattern, rule] : book) rules.push_back(rule);
+  std::ranges::inplace_merge(rules, rules.end() - std::ssize(book), {}, &wire::LimitRule::pattern);
 }
 
 OrRefused<void> check_precondition(const RuleBook& book, const RuleChange& change) {
@@ -166,9 +177,9 @@ OrRefused<void> check_precondition(const RuleBook& book, const RuleChange& chang
                                             " failed (actual version: " + actual + ")"});
 }
 
-OrRefused<void> check_rule_book_size(const RuleBook& book) {
+OrRefused<void> check_rule_book_size(const std::vector<wire::LimitRule>& book) {
   std::size_t bytes = 0;
-  for (const auto& [pattern, rule] : book) bytes += pattern.size() + rule.description.size();
+  for (const wire::LimitRule& rule : book) bytes += rule.pattern.size() + rule.description.size();
   if (book.size() <= rules_max && bytes <= rule_text_bytes_max) return {};
   return std::unexpected(Refused{
       .status = 422,
@@ -199,20 +210,19 @@ void upsert_rule(RuleBook& book, const RuleChange& change, std::uint64_t schema_
 MaybeReply upsert_rules(Call& call) {
   const auto changes = rule_changes_in(call, upsert_from_json);
   if (!changes) return changes.error();
-  const auto edit = [&](wire::Schema& schema) -> OrRefused<void> {
-    RuleBook book = rule_book_of(schema);
+  RuleBook book;
+  const auto edit = [&](const wire::Schema& schema, wire::FlowRules& flow) -> OrRefused<void> {
+    book = take_rules(flow.rules, *changes);
     const WallTime now = call.needs.clock.wall();
     for (const RuleChange& change : *changes) {
       TRY_VOID(check_precondition(book, change));
       upsert_rule(book, change, schema.version + 1, now);
     }
-    TRY_VOID(check_rule_book_size(book));
-    store_rule_book(std::move(book), schema);
-    return {};
+    put_rules(flow.rules, book);
+    return check_rule_book_size(flow.rules);
   };
-  const auto schema = edit_schema(call, flow_control_feature, edit);
-  if (!schema) return refused(schema.error());
-  const RuleBook book = rule_book_of(*schema);
+  const auto stored = call.needs.registry.edit_flow(flow_control_feature, edit);
+  if (!stored) return refused(stored.error());
   auto rules = nlohmann::ordered_json::array();
   for (const RuleChange& change : *changes)
     rules.push_back(rule_json(book.at(change.rule.pattern)));
@@ -223,8 +233,8 @@ MaybeReply delete_rules(Call& call) {
   const auto changes = rule_changes_in(call, deletion_from_json);
   if (!changes) return changes.error();
   std::vector<std::string> deleted;
-  const auto edit = [&](wire::Schema& schema) -> OrRefused<void> {
-    RuleBook book = rule_book_of(schema);
+  const auto edit = [&](const wire::Schema&, wire::FlowRules& flow) -> OrRefused<void> {
+    RuleBook book = take_rules(flow.rules, *changes);
     deleted.clear();
     for (const RuleChange& change : *changes) {
       if (book.contains(change.rule.pattern)) deleted.push_back(change.rule.pattern);
@@ -233,11 +243,10 @@ MaybeReply delete_rules(Call& call) {
       TRY_VOID(check_precondition(book, change));
       book.erase(change.rule.pattern);
     }
-    store_rule_book(std::move(book), schema);
     return {};
   };
-  const auto schema = edit_schema(call, flow_control_feature, edit);
-  if (!schema) return refused(schema.error());
+  const auto stored = call.needs.registry.edit_flow(flow_control_feature, edit);
+  if (!stored) return refused(stored.error());
   return json_reply(200, nlohmann::ordered_json(deleted));
 }
 

@@ -82,8 +82,8 @@ OrRefused<wire::ClusterLimit> cluster_limit_in(const wire::Schema& schema,
   return wire::ClusterLimit{.subject = subject.text()};
 }
 
-OrRefused<void> store_cluster_limit(wire::Schema& schema, const wire::ClusterLimit& limit) {
-  std::vector<wire::ClusterLimit>& limits = schema.flow.cluster_limits;
+OrRefused<void> store_cluster_limit(wire::FlowRules& flow, const wire::ClusterLimit& limit) {
+  std::vector<wire::ClusterLimit>& limits = flow.cluster_limits;
   auto at = std::ranges::lower_bound(limits, limit.subject, {}, &wire::ClusterLimit::subject);
   if (at != limits.end() && at->subject == limit.subject) at = limits.erase(at);
   if (!limit.is_paused && limit.limits == wire::Limits()) return {};
@@ -127,15 +127,15 @@ Reply change_cluster_limit(const Call& call, const OrRefused<LimitSubject>& subj
                            const ClusterLimitChange& change) {
   if (!subject) return refused(subject.error());
   wire::ClusterLimit after;
-  const auto edit = [&](wire::Schema& schema) -> OrRefused<void> {
+  const auto edit = [&](const wire::Schema& schema, wire::FlowRules& flow) -> OrRefused<void> {
     TRY(before, cluster_limit_in(schema, *subject));
     after = {.subject = before.subject,
              .limits = change.limits.value_or(before.limits),
              .is_paused = change.is_paused.value_or(before.is_paused)};
-    return store_cluster_limit(schema, after);
+    return store_cluster_limit(flow, after);
   };
-  const auto schema = edit_schema(call, flow_control_feature, edit);
-  return schema ? json_reply(200, cluster_limit_json(after)) : refused(schema.error());
+  const auto stored = call.needs.registry.edit_flow(flow_control_feature, edit);
+  return stored ? json_reply(200, cluster_limit_json(after)) : refused(stored.error());
 }
 
 // An unknown member is an error, because a misspelt one would otherwise remove a limit.
@@ -157,8 +157,8 @@ Reply set_queue_paused(const Call& call, bool is_paused) {
     return refused(400,
                    "The request field 'vqueue_id' is invalid. Reason: " + valid.error().detail);
   }
-  const auto edit = [&](wire::Schema& schema) -> OrRefused<void> {
-    std::vector<std::string>& paused = schema.flow.paused_queues;
+  const auto edit = [&](const wire::Schema&, wire::FlowRules& flow) -> OrRefused<void> {
+    std::vector<std::string>& paused = flow.paused_queues;
     std::erase(paused, id);
     if (!is_paused) return {};
     if (paused.size() >= paused_queues_max) {
@@ -170,8 +170,8 @@ Reply set_queue_paused(const Call& call, bool is_paused) {
     paused.insert(std::ranges::lower_bound(paused, id), id);
     return {};
   };
-  const auto schema = edit_schema(call, flow_control_feature, edit);
-  return schema ? empty(202) : refused(schema.error());
+  const auto stored = call.needs.registry.edit_flow(flow_control_feature, edit);
+  return stored ? empty(202) : refused(stored.error());
 }
 
 }  // namespace

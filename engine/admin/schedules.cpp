@@ -158,8 +158,10 @@ Schedules::Stored after_put(const std::optional<Schedules::Stored>& before,
 OrRefused<Reply> store_schedule(const Call& call) {
   TRY(next_runs, next_runs_wanted(call));
   TRY(dry_run, is_dry_run(call));
-  TRY(schema, call.needs.registry.current());
-  const auto put = schedule_request(call.parameter(), call.body, schema);
+  Result<wire::PutSchedule> put;
+  TRY_VOID(call.needs.registry.read([&](const wire::Schema& schema) {
+    put = schedule_request(call.parameter(), call.body, schema);
+  }));
   if (!put) {
     return std::unexpected(Refused{.status = put.error().code == Code::not_found ? 404 : 400,
                                    .message = "Invalid schedule: " + put.error().detail});

@@ -286,7 +286,7 @@ Result<void> Coordinator::attempt() {
   }
   if (schema.version > 0 &&
       (damage_.schema || !latest || latest->schema_version != schema.version)) {
-    TRY_VOID(repository_.put(keys_.schema(schema.version), schema.value));
+    TRY_VOID(upload_schema(schema));
     damage_.schema = false;
   }
   TRY(uploaded, upload_logs(cut));
@@ -294,6 +294,18 @@ Result<void> Coordinator::attempt() {
   TRY_VOID(publish(std::move(point), began, uploaded, pending));
   (void)ask_leaders(LeaderStep::notify);  // the next attempt repeats it
   return {};
+}
+
+Result<void> Coordinator::upload_schema(const metadata::Versioned& stored) {
+  const std::string key = keys_.schema(stored.version);
+  if (!registry::is_schema_root(stored.value)) return repository_.put(key, stored.value);
+  registry::SchemaCopy own(parts_.metadata);
+  registry::SchemaCopy& copy = parts_.schema != nullptr ? *parts_.schema : own;
+  TRY_VOID(copy.wait_newer(stored.version - 1, parts_.world.clock.steady() + metadata_timeout));
+  if (copy.schema().version != stored.version)
+    return fail(Code::retry_later, "a deployment changed");
+  stored_->catalog.features = std::max(stored_->catalog.features, wire::schema_parts);
+  return repository_.put(key, wire::encode(copy.schema()));
 }
 
 void Coordinator::covered(const Now& began) {
@@ -315,7 +327,8 @@ bool Coordinator::has_news(const Responses& leaders, std::uint64_t schema_versio
   if (!catalog.latest || catalog.latest->schema_version != schema_version) return true;
   if (catalog.is_behind || is_repairing()) return true;
   for (std::size_t p = 0; p < leaders.size(); ++p) {
-    if (leaders[p].applied != catalog.latest->cut[p] || leaders[p].uploaded.snapshot) return true;
+    if (leaders[p].applied != catalog.latest->cut.at(p) || leaders[p].uploaded.snapshot)
+      return true;
   }
   return false;
 }
@@ -402,7 +415,7 @@ Result<Cut> Coordinator::find_cut() {
   for (LeaderResponse& response : closed) timelines.push_back(std::move(response.timeline));
   TRY(cut, latest_consistent_cut(timelines));
   for (std::size_t p = 0; p < cut.size(); ++p) {
-    if (cut[p] < timelines[p].last) parts_.world.trace.count("backup.cuts_moved_back");
+    if (cut[p] < timelines.at(p).last) parts_.world.trace.count("backup.cuts_moved_back");
   }
   return std::move(cut);
 }

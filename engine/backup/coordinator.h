@@ -20,6 +20,7 @@
 #include "engine/backup/verify.h"
 #include "engine/log/chains.h"
 #include "engine/metadata/raft_metadata.h"
+#include "engine/registry/schema_copy.h"
 
 namespace perdure::backup {
 
@@ -35,6 +36,7 @@ class Coordinator {
     log::Chains& chains;
     io::Objects& bucket;
     std::string cluster_name;
+    registry::SchemaCopy* schema = nullptr;  // the shard's; if null, it is read for each upload
   };
   explicit Coordinator(const Parts& parts);
 
@@ -63,6 +65,7 @@ class Coordinator {
   void run();
   void report(const Result<void>& attempt);
   Result<void> attempt();
+  Result<void> upload_schema(const metadata::Versioned& stored);
   CatalogOwner owner();
   Result<void> open();
   Result<void> check_fencing();

@@ -8,7 +8,7 @@
 //     "chains"            the chain of loglets of every log
 //     "partitions"        partition table
 //     "epoch/7"           who may lead partition 7
-//     "schema"            wire::Schema
+//     "schema", "schema/7"  see registry/schema_parts.h
 //
 //     version of a key that never was written: 0;  each write: + 1
 //

@@ -22,8 +22,8 @@
 namespace perdure::metadata {
 
 struct MetadataLimits {
-  std::size_t value_bytes = 8 << 20;
-  std::size_t all_bytes = 16 << 20;  // keys and values together
+  std::size_t value_bytes = 25 << 20;  // A restore writes the schema as one value.
+  std::size_t all_bytes = 40 << 20;    // keys and values together
   std::size_t key_bytes = 256;
 };
 

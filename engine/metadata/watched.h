@@ -40,8 +40,6 @@ class Watched {
   void stop() { following_.stop(); }  // parks
 
   const T& now() const { return value_; }
-  // For an owner that keeps the value itself. now() is empty until the next version.
-  T release() { return std::exchange(value_, T()); }
   std::uint64_t version() const { return version_; }  // 0: nobody ever wrote it
   // Parks until one of that version or a later one is seen.
   Result<void> reached(std::uint64_t version, Instant deadline) {

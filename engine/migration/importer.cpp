@@ -8,6 +8,7 @@
 #include "engine/tables/schedules.h"
 #include "engine/tables/scoped_state.h"
 #include "engine/tables/topic_marks.h"
+#include "engine/wire/packed_revisions.h"
 
 namespace perdure::migration {
 namespace {
@@ -17,6 +18,8 @@ constexpr Lsn generation_max{std::uint64_t{1} << 56};
 bool uses_lock(const tables::InvocationRow& row) {
   return processor::has_lock(row.target) && !std::holds_alternative<tables::Scheduled>(row.status);
 }
+
+constexpr std::size_t unpacked_schema_bytes_max = 8 << 20;
 
 bool waits_in_lane(const tables::InvocationRow& row) {
   return row.flow && row.flow->stage == tables::FlowStage::waiting;
@@ -29,6 +32,12 @@ Result<void> check_schema(const wire::Schema& schema) {
   for (const wire::Service& service : schema.services) {
     if (schema.find_deployment(service.deployment) == nullptr)
       return fail(Code::invalid, "the deployment of service '" + service.name + "' is missing");
+  }
+  for (const wire::Deployment& deployment : schema.deployments) {
+    for (const wire::Service& revision : deployment.services) {
+      if (const auto whole = wire::unpacked(schema, revision); !whole)
+        return fail(Code::invalid, whole.error().detail);
+    }
   }
   return {};
 }
@@ -77,6 +86,8 @@ Result<tables::InvocationRow> Importer::unfinished(const wire::InvocationId& id)
 Result<void> Importer::take(Cluster& item) {
   if (item.generation > generation_max) return fail(Code::invalid, "'generation' is too large");
   TRY_VOID(check_schema(item.schema));
+  if (wire::encoded_size(item.schema) > unpacked_schema_bytes_max)
+    wire::pack_revisions(item.schema);
   cluster_ = std::move(item);
   return {};
 }

@@ -67,6 +67,12 @@ admin::OrRefused<wire::Schema> AdminRegistry::modify(std::string_view service,
   return spread(registry_.modify(service, patch));
 }
 
+admin::OrRefused<void> AdminRegistry::edit_flow(std::string_view feature, const FlowEdit& apply) {
+  TRY(version, registry_.edit_flow(feature, apply));
+  spread(version);
+  return {};
+}
+
 admin::OrRefused<wire::Schema> AdminRegistry::spread(
     registry::OrSchemaError<wire::Schema> changed) {
   if (!changed) return std::unexpected(std::move(changed.error()));

@@ -32,6 +32,10 @@ class AdminRegistry final : public admin::Registry {
       const std::function<admin::OrRefused<void>(wire::Schema&)>& apply) override {
     return spread(registry_.edit(feature, apply));
   }
+  admin::OrRefused<void> read(const std::function<void(const wire::Schema&)>& see) override {
+    return registry_.read(see);
+  }
+  admin::OrRefused<void> edit_flow(std::string_view feature, const FlowEdit& apply) override;
 
  private:
   // Parks until all shards have seen that version, or a moment has passed: one that is

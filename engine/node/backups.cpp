@@ -74,7 +74,8 @@ void start_backups(Shard::Rooms& r) {
                                  .metadata = *r.store_of_metadata,
                                  .chains = *r.chains,
                                  .bucket = *r.bucket,
-                                 .cluster_name = r.options.cluster_name});
+                                 .cluster_name = r.options.cluster_name,
+                                 .schema = &r.schema->copy()});
   r.backup_coordinator->start();
 }
 

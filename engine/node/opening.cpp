@@ -24,6 +24,7 @@
 #include "engine/node/departure.h"
 #include "engine/node/health_watch.h"
 #include "engine/node/knobs.h"
+#include "engine/node/known_nodes.h"
 #include "engine/node/rollback_watch.h"
 #include "engine/node/rooms.h"
 #include "engine/node/vote_gate.h"
@@ -134,9 +135,7 @@ void identify(Rooms& r) {
 
 // --- metadata ----------------------------------------------------------------------------
 
-const membership::Nodes& nodes_now(const Rooms& r) {
-  return r.state && r.state->nodes_version() > 0 ? r.state->nodes() : r.known;
-}
+const membership::Nodes& nodes_now(const Rooms& r) { return known_nodes(r.state.get(), &r.known); }
 
 cluster::VoterNeeds voter_needs(Rooms& r) {
   return {.world = r.world,
@@ -480,7 +479,9 @@ void open_administration(Rooms& r) {
                                 .clock = r.world.clock,
                                 .random = r.world.random,
                                 .features = [&r] { return r.state->nodes().features; },
-                                .protocol_offered = r.options.protocol_v7 ? 7U : 6U});
+                                .protocol_offered = r.options.protocol_v7 ? 7U : 6U,
+                                .schema = &r.schema->copy(),
+                                .packs_revisions = true});
   r.admin_registry =
       std::make_unique<AdminRegistry>(r.world, *r.registry, *r.schema, r.rpc, *r.state);
   r.jobs = std::make_unique<jobs::Service>(jobs::Service::Parts{

@@ -10,6 +10,7 @@
 #include "engine/io/world.h"
 #include "engine/metadata/metadata.h"
 #include "engine/metadata/watched.h"
+#include "engine/registry/schema_copy.h"
 
 namespace perdure::node {
 
@@ -20,28 +21,29 @@ class SchemaView final : public ingress::Schemas, public invoker::Schemas {
   SchemaView(io::World& world, metadata::Metadata& metadata, const cluster::ClusterState& state);
 
   // Parks: reads what there is, then follows.
-  Result<void> open(Instant deadline) { return watched_.open(deadline); }
-  void stop() { watched_.stop(); }  // parks
+  Result<void> open(Instant deadline);
+  void stop() { following_.stop(); }  // parks
 
-  const wire::Schema& current() const override { return schema_; }
-  const wire::Schema& current() override { return schema_; }
+  const wire::Schema& current() const override { return copy_.schema(); }
+  const wire::Schema& current() override { return copy_.schema(); }
+  registry::SchemaCopy& copy() { return copy_; }
   Result<void> catch_up(Instant deadline) override;
   bool allows_scopes() const override;
   // Parks until a schema of that version or a later one is seen.
-  Result<void> reached(std::uint64_t version, Instant deadline) override {
-    return watched_.reached(version, deadline);
-  }
+  Result<void> reached(std::uint64_t version, Instant deadline) override;
 
  private:
-  wire::Schema schema_;  // as watched, and with the version that the store gives it
-  metadata::Watched<wire::Schema> watched_;
-  metadata::Metadata& metadata_;
+  void follow();
+
+  io::World& world_;
+  registry::SchemaCopy copy_;
   const cluster::ClusterState* state_ = nullptr;
   // Concurrent calls of catch_up() share reads of the store, which are numbered from 1.
   std::uint64_t reads_begun_ = 0;
   std::uint64_t last_read_seen_ = 0;
   bool reading_ = false;
-  io::Event read_ended_;
+  io::Event read_ended_, changed_;
+  io::Group following_;
 };
 
 }  // namespace perdure::node

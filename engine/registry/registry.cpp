@@ -2,10 +2,12 @@
 
 #include <algorithm>
 
+#include "engine/base/knob.h"
 #include "engine/base/probe.h"
 #include "engine/registry/cloud_address.h"
 #include "engine/registry/support.h"
 #include "engine/wire/features.h"
+#include "engine/wire/packed_revisions.h"
 
 namespace perdure::registry {
 namespace {
@@ -22,11 +24,17 @@ std::unexpected<SchemaError> no_metadata(const Error& error) {
   return refuse(status, "", "cannot write the change to the metadata store: " + error.detail);
 }
 
-Result<wire::Schema> schema_of(const metadata::Versioned& object) {
-  if (object.version == 0) return wire::Schema{};
-  TRY(schema, wire::decode<wire::Schema>(object.value));
-  schema.version = object.version;  // They differ after a restore, whose store counts from 1.
-  return std::move(schema);
+Result<std::vector<metadata::Write>> write_of_whole(const wire::Schema& schema) {
+  std::string value = wire::encode(schema);
+  if (value.size() > undivided_schema_bytes_max) {
+    return fail(Code::full, "the deployments, services and rules would take " +
+                                std::to_string(value.size()) +
+                                " bytes, which exceeds the limit of " +
+                                std::to_string(undivided_schema_bytes_max >> 20) +
+                                " MiB; upgrade every node, or remove old deployments");
+  }
+  return std::vector<metadata::Write>{
+      {.key = std::string(schema_key), .expected = schema.version - 1, .value = std::move(value)}};
 }
 
 OrSchemaError<std::string> normalised_address(const std::string& address, bool is_lambda) {
@@ -108,16 +116,21 @@ Registry::Registry(const Registry& other) : Registry(other.needs_) {}
 Registry::~Registry() = default;
 
 OrSchemaError<wire::Schema> Registry::current() {
-  const auto object = needs_.metadata.get(schema_key, needs_.fibers.now() + metadata_within);
-  if (!object) return no_metadata(object.error());
-  auto schema = schema_of(*object);
-  if (!schema) return no_metadata(schema.error());
-  return std::move(*schema);
+  const Result<void> refreshed = copy_.refresh(needs_.fibers.now() + metadata_within);
+  if (!refreshed) return no_metadata(refreshed.error());
+  return copy_.schema();
+}
+
+OrSchemaError<void> Registry::read(const std::function<void(const wire::Schema&)>& see) {
+  const Result<void> refreshed = copy_.refresh(needs_.fibers.now() + metadata_within);
+  if (!refreshed) return no_metadata(refreshed.error());
+  see(copy_.schema());
+  return {};
 }
 
 Result<wire::Schema> Registry::wait_newer(std::uint64_t version, Instant deadline) {
-  TRY(object, needs_.metadata.wait_newer(schema_key, version, deadline));
-  return schema_of(object);
+  TRY_VOID(copy_.wait_newer(version, deadline));
+  return copy_.schema();
 }
 
 OrSchemaError<Declared> Registry::discover(Address address) {
@@ -153,13 +166,29 @@ bool Registry::wait_for_features(std::uint32_t level) {
   return true;
 }
 
-OrSchemaError<Registry::Written> Registry::write(const wire::Schema& schema) {
-  CHECK(schema.version > 0);
+// A node may see a divided schema before it sees the feature level that allowed it.
+OrSchemaError<Registry::Written> Registry::write(wire::Schema& after, bool has_only_flow) {
+  const wire::Schema& before = copy_.schema();
+  CHECK(after.version == before.version + 1);
+  const bool is_divided = !copy_.root().parts.empty();
+  if (has_only_flow && !is_divided) {
+    wire::Schema whole = before;
+    whole.version = after.version;
+    whole.flow = after.flow;
+    return write(whole, /*has_only_flow=*/false);
+  }
+  const bool divides = is_divided || !needs_.features || needs_.features() >= wire::schema_parts;
+  if (divides && needs_.packs_revisions)
+    wire::pack_revisions(
+        after, knob("registry.packed_revision_bytes_min", wire::packed_revision_bytes_min));
+  const wire::Schema flow =
+      has_only_flow ? wire::Schema{.version = before.version, .flow = before.flow} : wire::Schema();
+  auto writes = divides ? writes_of_change(copy_.root(), has_only_flow ? flow : before, after)
+                        : write_of_whole(after);
+  if (!writes) return no_metadata(writes.error());
   metadata::Proposal proposal{.id = {.high = needs_.random.draw("control.proposal"),
-                                     .low = needs_.random.draw("control.proposal")}};
-  proposal.writes.push_back({.key = std::string(schema_key),
-                             .expected = schema.version - 1,
-                             .value = wire::encode(schema)});
+                                     .low = needs_.random.draw("control.proposal")},
+                              .writes = std::move(*writes)};
   const auto written =
       needs_.metadata.compare_and_set(std::move(proposal), needs_.fibers.now() + metadata_within);
   if (written) return Written::done;
@@ -168,18 +197,20 @@ OrSchemaError<Registry::Written> Registry::write(const wire::Schema& schema) {
 }
 
 template <class Decide>
-OrSchemaError<wire::Schema> Registry::change(Decide decide) {
+OrSchemaError<wire::Schema> Registry::change(Decide decide, bool has_only_flow) {
   const Result<Turns::Turn> turn = turns_->take();
   if (!turn) return no_metadata(turn.error());
   for (const Instant began = needs_.fibers.now(); needs_.fibers.now() < began + conflicts_within;) {
-    const auto before = current();
-    if (!before) return before;
-    OrSchemaError<wire::Schema> after = decide(*before);
-    if (!after || after->version == before->version) {
+    const Result<void> refreshed = copy_.refresh(needs_.fibers.now() + metadata_within);
+    if (!refreshed) return no_metadata(refreshed.error());
+    const std::uint64_t version = copy_.schema().version;
+    OrSchemaError<wire::Schema> after = decide(copy_.schema());
+    if (copy_.schema().version != version) continue;  // `decide` has parked.
+    if (!after || after->version == version) {
       turns_->note_answer();
       return after;
     }
-    const auto written = write(*after);
+    const auto written = write(*after, has_only_flow);
     if (!written) return std::unexpected(written.error());
     turns_->note_answer();
     if (*written == Written::done) return after;
@@ -193,14 +224,13 @@ OrSchemaError<Changed> Registry::add(Registration wanted) {
   if (!uri) return std::unexpected(uri.error());
   wanted.address.uri = *uri;
 
-  {  // A registration that waits for its turn holds no copy of the schema.
-    const auto before = current();
-    if (!before) return std::unexpected(before.error());
-    const wire::Deployment* known = find_by_uri(*before, *uri);
-    if (known && !wanted.options.force) {
-      return Changed{.schema = *before, .deployment = known->id, .created = false};
-    }
-  }
+  std::optional<Changed> existing;
+  const auto looked = read([&](const wire::Schema& schema) {
+    const wire::Deployment* known = wanted.options.force ? nullptr : find_by_uri(schema, *uri);
+    if (known != nullptr) existing = {.schema = schema, .deployment = known->id, .created = false};
+  });
+  if (!looked) return std::unexpected(looked.error());
+  if (existing) return *std::move(existing);
   if (wanted.options.traffic_share && !wait_for_features(wire::release_6)) {
     return refuse(
         409, "",
@@ -214,13 +244,15 @@ OrSchemaError<Changed> Registry::add(Registration wanted) {
   const wire::DeploymentId fresh{wire::ulid(now, needs_.random.draw("control.deployment"),
                                             needs_.random.draw("control.deployment"))};
   Changed changed;
-  const auto written = change([&](const wire::Schema& schema) -> OrSchemaError<wire::Schema> {
+  auto written = change([&](const wire::Schema& schema) -> OrSchemaError<wire::Schema> {
     auto decided = register_deployment(schema, *declared, wanted.options, fresh, now);
     if (!decided) return std::unexpected(decided.error());
     changed = std::move(*decided);
-    return wanted.dry_run ? schema : changed.schema;
+    if (wanted.dry_run) return wire::Schema{.version = schema.version};
+    return std::move(changed.schema);
   });
   if (!written) return std::unexpected(written.error());
+  if (!wanted.dry_run) changed.schema = std::move(*written);
   return changed;
 }
 
@@ -277,20 +309,35 @@ OrSchemaError<wire::Schema> Registry::modify(std::string_view service, const Ser
   return change([&](const wire::Schema& schema) { return modify_service(schema, service, patch); });
 }
 
+OrSchemaError<void> Registry::require_edits(std::string_view feature) {
+  if (wait_for_features(wire::release_6)) return {};
+  return refuse(
+      409, "", std::string(feature) + " needs feature level 6; upgrade every node, then try again");
+}
+
 OrSchemaError<wire::Schema> Registry::edit(
     std::string_view feature, const std::function<OrSchemaError<void>(wire::Schema&)>& apply) {
-  if (!wait_for_features(wire::release_6)) {
-    return refuse(
-        409, "",
-        std::string(feature) + " needs feature level 6; upgrade every node, then try again");
-  }
+  TRY_VOID(require_edits(feature));
   return change([&](const wire::Schema& before) -> OrSchemaError<wire::Schema> {
+    const std::uint64_t version = before.version;
     wire::Schema after = before;
-    if (auto applied = apply(after); !applied) return std::unexpected(std::move(applied.error()));
-    CHECK(after.version == before.version);
-    if (wire::encode(after) != wire::encode(before)) ++after.version;
+    TRY_VOID(apply(after));
+    CHECK(after.version == version);
+    if (!is_same_schema(after, before)) ++after.version;
     return after;
   });
+}
+
+OrSchemaError<std::uint64_t> Registry::edit_flow(std::string_view feature, const FlowEdit& apply) {
+  TRY_VOID(require_edits(feature));
+  const auto decide = [&](const wire::Schema& before) -> OrSchemaError<wire::Schema> {
+    wire::Schema after{.version = before.version, .flow = before.flow};
+    TRY_VOID(apply(before, after.flow));
+    if (!is_same_flow(after.flow, before.flow)) ++after.version;
+    return after;
+  };
+  TRY(after, change(decide, /*has_only_flow=*/true));
+  return after.version;
 }
 
 }  // namespace perdure::registry

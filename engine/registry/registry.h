@@ -21,11 +21,10 @@
 #include "engine/io/random.h"
 #include "engine/metadata/metadata.h"
 #include "engine/registry/discovery.h"
+#include "engine/registry/schema_copy.h"
 #include "engine/registry/schema_rules.h"
 
 namespace perdure::registry {
-
-inline constexpr std::string_view schema_key = "schema";
 
 struct Registration {
   Address address;  // its uri as people write it
@@ -55,6 +54,8 @@ class Registry {
     io::Random& random;
     std::function<std::uint32_t()> features = {};  // in use by the cluster; if empty, all
     std::uint32_t protocol_offered = protocol_version_max;
+    SchemaCopy* schema = nullptr;  // the shard's; if null, the registry keeps one of its own
+    bool packs_revisions = false;  // see wire/packed_revisions.h
   };
   explicit Registry(Needs needs);
   Registry(const Registry& other);  // The copy makes its changes as another node would.
@@ -72,6 +73,11 @@ class Registry {
   // For the parts of the schema that need `release_6`; see engine/admin/schema_edit.h.
   OrSchemaError<wire::Schema> edit(std::string_view feature,
                                    const std::function<OrSchemaError<void>(wire::Schema&)>& apply);
+  // These two take the same time with any number of deployments. Their functions must not park.
+  OrSchemaError<void> read(const std::function<void(const wire::Schema&)>& see);
+  using FlowEdit = std::function<OrSchemaError<void>(const wire::Schema&, wire::FlowRules&)>;
+  // Returns the version of the schema that has the change.
+  OrSchemaError<std::uint64_t> edit_flow(std::string_view feature, const FlowEdit& apply);
   // Parks until there is a newer one than that version.
   Result<wire::Schema> wait_newer(std::uint64_t version, Instant deadline);
 
@@ -82,13 +88,17 @@ class Registry {
   // Discovers the deployment, and checks that the cluster supports all that it declares.
   OrSchemaError<Declared> discover(Address);
   bool wait_for_features(std::uint32_t level);
-  OrSchemaError<Written> write(const wire::Schema&);
-  // Decides and writes until it is written or refused.
+  OrSchemaError<void> require_edits(std::string_view feature);
+  OrSchemaError<Written> write(wire::Schema& after, bool has_only_flow);
+  // Decides and writes until it is written or refused. With `has_only_flow`, the schema that
+  // `decide` returns has only its version and its flow rules.
   template <class Decide>
-  OrSchemaError<wire::Schema> change(Decide decide);
+  OrSchemaError<wire::Schema> change(Decide decide, bool has_only_flow = false);
 
   Needs needs_;
   const std::unique_ptr<Turns> turns_;
+  SchemaCopy own_copy_{needs_.metadata};
+  SchemaCopy& copy_ = needs_.schema != nullptr ? *needs_.schema : own_copy_;
 };
 
 }  // namespace perdure::registry

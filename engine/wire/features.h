@@ -54,5 +54,7 @@ inline constexpr std::uint32_t release_8 = 8;
 inline constexpr std::uint32_t release_9 = 9;
 inline constexpr std::uint32_t release_10 = 10;
 inline constexpr std::uint32_t abridged_gossip = 11;  // membership/failure_detector.h
+inline constexpr std::uint32_t schema_parts = 11;     // registry/schema_parts.h, packed_revisions.h
+inline constexpr std::uint32_t row_indexes = 11;      // tables/live_index.h, tables/scoped_keys.h
 
 }  // namespace perdure::wire

@@ -49,7 +49,9 @@ const Deployment* Schema::find_deployment(DeploymentId id) const {
 }
 
 const Handler* find_handler(const Service& service, std::string_view name) {
-  return find_in<Handler>(service.handlers, name, &Handler::name);
+  const bool is_packed = !service.packed_texts.empty();
+  return find_in<Handler>(is_packed ? service.packed_handlers.items() : std::span(service.handlers),
+                          name, &Handler::name);
 }
 
 EffectiveOptions effective(const Service& service, const Handler& handler,

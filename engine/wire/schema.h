@@ -18,6 +18,7 @@
 #include "engine/wire/invocation.h"
 #include "engine/wire/kafka.h"
 #include "engine/wire/rollout.h"
+#include "engine/wire/shared_vector.h"
 #include "engine/wire/state_ttl.h"
 
 namespace perdure::wire {
@@ -97,13 +98,17 @@ struct Service {
   std::optional<StateTtl> state_ttl = {};  // only in Schema::services
   std::optional<Rollout> rollout = {};     // only in Deployment::services
   std::optional<TrafficSplit> split = {};  // only in Schema::services
-  static constexpr auto fields =
-      list(field(1, "name", &Service::name), field(2, "type", &Service::type),
-           field(3, "revision", &Service::revision), field(4, "deployment", &Service::deployment),
-           field(5, "options", &Service::options), field(6, "handlers", &Service::handlers),
-           field(7, "documentation", &Service::documentation),
-           field(8, "metadata", &Service::metadata), field(9, "state_ttl", &Service::state_ttl),
-           field(10, "rollout", &Service::rollout), field(11, "split", &Service::split));
+  // In place of `handlers`, in a large revision that has been replaced; see packed_revisions.h.
+  SharedVector<Handler> packed_handlers = {};
+  std::string packed_texts = {};  // a PackedTexts::digest
+  static constexpr auto fields = list(
+      field(1, "name", &Service::name), field(2, "type", &Service::type),
+      field(3, "revision", &Service::revision), field(4, "deployment", &Service::deployment),
+      field(5, "options", &Service::options), field(6, "handlers", &Service::handlers),
+      field(7, "documentation", &Service::documentation), field(8, "metadata", &Service::metadata),
+      field(9, "state_ttl", &Service::state_ttl), field(10, "rollout", &Service::rollout),
+      field(11, "split", &Service::split), field(12, "packed_handlers", &Service::packed_handlers),
+      field(13, "packed_texts", &Service::packed_texts));
 };
 
 struct Deployment {
@@ -130,6 +135,16 @@ struct Deployment {
            field(11, "services", &Deployment::services), field(12, "cloud", &Deployment::cloud));
 };
 
+// See packed_revisions.h.
+struct PackedTexts {
+  std::string digest;               // the first bytes of their SHA-256
+  std::uint64_t size = 0;           // of the texts
+  SharedVector<std::string> block;  // One element, which copies share: the texts as an LZ4 block.
+  static constexpr auto fields =
+      list(field(1, "digest", &PackedTexts::digest), field(2, "size", &PackedTexts::size),
+           field(3, "block", &PackedTexts::block));
+};
+
 struct Schema {
   std::uint64_t version = 0;            // 0: nothing was ever registered
   std::vector<Deployment> deployments;  // by id, which is by age
@@ -137,11 +152,13 @@ struct Schema {
   FlowRules flow = {};
   std::vector<KafkaCluster> kafka_clusters = {};  // by name
   std::vector<Subscription> subscriptions = {};   // in the order of creation
+  std::vector<PackedTexts> packed_texts = {};     // by digest
   static constexpr auto fields =
       list(field(1, "version", &Schema::version), field(2, "deployments", &Schema::deployments),
            field(3, "services", &Schema::services), field(4, "flow", &Schema::flow),
            field(5, "kafka_clusters", &Schema::kafka_clusters),
-           field(6, "subscriptions", &Schema::subscriptions));
+           field(6, "subscriptions", &Schema::subscriptions),
+           field(7, "packed_texts", &Schema::packed_texts));
 
   const Service* find_service(std::string_view name) const;
   const Deployment* find_deployment(DeploymentId) const;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/base/bytes.h"
+#include "engine/wire/packed_revisions.h"
 
 namespace perdure::wire {
 namespace {
@@ -146,9 +147,10 @@ void resolve_services(Schema& schema) {
   std::vector<Service> services;
   for (const auto& [name, revisions] : revisions_by_service(schema)) {
     const Service& stable = stable_of(revisions);
-    Service& service = services.emplace_back(stable);
+    Service& service = services.emplace_back(unpacked(schema, stable).value());
     service.rollout.reset();
-    if (const Service* canary = canary_of(revisions, stable)) add_canary(service, *canary);
+    if (const Service* canary = canary_of(revisions, stable))
+      add_canary(service, unpacked(schema, *canary).value());
     const Service* before = schema.find_service(name);
     if (before != nullptr && service.type == ServiceType::virtual_object) {
       service.state_ttl = before->state_ttl;

@@ -109,7 +109,9 @@ class Recovery {
         wire::decode<cluster::ClusterConfig>(best_.metadata().get(cluster::cluster_key).value));
     TRY(nodes, wire::decode<membership::Nodes>(best_.metadata().get(membership::nodes_key).value));
     config_ = config;
-    schema_ = best_.metadata().get(registry::schema_key);
+    TRY(schema, registry::read_whole_schema(
+                    [this](std::string_view key) { return best_.metadata().get(key); }));
+    schema_ = std::move(schema);
     for (const membership::NodeEntry& node : nodes.nodes) {
       if (node.state != membership::NodeState::gone && !survives(node.id)) lost_.push_back(node);
     }

@@ -1,5 +1,6 @@
 // Which deployments POST /deployments/prune removes.
 #include <algorithm>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -10,6 +11,9 @@ namespace {
 
 constexpr Rule prunes = {"deployments.md#remove-old-deployments",
                          "It removes exactly the deployments that nothing needs."};
+
+constexpr Rule keeps_texts = {"deployments.md#remove-old-deployments",
+                              "Until then, a replaced deployment shows what it has declared."};
 
 class PruningCase {
  public:
@@ -41,9 +45,21 @@ class PruningCase {
   };
 
   std::string deploy(const std::string& handler) {
-    return s_
-        .deploy(Json::array({service_of(s_.name, "SERVICE", Json::array({handler_of(handler)}))}))
-        .id;
+    Json declared = handler_of(handler);
+    declared["documentation"] = std::string(s_.one_of<std::size_t>({10, 5000, 6000}), 'd');
+    const std::string id =
+        s_.deploy(Json::array({service_of(s_.name, "SERVICE", Json::array({declared}))})).id;
+    documentation_[id] = declared["documentation"];
+    return id;
+  }
+
+  void expect_texts() {
+    for (const Revision& revision : revisions_) {
+      const Json shown = s_.admin_ok("GET /deployments/" + revision.id);
+      s_.expect_equal(keeps_texts,
+                      shown.at("services").at(0).at("handlers").at(0).value("documentation", ""),
+                      documentation_.at(revision.id));
+    }
   }
 
   // Its invocation has completed, is suspended, or runs and has stored no step.
@@ -68,6 +84,7 @@ class PruningCase {
   }
 
   void expect_pruned(bool is_dry_run) {
+    expect_texts();
     const Json result = s_.admin_ok("POST /deployments/prune", {{"dry_run", is_dry_run}});
     const Json left = s_.admin_ok("GET /deployments").at("deployments");
     const auto is_unneeded = [](const Revision& each) {
@@ -88,6 +105,7 @@ class PruningCase {
 
   Session& s_;
   std::vector<Revision> revisions_;
+  std::map<std::string, Json> documentation_;  // by deployment
 };
 
 }  // namespace

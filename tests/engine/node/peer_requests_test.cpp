@@ -11,6 +11,7 @@
 #include "engine/backup/control.h"
 #include "engine/cluster/log_servers.h"
 #include "engine/node/admin_registry.h"
+#include "engine/node/known_nodes.h"
 #include "sim/framework/world/guests.h"
 #include "sim/framework/world/universe.h"
 
@@ -75,6 +76,18 @@ void run_beside_peer(rpc::Verb verb, const std::function<Result<std::string>()>&
     has_ended = true;
   });
   EXPECT_TRUE(universe.run_until(30 * sim::second, [&] { return has_ended; }));
+}
+
+TEST(PeerRequests, AStartingNodeAsksTheStoredNodesUntilItHasReadTheList) {
+  run_beside_peer(
+      rpc::Verb::backup_control, [] { return std::string(); },
+      [](Node& node) {
+        const membership::Nodes stored{.nodes = {{.id = NodeId(1), .address = "n1:5122"}}};
+        const cluster::ClusterState unread(node.world, node.metadata, node.layout);
+        EXPECT_EQ(known_nodes(nullptr, &stored).nodes.size(), 1);
+        EXPECT_EQ(known_nodes(&unread, &stored).nodes.size(), 1);
+        EXPECT_EQ(known_nodes(&node.state, &stored).nodes.size(), 2);
+      });
 }
 
 TEST(PeerRequests, TheSearchForTheBackupCoordinatorSkipsANodeThatIsDown) {

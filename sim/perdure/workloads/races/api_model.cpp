@@ -149,6 +149,10 @@ std::vector<InvocationState> ApiModel::visible(const Id& id, Window window) cons
   return states;
 }
 
+bool ApiModel::are_unchanged(const std::vector<Id>& ids, Window window) const {
+  return std::ranges::all_of(ids, [&](const Id& id) { return visible(id, window).size() <= 1; });
+}
+
 std::string ApiModel::check(ApiCall call, const Id& id, Window window,
                             const Answered& response) const {
   const std::vector<InvocationState> states = visible(id, window);

@@ -39,6 +39,8 @@ class ApiModel {
   // For `SELECT id, status, journal_size FROM sys_invocation_status`, with a filter that `ids`
   // pass.
   std::string check_rows(const std::vector<Id>& ids, Window window, const Answered& response) const;
+  // Whether every request in the window must have seen the same state of each.
+  bool are_unchanged(const std::vector<Id>& ids, Window window) const;
 
  private:
   std::vector<InvocationState> visible(const Id& id, Window window) const;
