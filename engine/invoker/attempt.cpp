@@ -127,6 +127,12 @@ ConversationEnd Attempt::journey() {
   OutgoingRequest request;
   if (std::optional<AttemptFailure> why = prepare(*replay, *deployment, request))
     return std::move(*why);
+  const wire::JournalRest rest = replay->rest;
+  if (const Result<void> learned = learn_rest_of_journal(rest); !learned) {
+    AttemptFailure why = lost(learned.error());
+    why.counted = false;
+    return why;
+  }
   if (std::optional<AttemptFailure> why = open(std::move(request))) return std::move(*why);
   const bool read = shared_.world.trace.wants(io::Level::debug);
   shared_.world.trace.event(
@@ -135,10 +141,23 @@ ConversationEnd Attempt::journey() {
   std::string opening = opening_message(*replay);
   std::exchange(*replay, Replay());  // An assignment would keep the capacity of its strings.
   replay_bytes_ = 0;
-  send(std::move(opening));
+  send_opening(std::move(opening), rest);
   for (Early& early : std::exchange(early_, {})) stored(early.index, early.frames);
   if (mode_ == wire::ProtocolMode::request_response) close_request();
   return converse();
+}
+
+// A handler may respond before it has received its whole journal, and the response is checked
+// against all of it. So a long journal is read twice.
+Result<void> Attempt::learn_rest_of_journal(wire::JournalRest rest) {
+  while (rest.entries > 0) {
+    const std::uint32_t before = rest.entries;
+    TRY(piece, shared_.journal.read_piece(id_, rest));
+    TRY_VOID(conversation_->opening(piece, before - rest.entries));
+    if (!live_) return fail(Code::cancelled, "superseded");
+    patience_->word(now());
+  }
+  return {};
 }
 
 bool Attempt::must_hold(const wire::Target& target) {
@@ -217,7 +236,9 @@ std::optional<AttemptFailure> Attempt::prepare(Replay& replay, const wire::Deplo
                         .pin = pin,
                         .payload_max = shared_.options.message_bytes_max,
                         .output_type = output_type_of(replay.target, deployment)});
-  if (const auto known = conversation_->opening(replay.frames, replay.entries); !known) {
+  if (const auto known =
+          conversation_->opening(replay.frames, replay.entries - replay.rest.entries);
+      !known) {
     return uncounted("", known.error().detail);
   }
   patience_.emplace(Patience::Limits{.inactivity = handler_options_.inactivity_timeout,
@@ -522,6 +543,26 @@ void Attempt::leave() {
 
 // --- what goes out ---------------------------------------------------------------------
 
+// The rest of the journal is read as fast as the handler takes it. New entries wait behind it.
+void Attempt::send_opening(std::string opening, const wire::JournalRest& rest) {
+  if (rest.entries == 0) return send(std::move(opening));
+  PROBE("invoker.journal_sent_in_pieces");
+  pumping_ = true;
+  writing_bytes_ = opening.size();
+  const auto write_all = [this](std::string piece, wire::JournalRest unread) {
+    while (write_piece(std::move(piece))) {
+      if (unread.entries == 0) return pump();
+      Result<std::string> next = shared_.journal.read_piece(id_, unread);
+      if (!next && !pumps_.cancelled()) interrupt(uncounted("", next.error().detail));
+      if (!next) return;
+      piece = std::move(*next);
+    }
+  };
+  pumps_.start("attempt.write", [write_all, opening = std::move(opening), rest]() mutable {
+    write_all(std::move(opening), rest);
+  });
+}
+
 void Attempt::send(std::string bytes) {
   if (close_wanted_) return;
   patience_->word(now());
@@ -553,19 +594,23 @@ void Attempt::close_request() {
   call_->finish();
 }
 
+Result<void> Attempt::write_piece(std::string piece) {
+  writing_bytes_ = piece.size();
+  account();
+  // No deadline: whoever waits for the handler's words ends this too.
+  Result<void> written = call_->write_owned(std::move(piece), io::never);
+  writing_bytes_ = 0;
+  account();
+  if (written) patience_->word(now());
+  return written;
+}
+
 void Attempt::pump() {
   while (!outgoing_.empty()) {
-    std::string piece = std::exchange(outgoing_, {});
-    writing_bytes_ = piece.size();
-    // No deadline: whoever waits for the handler's words ends this too.
-    const Result<void> written = call_->write_owned(std::move(piece), io::never);
-    writing_bytes_ = 0;
-    account();
-    if (!written) {  // the reading side hears why
+    if (!write_piece(std::exchange(outgoing_, {}))) {  // the reading side hears why
       pumping_ = false;
       return;
     }
-    patience_->word(now());
   }
   pumping_ = false;
   if (!close_wanted_ || closed_) return;

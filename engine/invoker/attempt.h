@@ -109,6 +109,9 @@ class Attempt {
 
   void send(std::string bytes);
   void close_request();
+  Result<void> learn_rest_of_journal(wire::JournalRest rest);
+  void send_opening(std::string opening, const wire::JournalRest& rest);
+  Result<void> write_piece(std::string piece);
   void pump();
   void charge(wire::DeploymentId);
   void account();

@@ -86,7 +86,7 @@ Result<void> Conversation::opening(std::string_view frames, std::uint32_t entrie
   if (found != entries)
     return fail(Code::corrupt, "the journal has " + std::to_string(found) + " entries, expected " +
                                    std::to_string(entries));
-  entries_ = entries;
+  entries_ += entries;
   return {};
 }
 

@@ -70,6 +70,7 @@ class Conversation {
 
   // Learns the journal that is replayed: `frames` are what `entries` counts.  The frames
   // come from our own tables; `corrupt` when they are not that many.
+  // A long journal is passed in several calls.
   Result<void> opening(std::string_view frames, std::uint32_t entries);
 
   // Bytes of the handler, cut anywhere.

@@ -31,6 +31,11 @@ class Journal {
   // The default reads all state and drops the rest.
   virtual Result<Replay> read_selected(const wire::InvocationId&, std::uint64_t state_bytes_max,
                                        const wire::SelectState& select);
+  // If one of those leaves a Replay::rest, this returns its next frames and advances it. May park.
+  // Errors: as read().
+  virtual Result<std::string> read_piece(const wire::InvocationId&, wire::JournalRest& /*rest*/) {
+    return fail(Code::invalid, "this journal is read whole");
+  }
 
   // Proposes one record of these commands as the partition's leader.  Never parks.  Takes
   // them only when it succeeds.  Proposals of one invocation are appended in order; each

@@ -30,12 +30,14 @@ inline constexpr std::array exported_kinds = {tables::topic_mark_kind,
                                               tables::Kind::completed,
                                               tables::Kind::kept,
                                               tables::payload_kind};
-// The importer derives these from the items.
+// The importer derives these from the items, or the first leader from the imported rows.
 inline constexpr std::array derived_kinds = {
-    tables::Kind::partition,      tables::scoped_state_kind,  tables::slot_kind,
-    tables::permit_kind,          tables::Kind::long_kept,    tables::index_tail_kind,
-    tables::section_summary_kind, tables::block_summary_kind, tables::index_block_kind,
-    tables::payload_expiry_kind};
+    tables::Kind::partition,      tables::scoped_state_kind,   tables::slot_kind,
+    tables::permit_kind,          tables::Kind::long_kept,     tables::index_tail_kind,
+    tables::section_summary_kind, tables::block_summary_kind,  tables::index_block_kind,
+    tables::payload_expiry_kind,  tables::scoped_promise_kind, tables::scoped_key_kind,
+    tables::dormant_spans_kind,   tables::dormant_series_kind, tables::running_kind,
+    tables::dormant_kind};
 // These only make the old cluster's own messages and retries count once.
 inline constexpr std::array transport_kinds = {tables::Kind::source, tables::Kind::request,
                                                tables::Kind::outbox};

@@ -115,7 +115,14 @@ Result<invoker::Replay> PartitionJournal::read_selected(const wire::InvocationId
                                                         const wire::SelectState& select) {
   const std::shared_ptr<processor::Partition> partition = partitions_.find_for(id);
   if (!partition) return not_here();
-  return partition->replay(id, select);
+  return partition->replay_beginning(id, select);
+}
+
+Result<std::string> PartitionJournal::read_piece(const wire::InvocationId& id,
+                                                 wire::JournalRest& rest) {
+  const std::shared_ptr<processor::Partition> partition = partitions_.find_for(id);
+  if (!partition) return not_here();
+  return partition->journal_piece(id, rest);
 }
 
 Result<void> PartitionJournal::propose(const wire::InvocationId& id,

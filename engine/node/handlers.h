@@ -111,6 +111,7 @@ class PartitionJournal final : public invoker::Journal {
   explicit PartitionJournal(routing::Partitions& partitions) : partitions_(partitions) {}
 
   Result<invoker::Replay> read(const wire::InvocationId&, std::uint64_t state_bytes_max) override;
+  Result<std::string> read_piece(const wire::InvocationId&, wire::JournalRest& rest) override;
   Result<invoker::Replay> read_selected(const wire::InvocationId&, std::uint64_t state_bytes_max,
                                         const wire::SelectState&) override;
   Result<void> propose(const wire::InvocationId&, std::vector<wire::Command>&&) override;

@@ -89,6 +89,8 @@ struct Changes {
   WallTime request_time;  // when refused: a request of this time would not have been
   std::vector<Change> list;
   std::size_t index_tail_bytes = 0;  // its size, if it grew
+  // If it is not null, it receives the `dormant` rows that the record erases.
+  std::vector<std::pair<std::string, std::string>>* departures = nullptr;
 
   void clear() {
     verdict = Verdict::applied, began = false, request_time = {}, list.clear();

@@ -13,10 +13,12 @@
 #include "engine/processor/indexing.h"
 #include "engine/processor/payloads.h"
 #include "engine/processor/requests.h"
+#include "engine/processor/row_indexes.h"
 #include "engine/processor/state_expiry.h"
 #include "engine/processor/state_rows.h"
 #include "engine/processor/state_version.h"
 #include "engine/tables/payloads.h"
+#include "engine/tables/scoped_keys.h"
 
 namespace perdure::processor {
 namespace {
@@ -119,6 +121,8 @@ Live* Context::live(const wire::InvocationId& id) {
   found.id = id;
   found.exists = true;
   found.row = row_of<tables::InvocationRow>(*bytes);
+  found.existed = true;
+  found.was_dormant = tables::dormant_of(found.row);
   return &found;
 }
 
@@ -136,7 +140,12 @@ Live* Context::attempted(const wire::InvocationId& id) {
 }
 
 Live& Context::begin(const wire::InvocationId& id) {
-  return lives_[id] = Live{.id = id, .exists = true, .changed = true};
+  Live& live = lives_[id];  // An earlier generation may have ended in this record.
+  return live = Live{.id = id,
+                     .exists = true,
+                     .changed = true,
+                     .existed = live.existed,
+                     .was_dormant = std::move(live.was_dormant)};
 }
 
 tables::InvocationRow& Context::change(Live& live) {
@@ -176,6 +185,7 @@ void Context::put_rows() {
       store.erase(tables::live_key(id));
     }
   }
+  update_live_index(*this, lives_);
 }
 
 // --- journal --------------------------------------------------------------------------
@@ -371,6 +381,7 @@ void Context::finish(Live& live, wire::Outcome outcome, Keep wish) {
   } else {
     drop_journal(live.id, row.journal.chunks);
     drop_payloads(*this, row);
+    unindex_scoped_key(*this, live.id, row.target);
     remember_request(*this, live.id, row.submitted_at, row.random_seed);
     if (is_workflow_run(row.target)) clear_state(tables::object_of(live.id, row.target));
   }
@@ -416,6 +427,7 @@ void Context::keep(Live& live, wire::Outcome& outcome, WallTime kept_until) {
     ended.index_block = add_to_index(*this, live.id, row, outcome, kept_until);
   }
   retain_payloads(*this, row, ended);
+  ended.scoped_key = index_scoped_key(*this, live.id, row.target);
   store.put(tables::ended_key(live.id), wire::encode(ended));
 
   tables::CompletedRow completed{
@@ -457,6 +469,7 @@ void Context::forget(const wire::InvocationId& id, const tables::EndedRow& row) 
     if (row.chunks > 0) drop_journal(id, row.chunks);
   }
   if (row.workflow) clear_state(tables::object_of(id, *row.workflow));
+  if (row.scoped_key != 0) store.erase(tables::scoped_key_key(row.scoped_key, id));
   store.erase(tables::ended_key(id));
   if (at < row.kept_until) remember_request(*this, id, row.submitted_at, row.random_seed);
 }
@@ -483,6 +496,7 @@ void Context::clear_state(const tables::ObjectName& object) {
   erase_all_state(*this, object);
   const tables::KeyRange promises = tables::promise_range(object);
   store.erase_range(promises.from, promises.to);
+  unindex_scoped_promises(*this, object);
 }
 
 // --- timers -------------------------------------------------------------------------------------

@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "engine/processor/apply.h"
+#include "engine/tables/live_index.h"
 #include "engine/tables/lock.h"
 #include "engine/tables/rows.h"
 #include "engine/wire/scope.h"
@@ -37,6 +38,9 @@ struct Live {
   tables::InvocationRow row;
   std::optional<std::size_t> stored;  // index in Changes::list of its Stored, once there is one
   wire::Outcome large_output = {};    // the value in `row.output_payload`, if this record stored it
+  // As the row was before the record.
+  bool existed = false;
+  std::optional<tables::Dormant> was_dormant = {};
 };
 
 class Gather;  // gather.h

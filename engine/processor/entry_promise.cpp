@@ -4,6 +4,7 @@
 #include "engine/processor/entries.h"
 #include "engine/processor/gather.h"
 #include "engine/processor/promise_expiry.h"
+#include "engine/processor/row_indexes.h"
 
 namespace perdure::processor {
 namespace {
@@ -24,6 +25,12 @@ tables::PromiseRow read(Context& context, const tables::Key& key) {
   Result<tables::PromiseRow> row = wire::decode<tables::PromiseRow>(*bytes);
   CHECK(row.has_value());
   return std::move(*row);
+}
+
+void put_promise(Context& context, const Live& live, std::string_view name,
+                 const tables::PromiseRow& promise) {
+  context.store.put(key_of(live, name), wire::encode(promise));
+  index_scoped_promise(context, tables::object_of(live.id, live.row.target), name);
 }
 
 wire::Failure already_completed() {
@@ -57,7 +64,7 @@ void get_promise(Context& context, Live& live, const wire::PromiseCommand& get) 
                              .completion_id = get.result_completion_id,
                              .born = live.row.born});
   schedule_expiry(context, live, get.key, get.result_completion_id, promise);
-  context.store.put(key, wire::encode(promise));
+  put_promise(context, live, get.key, promise);
 }
 
 void peek_promise(Context& context, Live& live, const wire::PromiseCommand& peek) {
@@ -82,7 +89,7 @@ void complete_promise(Context& context, Live& live, const wire::CompletePromiseC
   for (const auto& waiter : promise.waiters) context.respond(waiter, as_result(promise.result));
   promise.waiters.clear();
   schedule_expiry(context, live, complete.key, complete.result_completion_id, promise);
-  context.store.put(key, wire::encode(promise));
+  put_promise(context, live, complete.key, promise);
   context.complete(live, complete_promise_completion, complete.result_completion_id, wire::Void{});
 }
 

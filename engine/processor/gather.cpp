@@ -17,6 +17,12 @@ void Gather::have_range(const tables::KeyRange& range) {
   if (!store_.ready(one)) missing_.ranges.push_back(range);
 }
 
+void Gather::visit(const tables::KeyRange& range, const tables::Store::See& see) {
+  const std::size_t missing = missing_.ranges.size();
+  have_range(range);
+  if (missing_.ranges.size() == missing) store_.visit(range.from, range.to, see);
+}
+
 std::optional<Glance> Gather::glance(const Id& id) {
   return decoded<Glance>(row(tables::live_key(id)));
 }
@@ -121,6 +127,7 @@ void Gather::begins(const Id& id, const wire::Target& target,
 
 void Gather::record(const wire::Record& record) {
   have(tables::partition_row_key());
+  if (!record.commands.empty()) have(tables::dormant_spans_key());
   match(
       record.producer, [](const std::monostate&) {}, [](const wire::SelfProducer&) {},
       [&](const wire::SourceProducer& source) { have(tables::source_key(source.partition)); },

@@ -62,6 +62,8 @@ class Gather {
     return store_.ready(key) ? store_.get(key) : nullptr;
   }
   void have_range(const tables::KeyRange& range);
+  // The same. Passes its rows to `see` if they are in memory. `see` must not name other rows.
+  void visit(const tables::KeyRange& range, const tables::Store::See& see);
   std::optional<Glance> glance(const Id& id);
   StateExpiryReads state_expiry() { return {store_, missing_}; }
 

@@ -8,6 +8,7 @@
 #include "engine/base/probe.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
+#include "engine/processor/row_indexes.h"
 #include "engine/processor/scoped_state_fill.h"
 #include "engine/tables/lock.h"
 
@@ -48,6 +49,7 @@ Leader::Leader(const Parts& parts, const tables::PartitionRow& row, Failed faile
                   row),
       schedules_(parts.world, parts.store, parts.proposer, parts.handlers),
       has_flow_control_(row.features >= wire::release_6),
+      has_live_index_(tables::has_live_index(row)),
       likely_running_(parts.likely_running) {}
 
 Leader::~Leader() { CHECK(fibers_.size() == 0); }
@@ -64,6 +66,8 @@ void Leader::start() {
   guard("scoped_state_fill", [this] {
     return fill_scoped_state_index(world_.fibers, store_, proposer_, bounds_.scan_bytes);
   });
+  guard("row_indexes_fill",
+        [this] { return fill_row_indexes(world_.fibers, store_, proposer_, bounds_.scan_bytes); });
   guard("schedules", [this] { return schedules_.run(); });
   guard("dispatcher.schema", [this] { return dispatcher_.watch_schema(); });
 }
@@ -83,7 +87,8 @@ void Leader::guard(std::string_view name, std::function<Result<void>()> service)
 // started twice does not matter.
 Result<void> Leader::derive() {
   TRY_VOID(start_likely_running());
-  const tables::KeyRange all = tables::all_of(tables::Kind::live);
+  const tables::KeyRange all =
+      tables::all_of(has_live_index_ ? tables::running_kind : tables::Kind::live);
   std::string from = all.from;
   const std::size_t pause_at =
       knob("processor.scanned_before_pause_bytes", scanned_before_pause_bytes);
@@ -100,7 +105,11 @@ Result<void> Leader::derive() {
       if (!rows && rows.error().code != Code::retry_later) return std::unexpected(rows.error());
       if (!rows) break;
       if (rows->empty()) return touched_.reset(), Result<void>();
-      TRY_VOID(start_running(*rows));
+      if (has_live_index_) {
+        start_indexed(*rows);
+      } else {
+        TRY_VOID(start_running(*rows));
+      }
       from = rows->back().first + '\0';
       for (const auto& [key, value] : *rows) scanned += key.size() + value.size();
       if (paused || scanned < pause_at) continue;
@@ -121,6 +130,16 @@ Result<void> Leader::start_likely_running() {
     if (runs.value_or(false)) handlers_.start(partition_, id);
   }
   return {};
+}
+
+// follow() has already started or stopped those that have changed since the scan.
+void Leader::start_indexed(const tables::Scan::Rows& rows) {
+  for (const auto& [key, value] : rows) {
+    const wire::InvocationId id = tables::id_in_live(key);
+    const bool has_changed = touched_->contains(id);
+    PROBE_IF(has_changed, "processor.changed_during_derive");
+    if (!has_changed) handlers_.start(partition_, id);
+  }
 }
 
 // One trip for the locks of all of them; rows that changed since the scan are looked at anew.

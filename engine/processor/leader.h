@@ -79,6 +79,7 @@ class Leader {
   Result<void> derive();  // starts what the rows say is running
   Result<void> start_likely_running();
   Result<void> start_running(const tables::Scan::Rows& rows);
+  void start_indexed(const tables::Scan::Rows& rows);
   void guard(std::string_view name, std::function<Result<void>()> service);
 
   io::World& world_;
@@ -98,6 +99,7 @@ class Leader {
   Dispatcher dispatcher_;
   Schedules schedules_;
   const bool has_flow_control_;
+  const bool has_live_index_;
   Usage<"processor.attached_clients", std::multimap<wire::InvocationId, Waiting*>> waiting_;
   std::set<wire::InvocationId> likely_running_;
   std::optional<std::set<wire::InvocationId>> touched_;  // while deriving: rows not as scanned

@@ -25,6 +25,8 @@ void on(Context& context, const wire::AnnounceLeader& announce) {
   // Nothing has completed before the first record, so the index needs no back-fill.
   if (context.uses(wire::release_4) && context.partition.applied == Lsn(1)) {
     context.partition.is_indexed = true;
+    if (context.uses(wire::row_indexes))
+      context.partition.indexed_before = tables::all_rows_indexed;
   }
   context.changes.list.push_back(LeaderAnnounced{.epoch = announce.epoch,
                                                  .node = announce.node,

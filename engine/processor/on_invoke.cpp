@@ -11,6 +11,7 @@
 #include "engine/processor/history.h"
 #include "engine/processor/payloads.h"
 #include "engine/processor/requests.h"
+#include "engine/processor/row_indexes.h"
 
 namespace perdure::processor {
 namespace {
@@ -71,6 +72,7 @@ void begin(Context& context, const wire::Invoke& invoke) {
   tables::InvocationRow& row = context.change(live);
   row.target = invoke.target;
   if (!row.target.scope.empty()) context.partition.has_scopes = true;
+  index_scoped_key(context, invoke.id, row.target);
   row.retention = invoke.retention;
   row.invoked_by = invoke.invoked_by;
   row.invoked_by_target = invoke.invoked_by_target;

@@ -47,6 +47,7 @@
 #include "engine/processor/apply.h"
 #include "engine/processor/bounds.h"
 #include "engine/processor/compressor.h"
+#include "engine/processor/departures.h"
 #include "engine/processor/needs.h"
 #include "engine/processor/proposer.h"
 #include "engine/processor/reading.h"
@@ -152,6 +153,9 @@ class Partition final : private log::Observer, private Proposer {
   Result<InvocationStatus> await_completion(const wire::InvocationId&, Instant deadline);
   Result<Replay> replay(const wire::InvocationId&, std::uint64_t state_bytes_max);
   Result<Replay> replay(const wire::InvocationId&, const wire::SelectState&);
+  // See Reader for these two.
+  Result<Replay> replay_beginning(const wire::InvocationId&, const wire::SelectState&);
+  Result<std::string> journal_piece(const wire::InvocationId&, wire::JournalRest& rest);
 
   // --- reads on any replica (engine/reads) -------------------------------------------------------
   // The LSN of the last applied record that has commands.  The records of confirm() have none.
@@ -176,6 +180,9 @@ class Partition final : private log::Observer, private Proposer {
   Lsn laid_down() const { return laid_down_; }  // durably, by the last checkpoint
   // New work is refused while false; what finishes existing work is not.
   void admit_new_work(bool admitted) { admits_new_work_ = admitted; }
+  // Parks for a while if much was replayed since the last call, and new work is not admitted.
+  Result<void> wait_for_memory();
+  Departures& departures() { return departures_; }
 
   tables::Store& store() { return store_; }
   const Owner& owner() const { return owner_; }
@@ -269,6 +276,8 @@ class Partition final : private log::Observer, private Proposer {
   bool opened_ = false;                   // the tables
   bool running_ = false;
   bool admits_new_work_ = true;
+  Departures departures_;
+  std::size_t replayed_bytes_ = 0;  // since wait_for_memory()
 
   bool checkpointing_ = false;
   Lsn frozen_at_, laid_down_;

@@ -1,5 +1,6 @@
 // A Partition's loop: it fetches the rows that committed records need, and applies the records.
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/knob.h"
 #include "engine/io/admission.h"
@@ -17,8 +18,11 @@ constexpr std::uint64_t dirtier_by = 1 << 20;  // of the log, which is worth tel
 constexpr std::size_t likely_running_max = 4096;
 // Replay shares its thread with requests of other shards and nodes, which may be starting too.
 constexpr std::size_t replayed_per_turn = 64;
-// Compressed state can fill memory faster than checkpoints empty it. Replay then slows down.
-constexpr Duration expansion_pause = std::chrono::milliseconds(50);
+// Replay can fill memory faster than checkpoints empty it. It then waits after each large slice,
+// but not for ever, because the checkpoints may be failing.
+constexpr std::size_t large_slice_bytes = 128 << 10;
+constexpr Duration memory_poll = std::chrono::milliseconds(10);
+constexpr Duration memory_wait_max = std::chrono::milliseconds(500);
 
 bool empty(const tables::Reads& reads) { return reads.keys.empty() && reads.ranges.empty(); }
 
@@ -96,6 +100,7 @@ Result<void> Partition::apply_committed() {
       TRY_VOID(apply_pending());
     } else {
       TRY_VOID(apply_read());
+      if (applied_ < committed_) TRY_VOID(wait_for_memory());
       world_.fibers.yield();
     }
   }
@@ -145,22 +150,34 @@ Result<void> Partition::apply_bytes(std::span<const std::pair<Lsn, std::string>>
     }
     const auto slice = records.first(decoded.size());
     records = records.subspan(slice.size());
+    replayed_bytes_ += expanded;
     for (std::size_t i = 0; i < slice.size(); ++i) {
       const auto& [lsn, bytes] = slice[i];
+      replayed_bytes_ += bytes.size();
       TRY_VOID(apply_one(lsn, decoded[i],
                          expanded > 0 ? wire::uncompressed_size(bytes) : bytes.size(),
                          std::span(decoded).subspan(i + 1)));
       follow_changes();
       changes_.clear();
     }
-    if (expanded > options_.bounds.replay_bytes && !admits_new_work_)
-      TRY_VOID(world_.fibers.sleep_until(world_.fibers.now() + expansion_pause));
-    if (!records.empty()) world_.fibers.yield();
+    if (!records.empty()) {
+      decoded.clear();
+      TRY_VOID(wait_for_memory());
+      world_.fibers.yield();
+    }
   }
   const bool follows = log_ == nullptr && !decoded.empty();
   if (follows) {
     world_.trace.took("processor.follower_lag", world_.clock.wall() - decoded.back().at);
   }
+  return {};
+}
+
+Result<void> Partition::wait_for_memory() {
+  if (std::exchange(replayed_bytes_, 0) < large_slice_bytes) return {};
+  const Instant until = world_.fibers.now() + memory_wait_max;
+  while (!admits_new_work_ && world_.fibers.now() < until)
+    TRY_VOID(world_.fibers.sleep_until(world_.fibers.now() + memory_poll));
   return {};
 }
 
@@ -170,7 +187,12 @@ Result<void> Partition::apply_one(Lsn lsn, const wire::Record& record, std::size
   TRY_VOID(make_ready(record, ahead));
   changes_.clear();
   const std::size_t rows_before = store_.active_bytes();
-  TRY_VOID(apply(lsn, record, owner_, store_, changes_));
+  Departures::Rows departed;
+  changes_.departures = departures_.is_watched() ? &departed : nullptr;
+  const Result<void> applied = apply(lsn, record, owner_, store_, changes_);
+  if (std::exchange(changes_.departures, nullptr) != nullptr)
+    departures_.add(lsn, departed, world_.clock.steady());
+  TRY_VOID(applied);
   applied_ = lsn;
   if (!record.commands.empty()) last_change_ = lsn;
   const bool is_first = !dirty_since_;
@@ -196,7 +218,9 @@ Result<void> Partition::apply_one(Lsn lsn, const wire::Record& record, std::size
 
 void Partition::tell_witness(const wire::Record& record) {
   RowsWritten written{.erased = std::move(written_.erased), .rows = {}};
-  for (const std::string& key : written_.keys) written.rows.emplace_back(key, store_.get(key));
+  // A row that was written and is no longer in memory was erased; see Store::forget_absent().
+  for (const std::string& key : written_.keys)
+    written.rows.emplace_back(key, store_.in_memory(key));
   options_.witness->applied(owner_, applied_, record, written);
   written_ = {};
 }

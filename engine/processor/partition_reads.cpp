@@ -57,8 +57,26 @@ Result<Replay> Partition::replay(const wire::InvocationId& id, std::uint64_t sta
                 [=](const Replay&) { return wire::StateSelection{.bytes_max = state_bytes_max}; });
 }
 
-// Every attempt begins here, so this is where an invocation that lacks a slot is sent to its lane.
 Result<Replay> Partition::replay(const wire::InvocationId& id, const wire::SelectState& select) {
+  TRY(replay, replay_beginning(id, select));
+  while (replay.rest.entries > 0) {
+    TRY(piece, journal_piece(id, replay.rest));
+    replay.frames += piece;
+  }
+  return std::move(replay);
+}
+
+Result<std::string> Partition::journal_piece(const wire::InvocationId& id,
+                                             wire::JournalRest& rest) {
+  if (!leads()) return fail(Code::fenced, "this node is no longer the partition's leader");
+  Result<std::string> piece = reader_.journal_piece(id, rest);
+  reader_.release_excess();
+  return piece;
+}
+
+// Every attempt begins here, so this is where an invocation that lacks a slot is sent to its lane.
+Result<Replay> Partition::replay_beginning(const wire::InvocationId& id,
+                                           const wire::SelectState& select) {
   const Reader::Admit admit = [this, &id](const tables::InvocationRow& row) {
     const Dispatcher* dispatcher = leader_ ? leader_->dispatcher() : nullptr;
     return dispatcher == nullptr || dispatcher->may_attempt(id, row);
@@ -70,7 +88,7 @@ Result<Replay> Partition::replay(const wire::InvocationId& id, const wire::Selec
   while (leads()) {
     if (leader_->dispatcher() == nullptr || leader_->dispatcher()->has_current_schema()) {
       const std::uint64_t version = schema_version();
-      Result<Replay> replay = reader_.replay(id, select, admit);
+      Result<Replay> replay = reader_.replay_beginning(id, select, admit);
       reader_.release_excess();
       // The attempt must not choose its deployment by another schema than the one that admitted it.
       PROBE_IF(replay && version != schema_version(), "processor.schema_changed_during_replay");

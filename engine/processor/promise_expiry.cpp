@@ -4,6 +4,7 @@
 
 #include "engine/base/probe.h"
 #include "engine/processor/gather.h"
+#include "engine/processor/row_indexes.h"
 #include "engine/wire/scope.h"
 
 namespace perdure::processor {
@@ -91,7 +92,7 @@ void expire_promise(Context& context, const tables::Timer& timer, const std::str
     promise->expires = start_promise_timer(context, timer, *row);
   } else {
     context.store.erase(key);
-    return;
+    return unindex_scoped_promise(context, tables::object_of(timer.id, row->target), row->name);
   }
   context.store.put(key, wire::encode(*promise));
 }

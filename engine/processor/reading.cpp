@@ -15,6 +15,7 @@ namespace perdure::processor {
 namespace {
 
 constexpr std::size_t scan_bytes = 256 * 1024;
+constexpr std::size_t journal_piece_bytes = 1 << 20;
 
 State state_of(const tables::InvocationRow& row, bool queued) {
   return match(
@@ -172,12 +173,34 @@ Result<bool> Reader::resolve(std::string& frames) {
   return tables::resolve_references(frames, std::bind_front(&Reader::read_payload, this));
 }
 
-Result<std::string> Reader::journal(const wire::InvocationId& id, const tables::JournalRow& row) {
-  if (row.chunks == 0) {  // live() has made the tail ready
-    const std::string* tail = store_.get(tables::journal_tail_key(id));
-    return tail ? *tail : std::string();
+// A journal only grows at its end, and the tail keeps its offsets when it becomes a chunk.
+Result<std::string> Reader::journal_piece(const wire::InvocationId& id, wire::JournalRest& rest) {
+  const auto gone = [] { return fail(Code::not_found, "the invocation is no longer running"); };
+  const std::size_t piece_bytes = knob("processor.journal_piece_bytes", journal_piece_bytes);
+  const tables::ReadPayload read = std::bind_front(&Reader::read_payload, this);
+  std::string frames;
+  while (rest.entries > 0 && frames.size() < piece_bytes) {
+    const tables::Key own = tables::live_key(id), tail = tables::journal_tail_key(id);
+    const tables::Key chunk_key = tables::journal_chunk_key(id, rest.chunk);
+    TRY_VOID(have_keys(std::array<std::string_view, 3>{own, tail, chunk_key}));
+    const std::string* bytes = store_.get(own);
+    if (bytes == nullptr) return gone();
+    TRY(row, wire::decode<tables::InvocationRow>(*bytes));
+    const bool is_tail = rest.chunk >= row.journal.chunks;
+    bytes = store_.get(is_tail ? tail : chunk_key);
+    if (row.born != rest.born || bytes == nullptr || bytes->size() < rest.offset) return gone();
+    const std::string chunk = bytes->substr(rest.offset);
+    if (chunk.empty() && is_tail) return gone();
+    std::string_view unread = chunk;
+    while (rest.entries > 0 && frames.size() < piece_bytes && !unread.empty()) {
+      TRY(found, tables::append_resolved(frames, wire::next_frame(unread).value(), read));
+      if (!found) return gone();
+      --rest.entries;
+    }
+    rest.offset += chunk.size() - unread.size();
+    if (unread.empty() && !is_tail) rest = {rest.entries, rest.chunk + 1, 0, rest.born};
   }
-  return chunks(id);
+  return frames;
 }
 
 Result<std::string> Reader::chunks(const wire::InvocationId& id) {
@@ -303,6 +326,16 @@ Result<Replay> Reader::replay(const wire::InvocationId& id, const wire::SelectSt
 
 Result<Replay> Reader::replay(const wire::InvocationId& id, const wire::SelectState& select,
                               const Admit& admit) {
+  TRY(replay, replay_beginning(id, select, admit));
+  while (replay.rest.entries > 0) {
+    TRY(piece, journal_piece(id, replay.rest));
+    replay.frames += piece;
+  }
+  return std::move(replay);
+}
+
+Result<Replay> Reader::replay_beginning(const wire::InvocationId& id,
+                                        const wire::SelectState& select, const Admit& admit) {
   tables::InvocationRow row;
   TRY(state, live(id, true, row));
   if (state != State::running || tables::waits_in_flow(row))
@@ -311,11 +344,14 @@ Result<Replay> Reader::replay(const wire::InvocationId& id, const wire::SelectSt
   Replay replay;
   replay.id = id;
   replay.has_slot = row.flow.has_value();
-  TRY(frames, journal(id, row.journal));
-  TRY(is_whole, resolve(frames));
-  if (!is_whole) return fail(Code::not_found, "the invocation is no longer running");
-  replay.frames = std::move(frames);
-  replay.entries = row.journal.chunks == 0 ? row.journal.entries : count_frames(replay.frames);
+  replay.entries = row.journal.entries;
+  if (row.journal.chunks == 0 && row.journal.payloads.empty()) {  // live() has made the tail ready
+    if (const std::string* tail = store_.get(tables::journal_tail_key(id))) replay.frames = *tail;
+  } else {
+    replay.rest = {.entries = replay.entries, .born = row.born};
+    TRY(frames, journal_piece(id, replay.rest));
+    replay.frames = std::move(frames);
+  }
   replay.target = std::move(row.target);
   replay.deployment = row.deployment;
   replay.protocol_version = row.protocol_version;

@@ -66,6 +66,12 @@ class Reader {
   // The same, unless `admit` refuses the live row: then the error is conflict.
   using Admit = std::function<bool(const tables::InvocationRow&)>;
   Result<Replay> replay(const wire::InvocationId&, const wire::SelectState&, const Admit& admit);
+  // The same with only the first piece of a long journal; see Replay::rest.
+  Result<Replay> replay_beginning(const wire::InvocationId&, const wire::SelectState&,
+                                  const Admit& admit);
+  // The next piece, of at least one frame. Errors: not_found if the invocation has ended; the
+  // store's.
+  Result<std::string> journal_piece(const wire::InvocationId&, wire::JournalRest& rest);
   // Should an attempt at it run now?
   Result<bool> runs(const wire::InvocationId&);
   // True: it has begun and not ended.  False: it has not, or that is not in memory.  Never parks.
@@ -79,7 +85,6 @@ class Reader {
   Result<void> have(const tables::Reads&);
   Result<void> have_keys(std::span<const std::string_view> keys);
   Result<State> live(const wire::InvocationId&, bool with_journal, tables::InvocationRow& row);
-  Result<std::string> journal(const wire::InvocationId&, const tables::JournalRow&);
   Result<std::string> chunks(const wire::InvocationId&);
   Result<std::string> kept_journal(const wire::InvocationId&, const tables::EndedRow&,
                                    WallTime now);

@@ -67,7 +67,10 @@ class CountedCursor final : public Cursor {
       partial.resize(kept);
       add(std::move(found), partial, whole);
     }
-    return find_first_rows(std::move(whole));
+    TRY_VOID(find_first_rows(std::move(whole)));
+    std::ranges::stable_partition(tallies_,
+                                  [](const Tally& tally) { return !tally.row.completed_at; });
+    return {};
   }
 
   void add(IndexReader::Found found, std::vector<Node>& partial, std::vector<Node>& whole) {
@@ -141,7 +144,7 @@ class CountedCursor final : public Cursor {
                                WallTime completed) {
     Invocation row = group.example;
     row.row.times = {.created = created, .modified = completed};
-    row.completed_at = completed;
+    if (row.completed_at) row.completed_at = completed;
     return row;
   }
 

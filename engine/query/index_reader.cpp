@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "engine/query/parallel.h"
-#include "engine/query/scopes.h"
 
 namespace perdure::query {
 namespace {
@@ -24,15 +23,25 @@ IndexReader::IndexReader(const Reading& reading, const ScanPlan& plan)
     : reading_(reading),
       plan_(plan),
       filter_(plan),
-      keys_(planned_keys(reading, plan)),
+      reads_(planned_reads(reading, plan)),
+      keys_(reads_.keys),
+      with_(plan.table == &sys_invocation ? With::attempts : With::rows),
       wants_live_(filter_.can_match_live()),
-      wants_completed_(filter_.can_match_completed()) {}
+      wants_completed_(filter_.can_match_completed()),
+      summarizes_live_(wants_live_ && keys_.is_all() && reading.known.may_summarize_live &&
+                       !plan.needs_whole_rows && filter_.can_count_dormant() &&
+                       !(plan.order && plan.order->role == Role::completed_at)) {}
 
 Result<IndexReader::Found> IndexReader::open(const SeeRow& see) {
   const std::uint64_t count = reading_.source.partitions();
   const std::uint64_t first = wire::partition_of(keys_.first, count).raw();
   const std::uint64_t last = wire::partition_of(keys_.last, count).raw();
   Found found;
+  TRY(scoped, find_invocations(reading_, reads_.ids, with_));
+  for (std::optional<Invocation>& invocation : scoped) {
+    if (invocation && filter_.can_match(*invocation)) see(*invocation);
+  }
+  if (!reads_.has_range) return found;
   TRY_VOID(in_parallel(reading_, last - first + 1, [&](std::size_t i) {
     return open_partition(PartitionId(first + i), see, found);
   }));
@@ -40,9 +49,21 @@ Result<IndexReader::Found> IndexReader::open(const SeeRow& see) {
 }
 
 Result<void> IndexReader::open_partition(PartitionId id, const SeeRow& see, Found& found) {
-  const With with = plan_.table == &sys_invocation ? With::attempts : With::rows;
+  const ScanPlan* selects_by = summarizes_live_ ? nullptr : &plan_;
   Partition& partition =
-      partitions_.try_emplace(id, Partition{.live = {reading_, id, keys_, with}}).first->second;
+      partitions_.try_emplace(id, Partition{.live = {reading_, id, keys_, with_, selects_by}})
+          .first->second;
+  if (summarizes_live_) {
+    TRY(summary, read_live_summary(reading_, id));
+    partition.summary = std::move(summary);
+  }
+  if (const std::optional<LiveSummary>& summary = partition.summary) {
+    if (wants_completed_ && !summary->partition.is_indexed) return scan_instead(reading_);
+    partition.first_recent_block = summary->partition.index_blocks + 1;
+    TRY_VOID(read_running(partition, see));
+    add_spans(id, found);
+    return wants_completed_ ? read_roots(id, found) : Result<void>();
+  }
   if (wants_completed_) {
     TRY(bytes, read_row(reading_, id, tables::partition_row_key()));
     TRY(row, wire::decode<tables::PartitionRow>(bytes.value_or("")));
@@ -80,21 +101,29 @@ Result<bool> IndexReader::read_few_completed(PartitionId id, const SeeRow& see) 
   return true;
 }
 
+void IndexReader::add_tail(PartitionId id, std::string_view row, Found& found) {
+  const std::vector<tables::IndexEntry> entries = tables::decode_entries(row);
+  add_entries(id, entries, nullptr, found);
+  std::vector<wire::InvocationId>& tail = partitions_.at(id).tail;
+  for (const tables::IndexEntry& entry : entries) tail.push_back(entry.id);
+  std::ranges::sort(tail);
+  size_ += entries.size();
+}
+
 // The tail's key comes directly before those of the sections.
 Result<void> IndexReader::read_roots(PartitionId id, Found& found) {
-  RawRows rows(reading_, id,
-               {.from = tables::index_tail_key().str(),
-                .to = tables::all_of(tables::section_summary_kind).to});
+  tables::KeyRange range = tables::all_of(tables::section_summary_kind);
+  if (const std::optional<LiveSummary>& summary = partitions_.at(id).summary) {
+    add_tail(id, summary->completed_tail, found);
+  } else {
+    range.from = tables::index_tail_key().str();
+  }
+  RawRows rows(reading_, id, std::move(range));
   for (std::size_t count = 1;; ++count) {
     TRY(row, rows.next());
     if (row == nullptr) return {};
     if (row->first == std::string_view(tables::index_tail_key())) {
-      const std::vector<tables::IndexEntry> entries = tables::decode_entries(row->second);
-      add_entries(id, entries, nullptr, found);
-      std::vector<wire::InvocationId>& tail = partitions_.at(id).tail;
-      for (const tables::IndexEntry& entry : entries) tail.push_back(entry.id);
-      std::ranges::sort(tail);
-      size_ += entries.size();
+      add_tail(id, row->second, found);
       continue;
     }
     const tables::Summary summary = tables::decode_summary(row->second);
@@ -109,6 +138,7 @@ Result<IndexReader::Found> IndexReader::expand(std::span<const Node> nodes) {
   Found found;
   const auto expand_node = [&](std::size_t i) -> Result<void> {
     TRY_VOID(yield_query(reading_));
+    if (nodes[i].span) return expand_span(nodes[i], found);
     return nodes[i].is_section ? expand_section(nodes[i], found) : expand_block(nodes[i], found);
   };
   TRY_VOID(in_parallel(reading_, nodes.size(), expand_node));
@@ -140,7 +170,9 @@ Result<void> IndexReader::expand_block(const Node& block, Found& found) {
 void IndexReader::add_node(Node node, const tables::Summary& summary, const Node* parent,
                            Found& found) {
   node.last_block = summary.last_block;
-  const bool is_recent = node.last_block >= partitions_.at(node.partition).first_recent_block;
+  const Partition& partition = partitions_.at(node.partition);
+  const bool is_recent = node.last_block >= partition.first_recent_block;
+  if (is_recent && partition.summary && !node.is_section) return;
   for (const tables::GroupSummary& each : summary.groups) {
     if (each.kept_until.last <= reading_.now) continue;
     Group* group = wanted_group(each.group, parent);
@@ -189,7 +221,7 @@ void IndexReader::add_entries(PartitionId id, std::span<const tables::IndexEntry
 IndexReader::Group* IndexReader::wanted_group(std::string_view encoded, const Node* parent) {
   auto known = groups_.find(encoded);
   if (known == groups_.end()) {
-    Group group{.number = groups_.size(),
+    Group group{.number = groups_.size() + dormant_groups_.size(),
                 .example = {.row = tables::row_of_group(encoded), .completed_at = WallTime()}};
     group.values = filter_.group_values(group.example);
     group.can_match = evaluate(plan_.condition, group.values).can_be_true;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/query/sql/characters.h"
 #include "engine/query/sql/types.h"
 
 namespace perdure::query {
@@ -19,6 +20,13 @@ bool tests_a_time(const Condition& condition, const ScanPlan& plan) {
     return is_time(plan.tested[condition.tested].role);
   return std::ranges::any_of(condition.operands,
                              [&](const Condition& operand) { return tests_a_time(operand, plan); });
+}
+
+bool is_in_dormant_group(const ScanPlan& plan, PlannedColumn column) {
+  return column.role == Role::grouped &&
+         sql::is_one_of(plan.table->columns[column.index].name,
+                        "status target_service_name target_handler_name target_service_ty "
+                        "pinned_deployment_id completion_result");
 }
 
 void set_range(Possible& value, std::int64_t low, std::int64_t high) {
@@ -106,7 +114,10 @@ std::vector<Possible> InvocationFilter::group_values(const Invocation& example) 
   std::vector<Possible> values(plan_.tested.size());
   for (std::size_t i = 0; i < values.size(); ++i) {
     const PlannedColumn column = plan_.tested[i];
-    if (column.role == Role::grouped || (column.role == Role::service_key && has_no_key)) {
+    const bool is_in_group = example.completed_at ? column.role == Role::grouped
+                                                  : column.role == Role::completed_at ||
+                                                        is_in_dormant_group(plan_, column);
+    if (is_in_group || (column.role == Role::service_key && has_no_key)) {
       values[i] = Possible::exactly(planned_value(plan_, column, example));
     }
   }
@@ -116,10 +127,28 @@ std::vector<Possible> InvocationFilter::group_values(const Invocation& example) 
 InvocationFilter::Match InvocationFilter::match(std::vector<Possible>& values,
                                                 tables::TimeSpan created,
                                                 tables::TimeSpan completed) const {
+  return match_times(values, created, completed, /*has_completed=*/true);
+}
+
+InvocationFilter::Match InvocationFilter::match_live(std::vector<Possible>& values,
+                                                     tables::TimeSpan created,
+                                                     tables::TimeSpan modified) const {
+  return match_times(values, created, modified, /*has_completed=*/false);
+}
+
+bool InvocationFilter::can_count_dormant() const {
+  return std::ranges::all_of(
+      plan_.groups, [this](PlannedColumn column) { return is_in_dormant_group(plan_, column); });
+}
+
+InvocationFilter::Match InvocationFilter::match_times(std::vector<Possible>& values,
+                                                      tables::TimeSpan created,
+                                                      tables::TimeSpan modified,
+                                                      bool has_completed) const {
   for (std::size_t i = 0; i < values.size(); ++i) {
     const Role role = plan_.tested[i].role;
-    if (!is_time(role)) continue;
-    const tables::TimeSpan span = role == Role::created_at ? created : completed;
+    if (!is_time(role) || (role == Role::completed_at && !has_completed)) continue;
+    const tables::TimeSpan span = role == Role::created_at ? created : modified;
     set_range(values[i], epoch_millis(span.first), epoch_millis(span.last));
   }
   Match match = Match::all;

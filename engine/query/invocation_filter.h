@@ -28,7 +28,7 @@ class InvocationFilter {
   bool can_match_completed() const;
   bool can_match(const Invocation&) const;
 
-  // What is known of the tested columns in the group of this completed invocation.
+  // What is known of the tested columns in the group of this completed or dormant invocation.
   std::vector<Possible> group_values(const Invocation& example) const;
   enum class Match : std::uint8_t {
     none,
@@ -38,8 +38,15 @@ class InvocationFilter {
   // `values` come from group_values(). The times among them are overwritten.
   Match match(std::vector<Possible>& values, tables::TimeSpan created,
               tables::TimeSpan completed) const;
+  // The same for a group of dormant invocations.
+  Match match_live(std::vector<Possible>& values, tables::TimeSpan created,
+                   tables::TimeSpan modified) const;
+  // Whether the groups of dormant invocations determine all columns that the plan counts by.
+  bool can_count_dormant() const;
 
  private:
+  Match match_times(std::vector<Possible>& values, tables::TimeSpan created,
+                    tables::TimeSpan modified, bool has_completed) const;
   std::vector<Possible> status_values(const Invocation& example) const;
 
   const ScanPlan& plan_;

@@ -1,7 +1,9 @@
 #include "engine/query/invocations.h"
 
 #include <algorithm>
+#include <ranges>
 
+#include "engine/base/probe.h"
 #include "engine/query/invocation_filter.h"
 #include "engine/query/parallel.h"
 #include "engine/query/scopes.h"
@@ -11,6 +13,9 @@ namespace perdure::query {
 namespace {
 
 constexpr std::size_t invocations_of_a_fetch = 256;
+// A row that is read by its key costs several times as much as one of a scan.
+constexpr std::uint64_t selected_share = 4;
+constexpr std::uint64_t selected_max = 50'000;
 
 // The row and the lock are read at different moments, so the row decides wherever it can.
 bool may_be_queued(const tables::InvocationRow& row) {
@@ -75,32 +80,131 @@ Result<std::optional<Invocation>> find_invocation(const Reading& reading,
 
 }  // namespace
 
+Result<std::vector<std::optional<Invocation>>> find_invocations(
+    const Reading& reading, std::span<const wire::InvocationId> ids, With with) {
+  std::vector<std::optional<Invocation>> found(ids.size());
+  const auto find = [&](std::size_t i) -> Result<void> {
+    TRY(one, find_invocation(reading, ids[i], with));
+    found[i] = std::move(one);
+    return {};
+  };
+  TRY_VOID(in_parallel(reading, ids.size(), find));
+  return found;
+}
+
+Invocation example_of_dormant(std::string_view group) {
+  Invocation example{.row = tables::row_of_dormant_group(group)};
+  tables::InvocationRow& row = example.row;
+  row.status = tables::Active{};
+  switch (tables::dormancy_of(group)) {
+    case tables::Dormancy::scheduled: row.status = tables::Scheduled{}; break;
+    case tables::Dormancy::suspended: row.status = tables::Suspended{}; break;
+    case tables::Dormancy::paused: row.status = tables::Paused{}; break;
+    case tables::Dormancy::pending: example.queued = true; break;
+    case tables::Dormancy::ready:
+      row.flow = tables::FlowState{.stage = tables::FlowStage::waiting, .has_started = true};
+      break;
+    case tables::Dormancy::backing_off:
+      row.flow = tables::FlowState{.stage = tables::FlowStage::backing_off, .has_started = true};
+      break;
+  }
+  return example;
+}
+
 LiveInvocations::LiveInvocations(const Reading& reading, PartitionId partition, PartitionKeys keys,
-                                 With with)
-    : reading_(reading), partition_(partition), keys_(keys), with_(with) {}
+                                 With with, const ScanPlan* plan)
+    : reading_(reading), partition_(partition), keys_(keys), with_(with), plan_(plan) {}
+
+void LiveInvocations::select(const LiveSummary& summary,
+                             std::span<const wire::InvocationId> dormant) {
+  CHECK(!is_open_);
+  std::vector<wire::InvocationId>& ids = selected_.emplace(dormant.begin(), dormant.end());
+  for (const auto& [id, is_dormant] : summary.running) {
+    ids.push_back(id);
+    holders_.emplace(id, WallTime::max());
+  }
+  std::ranges::sort(ids);
+  ids.erase(std::ranges::unique(ids).begin(), ids.end());
+}
+
+Result<void> LiveInvocations::select_by_plan() {
+  if (plan_ == nullptr || plan_->condition.operands.empty() || !keys_.is_all()) return {};
+  TRY(summary, read_live_summary(reading_, partition_));
+  if (!summary) return {};
+  const InvocationFilter filter(*plan_);
+  std::vector<tables::DormantSpan> spans;
+  std::uint64_t count = 0;
+  for (const auto& [number, series] : summary->series) {
+    if (series.axis != tables::Axis::created) continue;
+    std::vector<Possible> values = filter.group_values(example_of_dormant(series.group));
+    if (!evaluate(plan_->condition, values).can_be_true) continue;
+    for (const tables::DormantSpan& span : series.spans) {
+      if (filter.match_live(values, {span.first, span.last}, {WallTime::min(), WallTime::max()}) ==
+          InvocationFilter::Match::none)
+        continue;
+      spans.push_back(span);
+      count += span.count;
+    }
+  }
+  if (count > std::min(summary->dormant / selected_share, selected_max)) return {};
+  std::vector<wire::InvocationId> ids;
+  for (const tables::DormantSpan& span : spans) {
+    TRY(entries, read_span(reading_, partition_, span, summary->partition.applied));
+    if (!entries) return {};
+    for (const tables::DormantEntry& entry : *entries) ids.push_back(entry.id);
+  }
+  PROBE("query.live_rows_selected");
+  select(*summary, ids);
+  return {};
+}
 
 // Only its lock says which invocation holds an object.
-Result<void> LiveInvocations::open() {
+Result<void> LiveInvocations::read_holders() {
   RawRows locks(reading_, partition_,
                 tables::partition_key_range(tables::Kind::lock, keys_.first, keys_.last));
   while (true) {
     TRY(lock, locks.next());
-    if (lock == nullptr) break;
+    if (lock == nullptr) return {};
     const tables::LockView view(lock->second);
     if (const auto holder = view.holder()) holders_.emplace(*holder, view.since());
   }
-  if (with_ == With::attempts) {
+}
+
+Result<void> LiveInvocations::open() {
+  if (!selected_) TRY_VOID(select_by_plan());
+  if (!selected_) {
+    TRY_VOID(read_holders());
+    rows_.emplace(reading_, partition_,
+                  tables::partition_key_range(tables::Kind::live, keys_.first, keys_.last));
+  }
+  if (with_ == With::attempts && !(selected_ && selected_->empty())) {
     TRY(attempts, reading_.source.attempts(partition_, std::nullopt, reading_.deadline));
     for (Attempt& attempt : attempts) attempts_.emplace(attempt.id, std::move(attempt));
   }
-  rows_.emplace(reading_, partition_,
-                tables::partition_key_range(tables::Kind::live, keys_.first, keys_.last));
+  is_open_ = true;
   return {};
 }
 
+Result<const RawRows::Row*> LiveInvocations::next_selected() {
+  if (!fetched_.empty()) fetched_.pop_back();
+  const std::span<const wire::InvocationId> ids = selected_.value();
+  while (fetched_.empty() && selected_read_ < ids.size()) {
+    std::vector<std::string> keys;
+    for (const wire::InvocationId& id :
+         ids.subspan(selected_read_) | std::views::take(invocations_of_a_fetch))
+      keys.push_back(tables::live_key(id).str());
+    TRY(values, reading_.values(partition_, keys));
+    selected_read_ += values.size();
+    for (std::size_t i = values.size(); i-- > 0;) {
+      if (auto& value = values[i]) fetched_.emplace_back(std::move(keys[i]), std::move(*value));
+    }
+  }
+  return fetched_.empty() ? nullptr : &fetched_.back();
+}
+
 Result<bool> LiveInvocations::next(Invocation& found) {
-  if (!rows_) TRY_VOID(open());
-  TRY(raw, rows_->next());
+  if (!is_open_) TRY_VOID(open());
+  TRY(raw, rows_ ? rows_->next() : next_selected());
   if (raw == nullptr) {
     holders_.clear();
     attempts_.clear();
@@ -178,7 +282,11 @@ Invocations::Invocations(const Reading& reading, const Wanted& wanted, With with
     const InvocationFilter filter(*wanted.plan);
     wants_live_ = filter.can_match_live();
     wants_completed_ = filter.can_match_completed();
-    keys_ = planned_keys(reading, *wanted.plan);
+    const PlannedReads reads = planned_reads(reading, *wanted.plan);
+    keys_ = reads.keys;
+    has_range_ = reads.has_range;
+    ids_.emplace(reads.ids.begin(), reads.ids.end());
+    plan_ = wanted.plan;
     rows_left_ = wanted.plan->rows_max.value_or(UINT64_MAX);
     if (!wanted.id) texts = wanted.plan->ids();
   }
@@ -187,6 +295,7 @@ Invocations::Invocations(const Reading& reading, const Wanted& wanted, With with
   if (wanted.id) texts.emplace().push_back(*wanted.id);
   if (!texts) return;
   ids_.emplace();
+  has_range_ = false;
   for (const std::string& text : *texts) {
     if (const auto id = wire::InvocationId::from_text(text)) ids_->push_back(*id);
   }
@@ -195,7 +304,11 @@ Invocations::Invocations(const Reading& reading, const Wanted& wanted, With with
 Result<bool> Invocations::next() {
   if (rows_left_ == 0) return false;
   --rows_left_;
-  if (ids_) return next_by_id();
+  if (ids_) {
+    TRY(found, next_by_id());
+    if (found || !has_range_) return found;
+    ids_.reset();
+  }
   for (; partition_ <= last_partition_; ++partition_) {
     TRY(found, next_in_partition());
     if (found) return true;
@@ -218,20 +331,16 @@ Result<bool> Invocations::next_by_id() {
   while (!take_fetched()) {
     const std::size_t count = std::min(ids_->size() - ids_read_, invocations_of_a_fetch);
     if (count == 0) return false;
-    fetched_.resize(count);
-    const auto find = [&](std::size_t i) -> Result<void> {
-      TRY(found, find_invocation(reading_, (*ids_)[ids_read_ + i], with_));
-      fetched_[count - 1 - i] = std::move(found);
-      return {};
-    };
-    TRY_VOID(in_parallel(reading_, count, find));
+    TRY(found, find_invocations(reading_, std::span(*ids_).subspan(ids_read_, count), with_));
+    fetched_ = std::move(found);
+    std::ranges::reverse(fetched_);
     ids_read_ += count;
   }
   return true;
 }
 
 Result<bool> Invocations::next_in_partition() {
-  if (!live_) live_.emplace(reading_, PartitionId(partition_), keys_, with_);
+  if (!live_) live_.emplace(reading_, PartitionId(partition_), keys_, with_, plan_);
   if (wants_live_) {
     TRY(is_live, live_->next(row_));
     if (is_live) return true;

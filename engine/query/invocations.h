@@ -9,6 +9,7 @@
 #include <span>
 #include <vector>
 
+#include "engine/query/live_index.h"
 #include "engine/query/raw_rows.h"
 #include "engine/query/scan_plan.h"
 #include "engine/tables/rows.h"
@@ -32,7 +33,11 @@ Value invocation_cell(const Table&, std::size_t column, const Invocation&);
 // The unfinished invocations of one partition, in the order of their ids.
 class LiveInvocations {
  public:
-  LiveInvocations(const Reading&, PartitionId, PartitionKeys, With);
+  // With a plan, which must outlive it, it may leave out those that cannot satisfy its condition.
+  LiveInvocations(const Reading&, PartitionId, PartitionKeys, With, const ScanPlan* plan = nullptr);
+
+  // Makes it return only the running ones, and these. Call it before next().
+  void select(const LiveSummary&, std::span<const wire::InvocationId> dormant);
 
   // Parks. False: there are no more.
   Result<bool> next(Invocation& found);
@@ -41,16 +46,32 @@ class LiveInvocations {
 
  private:
   Result<void> open();
+  Result<void> select_by_plan();
+  Result<void> read_holders();
+  Result<const RawRows::Row*> next_selected();
 
   const Reading reading_;
   const PartitionId partition_;
   const PartitionKeys keys_;
   const With with_;
+  const ScanPlan* const plan_;
+  bool is_open_ = false;
   std::optional<RawRows> rows_;
+  std::optional<std::vector<wire::InvocationId>> selected_;  // sorted; in place of `rows_`
+  std::size_t selected_read_ = 0;
+  Source::Rows fetched_;                            // of `selected_`; the current one is the last
   std::map<wire::InvocationId, WallTime> holders_;  // of the partition's objects, and since when
   std::map<wire::InvocationId, Attempt> attempts_;
   std::vector<wire::InvocationId> returned_;  // sorted
 };
+
+// Parks. The invocations in the order of their ids, and nothing for one that is gone.
+Result<std::vector<std::optional<Invocation>>> find_invocations(const Reading&,
+                                                                std::span<const wire::InvocationId>,
+                                                                With);
+
+// An invocation that has only what this group of tables/live_index.h determines.
+Invocation example_of_dormant(std::string_view group);
 
 struct CompletedPlace {
   wire::InvocationId id;
@@ -96,6 +117,8 @@ class Invocations {
   const With with_;
   std::optional<std::vector<wire::InvocationId>> ids_;  // if only these are wanted
   std::size_t ids_read_ = 0;
+  bool has_range_ = true;  // After the ids, it reads the range of `keys_`.
+  const ScanPlan* plan_ = nullptr;
   PartitionKeys keys_;
   bool wants_live_ = true, wants_completed_ = true;
   std::uint64_t rows_left_ = UINT64_MAX;

@@ -14,7 +14,7 @@ namespace object_tables {  // Other files of the batch have columns of the same 
 // The rows of the objects with one service and key, by partition key.
 class RowsOfKey {
  public:
-  // Without a scope, the index of scoped state names them.
+  // Without a scope, the index of scoped state or promises names them.
   RowsOfKey(const Reading& reading, tables::Kind kind, std::string service, std::string key,
             const std::optional<std::string>& scope)
       : reading_(reading),
@@ -26,7 +26,8 @@ class RowsOfKey {
 
   Result<const RawRows::Row*> next() {
     if (std::exchange(needs_index_, false)) {
-      TRY(scopes, scopes_with_state(reading_, service_, key_));
+      TRY(scopes, kind_ == tables::Kind::state ? scopes_with_state(reading_, service_, key_)
+                                               : scopes_with_promises(reading_, service_, key_));
       scopes_.insert(scopes_.end(), scopes.begin(), scopes.end());
       std::ranges::sort(scopes_, std::greater(), [this](const std::string& scope) {
         return wire::partition_key_of(scope, key_);
@@ -72,7 +73,8 @@ class ObjectRows {
     std::optional<std::string> in = wanted.scope;
     if (!in && wanted.plan != nullptr) in = wanted.plan->scope();
     if (!in && !may_have_scopes(reading)) in = "";
-    if (in || (kind == tables::Kind::state && can_find_state_scopes(reading)))
+    if (in || (kind == tables::Kind::state && can_find_state_scopes(reading)) ||
+        (kind == tables::Kind::promise && reading.known.are_scoped_keys_indexed))
       one_.emplace(reading, kind, *wanted.service, *wanted.service_key, in);
   }
 

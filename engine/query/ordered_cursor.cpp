@@ -49,6 +49,8 @@ class OrderedCursor final : public Cursor {
     std::int64_t key = 0;
     CompletedPlace place;
     std::unique_ptr<Invocation> row;  // null if only its entry has been read
+    bool is_dormant = false;
+    WallTime modified = {};  // of a dormant one
   };
   static bool is_later(const Candidate& one, const Candidate& other) { return one.key > other.key; }
 
@@ -79,7 +81,7 @@ class OrderedCursor final : public Cursor {
     for (const IndexReader::Entry& entry : found.entries) {
       push({sort_key(*plan_.order, {entry.created, entry.created},
                      {entry.completed, entry.completed}),
-            entry.place, nullptr});
+            entry.place, nullptr, !entry.group->example.completed_at, entry.completed});
     }
     for (IndexReader::Node& node : found.nodes) {
       std::int64_t key = INT64_MAX;
@@ -134,21 +136,29 @@ class OrderedCursor final : public Cursor {
 
   Result<void> read(std::vector<Candidate>& batch) {
     std::vector<CompletedPlace> places;
+    std::vector<wire::InvocationId> ids;
     for (const Candidate& candidate : batch) {
-      if (!candidate.row) places.push_back(candidate.place);
+      if (candidate.is_dormant) ids.push_back(candidate.place.id);
+      if (!candidate.is_dormant && !candidate.row) places.push_back(candidate.place);
     }
     TRY(completed, read_completed(reading_, places));
+    TRY(dormant, find_invocations(reading_, ids,
+                                  plan_.table == &sys_invocation ? With::attempts : With::rows));
     struct Sorted {
       std::int64_t key;
       std::string id;
       Invocation* row;
     };
     std::vector<Sorted> rows;
-    auto fetched = completed.begin();
+    auto next_completed = completed.begin(), next_dormant = dormant.begin();
     for (const Candidate& candidate : batch) {
       Invocation* row = candidate.row.get();
       if (row == nullptr) {
-        std::optional<Invocation>& found = *fetched++;
+        std::optional<Invocation>& found =
+            candidate.is_dormant ? *next_dormant++ : *next_completed++;
+        // One that has changed since the summary keeps the place that it had then.
+        if (found && candidate.is_dormant && plan_.order->role == Role::modified_at)
+          found->row.times.modified = candidate.modified;
         // It may have been purged since, and its id may have been used again.
         if (!found || sort_key(*plan_.order, *found) != candidate.key) continue;
         row = &*found;

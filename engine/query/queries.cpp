@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <utility>
 
 #include "engine/io/admission.h"
 #include "engine/query/answer.h"
@@ -121,22 +122,10 @@ Result<Answer> rows_of(sqlite3_stmt* raw, const Translation& told, std::size_t b
   return std::unexpected(session.error ? *session.error : last_error(connection));
 }
 
-// `restate services status` looks for the holders of locks among all invocations that are not
-// pending. A completed one holds none, but would be shown as the holder after a scan of all
-// results.
-std::string without_completed_lock_holders(std::string sql) {
-  constexpr std::string_view column = "first_value(id) as invocation_holding_lock,";
-  constexpr std::string_view condition = "status != 'pending' AND target_service_name IN (";
-  const std::size_t at = sql.find(condition, sql.find(column));
-  if (at != std::string::npos && sql.find('\'') > at) sql.insert(at, "status != 'completed' AND ");
-  return sql;
-}
-
 Result<Answer> execute(std::string_view sql, Planning planning, const Reading& reading,
                        const Options& options) {
   const std::size_t bytes_max = options.answer_bytes_max;
-  TRY(statement,
-      translate(without_completed_lock_holders(std::string(sql)), reading.now, planning));
+  TRY(statement, translate(sql, reading.now, planning));
   Session session{.reading = reading, .fibers = *reading.fibers, .running = *reading.running};
   Result<Answer> found;
   {
@@ -166,6 +155,10 @@ Result<std::string> Queries::answer(std::string_view sql, Format format, Instant
                         .running = &running};
   Result<Answer> found =
       execute(sql, options_.plans_scans ? Planning::with_index : Planning::none, reading, options_);
+  if (!found && known.has_summarized_live && std::exchange(known.needs_scan, false)) {
+    known.may_summarize_live = false;
+    found = execute(sql, Planning::with_index, reading, options_);
+  }
   if (!found && known.needs_scan) found = execute(sql, Planning::without_index, reading, options_);
   if (!found) return std::unexpected(found.error());
   try {

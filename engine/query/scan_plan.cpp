@@ -136,6 +136,15 @@ std::optional<std::string> ScanPlan::scope() const {
   return std::nullopt;
 }
 
+std::optional<std::string> ScanPlan::service_key() const {
+  for (const Condition& test : condition.operands) {
+    if (test.form == Condition::Form::one_of && test.values.size() == 1 &&
+        tested[test.tested].role == Role::service_key)
+      return std::get<std::string>(test.values[0]);
+  }
+  return std::nullopt;
+}
+
 std::optional<std::vector<std::string>> ScanPlan::ids() const {
   for (const Condition& test : condition.operands) {
     if (test.form != Condition::Form::one_of || tested[test.tested].role != Role::id) continue;

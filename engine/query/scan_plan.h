@@ -97,10 +97,14 @@ struct ScanPlan {
   bool are_ids_descending = false;    // ordered: among rows with the same time
   std::uint64_t rows_wanted = 0;      // ordered: LIMIT plus OFFSET
   std::vector<PlannedColumn> groups;  // counted: the grouped columns that the query uses
+  // counted: the query also uses the key, or other columns of an arbitrary row of each result. The
+  // cursor returns whole rows, and only completed ones stand for others.
+  bool counts_by_key = false, needs_whole_rows = false;
 
   // What `condition` requires of all rows.
   PartitionKeys partition_keys(bool may_have_scopes = true) const;
   std::optional<std::string> scope() const;  // empty: the scope is null
+  std::optional<std::string> service_key() const;
   std::optional<std::vector<std::string>> ids() const;
 };
 

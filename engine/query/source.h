@@ -78,6 +78,22 @@ class Source {
   // one.
   using Values = std::vector<std::optional<std::string>>;
   virtual Result<Values> values(PartitionId, std::span<const std::string> keys, Instant deadline);
+  struct Moment {
+    std::vector<std::string> values;  // empty where there is no row
+    Piece piece;
+  };
+  // Parks. The values of a few small rows and the first piece of a range, all as of one moment.
+  // Absent if the source cannot read them so.
+  virtual Result<std::optional<Moment>> moment(PartitionId, std::span<const std::string> /*keys*/,
+                                               const tables::KeyRange&, Instant /*deadline*/) {
+    return std::nullopt;
+  }
+  // Parks. Some or all of the `dormant` rows of the range that were erased after this record, which
+  // is that of a recent moment().
+  virtual Result<Rows> departures(PartitionId, const tables::KeyRange&, Lsn /*after*/,
+                                  Instant /*deadline*/) {
+    return Rows();
+  }
   // Parks. The Kafka consumers of all nodes that respond.
   virtual std::vector<wire::ConsumerStatus> kafka_consumers() { return {}; }
   // Parks. The replicas that the placement gives to live nodes.

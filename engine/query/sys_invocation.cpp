@@ -1,8 +1,10 @@
 // sys_invocation, and the two that it is put together from.
 #include "engine/base/match.h"
+#include "engine/query/invocation_filter.h"
 #include "engine/query/invocations.h"
 #include "engine/query/journal_json.h"
 #include "engine/query/planned_cursors.h"
+#include "engine/query/scopes.h"
 #include "engine/wire/queue_id.h"
 
 namespace perdure::query {
@@ -473,7 +475,11 @@ template <const Table& table>
 std::unique_ptr<Cursor> open_invocations(const Reading& reading, const Wanted& wanted) {
   const ScanPlan::Mode mode = wanted.plan != nullptr ? wanted.plan->mode : ScanPlan::Mode::filtered;
   if (mode == ScanPlan::Mode::ordered) return open_ordered(reading, *wanted.plan);
-  if (mode == ScanPlan::Mode::counted) return open_counted(reading, *wanted.plan);
+  if (mode == ScanPlan::Mode::counted && !wanted.plan->needs_whole_rows)
+    return open_counted(reading, *wanted.plan);
+  if (mode == ScanPlan::Mode::counted && planned_reads(reading, *wanted.plan).keys.is_all() &&
+      InvocationFilter(*wanted.plan).can_match_completed())
+    return open_sampled(reading, *wanted.plan);
   return std::make_unique<InvocationCursor>(table, reading, wanted);
 }
 

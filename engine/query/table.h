@@ -64,6 +64,11 @@ struct Known {
   bool needs_scan = false;         // a cursor has found that the index cannot answer the query
   // With `has_scopes`: the partitions that have, and whether each has indexed its scoped state.
   std::map<PartitionId, bool> scoped_partitions = {};
+  bool are_scoped_keys_indexed = false;  // in all of those
+  // By key: its scoped invocations. Absent: there are too many.
+  std::map<std::string, std::optional<std::vector<wire::InvocationId>>> scoped_ids = {};
+  bool may_summarize_live = true;  // by the spans of tables/live_index.h
+  bool has_summarized_live = false;
 };
 
 // While one query runs.

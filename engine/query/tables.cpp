@@ -54,7 +54,7 @@ Where the two dialects disagree, DataFusion's meaning applies.
 
 ## Fast queries
 
-These queries do not read all completed invocations. Any other query scans its tables.
+These queries do not read all invocations. Any other query scans its tables.
 
 | purpose | form |
 |---|---|
@@ -65,10 +65,9 @@ These queries do not read all completed invocations. Any other query scans its t
 | list | `ORDER BY` a *time*, optionally then `id`, with a `LIMIT` of at most 100,000 |
 | split work | `WHERE partition_key BETWEEN … AND …`; on `state` also `ORDER BY partition_key LIMIT …` |
 
-Once scopes are in use, a key may exist in any scope. On `state`, an index finds those scopes with one read per
-partition; after an upgrade, the query scans until the leaders have built it. On other tables, add `scope = …` or
-`scope IS NULL` to a condition on `service_key` or `target_service_key`, or the query scans. With such a condition it
-reads only one partition. `scope = …` alone reads only that scope.
+A key may exist in any scope. On the tables of invocations, `state` and `sys_promise`, an index finds those scopes with
+one read per partition. On other tables, add `scope = …` or `scope IS NULL` to a condition on `service_key` once scopes
+are in use, or the query scans. `scope = …` alone reads only that scope.
 
 The group columns are `status`, `target_service_name`, `target_handler_name`, `target_service_ty`,
 `pinned_deployment_id` and `completion_result`. The times are `created_at`, `modified_at` and
@@ -82,9 +81,14 @@ conditions too, but reads rows until enough of them match. To get the next page,
         OR (created_at = '2031-01-05T10:00:00.250Z' AND id > 'inv_1…'))
     ORDER BY created_at DESC, id LIMIT 50
 
-Counts and lists read every unfinished invocation, unless the condition requires
-`status = 'completed'`. After an upgrade from a release without the index, they scan until the
-leaders have indexed the older invocations, at up to 5,000 per second and partition.
+Counts and lists read every running invocation, but not those that wait: scheduled, pending, suspended and paused ones.
+The exception is an order by `completed_at`. Any other query skips those that its group columns and `created_at` exclude.
+
+A count may also group by `target_service_key`, and use `first_value` without an order. It then takes time in proportion
+to the index, and reads one completed invocation for each key. With over 100,000 keys it scans.
+
+After an upgrade from a release without an index, and after an import, these queries scan until the leaders have indexed
+the older rows, at up to 5,000 per second and partition.
 
 Unlike in Restate, a query whose only table is `sys_invocation` can name `partition_key`.
 

@@ -268,6 +268,10 @@ Result<void> Replica::follow() {
 
 // Error: not_found, when what comes next is trimmed.
 Result<void> Replica::read_and_apply() {
+  // After an outage all partitions read ahead at once, so each gets its share of the memory.
+  log::ReaderOptions options;
+  options.ahead_bytes =
+      std::clamp(needs_.options.bounds.window_bytes, options.read_bytes, options.ahead_bytes);
   log::Reader reader({.partition = id_,
                       .self = needs_.layout.node,
                       .here = &needs_.loglets_of(id_),
@@ -275,7 +279,7 @@ Result<void> Replica::read_and_apply() {
                       .chains = needs_.chains,
                       .fibers = needs_.world.fibers,
                       .trace = needs_.world.trace},
-                     {}, partition_->applied().next());
+                     options, partition_->applied().next());
   reader.start();
   Result<void> done;
   while (done) {
@@ -294,6 +298,8 @@ Result<void> Replica::read_and_apply() {
     } else {
       done = partition_->follow(std::get<std::vector<log::Reader::Record>>(*batch));
       needs_.checkpointer.look();
+      batch = log::Reader::Gap();  // It frees the records.
+      if (done) done = partition_->wait_for_memory();
     }
   }
   reader.stop();

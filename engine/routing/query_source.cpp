@@ -25,10 +25,14 @@ struct RowsQuestion {
   PartitionId partition;
   std::string from, to;
   std::vector<std::string> keys = {};  // instead of the range; needs `release_4`
-  static constexpr auto fields = wire::list(wire::field(1, "partition", &RowsQuestion::partition),
-                                            wire::field(2, "from", &RowsQuestion::from),
-                                            wire::field(3, "to", &RowsQuestion::to),
-                                            wire::field(4, "keys", &RowsQuestion::keys));
+  // Read at the same moment as the range, and returned before its rows. Needs `row_indexes`.
+  std::vector<std::string> also = {};
+  std::optional<Lsn> erased_after = {};  // asks for departures instead; needs `row_indexes`
+  static constexpr auto fields = wire::list(
+      wire::field(1, "partition", &RowsQuestion::partition),
+      wire::field(2, "from", &RowsQuestion::from), wire::field(3, "to", &RowsQuestion::to),
+      wire::field(4, "keys", &RowsQuestion::keys), wire::field(5, "also", &RowsQuestion::also),
+      wire::field(6, "erased_after", &RowsQuestion::erased_after));
 };
 struct RowsAnswer {
   std::vector<wire::KeyValue> rows;
@@ -77,8 +81,16 @@ query::Attempt attempt_of(invoker::InvocationState state) {
 }
 
 Result<RowsAnswer> read_range(tables::Store& store, const RowsQuestion& question) {
-  TRY(scan, store.scan(question.from, question.to));
+  tables::Pins pins(store);
+  if (!question.also.empty()) TRY_VOID(store.prepare({.keys = question.also, .ranges = {}}, pins));
   RowsAnswer answer;
+  for (const std::string& key : question.also) {
+    const std::string* value = store.get(key);
+    answer.rows.push_back({.key = key, .value = value != nullptr ? *value : ""});
+  }
+  TRY(scan, store.scan(question.from, question.to));
+  if (scan->was_reopened() && !question.also.empty())
+    return fail(Code::retry_later, "a checkpoint interrupted the read");
   for (std::size_t bytes = 0; bytes < scan_piece_bytes() && !answer.is_last;) {
     TRY(found, scan->next(scan_piece_bytes() - bytes));
     answer.is_last = found.empty();
@@ -166,6 +178,41 @@ Result<QuerySource::Values> QuerySource::values(PartitionId partition,
   for (std::size_t i = 0; i < found.size() && row != answer.rows.end(); ++i) {
     if (row->key == keys[i]) found[i] = std::move((row++)->value);
   }
+  return found;
+}
+
+Result<std::optional<QuerySource::Moment>> QuerySource::moment(PartitionId partition,
+                                                               std::span<const std::string> keys,
+                                                               const tables::KeyRange& range,
+                                                               Instant deadline) {
+  if (parts_.state.nodes().features < wire::row_indexes) return std::nullopt;
+  const RowsQuestion question{.partition = partition,
+                              .from = range.from,
+                              .to = range.to,
+                              .also = {keys.begin(), keys.end()}};
+  TRY(bytes, ask(partition, rpc::Verb::rows, wire::encode(question), deadline));
+  TRY(answer, wire::decode<RowsAnswer>(bytes));
+  Moment found{.values = {}, .piece = {.rows = {}, .is_last = answer.is_last}};
+  for (auto& [key, value] : answer.rows) {
+    if (found.values.size() < keys.size()) {
+      found.values.emplace_back(std::move(value));
+    } else {
+      found.piece.rows.emplace_back(std::move(key), std::move(value));
+    }
+  }
+  if (found.values.size() < keys.size()) return std::nullopt;
+  return found;
+}
+
+Result<QuerySource::Rows> QuerySource::departures(PartitionId partition,
+                                                  const tables::KeyRange& range, Lsn after,
+                                                  Instant deadline) {
+  const RowsQuestion question{
+      .partition = partition, .from = range.from, .to = range.to, .erased_after = after};
+  TRY(bytes, ask(partition, rpc::Verb::rows, wire::encode(question), deadline));
+  TRY(answer, wire::decode<RowsAnswer>(bytes));
+  Rows found;
+  for (auto& [key, value] : answer.rows) found.emplace_back(std::move(key), std::move(value));
   return found;
 }
 
@@ -260,6 +307,14 @@ Result<std::string> QuerySource::rows_here(std::string_view bytes) {
   if (!partition || !partition->leads()) {
     return fail(Code::retry_later, "this node is not the partition's leader");
   }
+  if (question.erased_after) {
+    RowsAnswer erased{.rows = {}, .is_last = true};
+    for (auto& [key, value] :
+         partition->departures().after(*question.erased_after, {question.from, question.to}))
+      erased.rows.push_back({.key = std::move(key), .value = std::move(value)});
+    return wire::encode(erased);
+  }
+  if (!question.also.empty()) partition->departures().watch(parts_.world.clock.steady());
   tables::Store& store = partition->store();
   TRY(answer,
       question.keys.empty() ? read_range(store, question) : read_keys(store, question.keys));

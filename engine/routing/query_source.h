@@ -47,6 +47,10 @@ class QuerySource final : public query::Source, public admin::Queries {
                                                Instant deadline) override;
   Result<Piece> piece(PartitionId, const tables::KeyRange&, Instant deadline) override;
   Result<Values> values(PartitionId, std::span<const std::string> keys, Instant deadline) override;
+  Result<std::optional<Moment>> moment(PartitionId, std::span<const std::string> keys,
+                                       const tables::KeyRange&, Instant deadline) override;
+  Result<Rows> departures(PartitionId, const tables::KeyRange&, Lsn after,
+                          Instant deadline) override;
   std::vector<wire::ConsumerStatus> kafka_consumers() override {
     return parts_.kafka_consumers ? parts_.kafka_consumers() : Source::kafka_consumers();
   }

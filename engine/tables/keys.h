@@ -22,10 +22,12 @@
 //   18-19 see state_ttl.h
 //   1a    see flow.h
 //   1b    see scoped_state.h
+//   1c-1d see scoped_keys.h
 //   20    outbox     seq u64                                     OutboxRow
 //   21    timer      due ms, timer kind u8, id, completion u32   empty, or PromiseTimerRow
 //   22-25 see flow.h
 //   26-27 see schedules.h
+//   28-2b see live_index.h
 //   30    completed  bucket u32, invocation id                   CompletedRow
 //   31    kept       bucket u32, invocation id                   frames (the tail)
 //   32    long_kept  bucket u32, invocation id                   empty

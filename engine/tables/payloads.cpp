@@ -107,21 +107,27 @@ Result<bool> resolve_references(std::string& frames, const ReadPayload& read) {
   std::string resolved;
   std::string_view rest = frames;
   while (const auto frame = wire::next_frame(rest)) {
-    Result<void> appended;
-    const auto append = [&](std::string_view row) {
-      appended = put_frame_of_row(resolved, frame->header.type, row);
-    };
-    const std::optional<std::uint64_t> number = referenced_payload(*frame);
-    if (!number) {
-      wire::put_frame(resolved, frame->header.type, frame->payload);
-      continue;
-    }
-    TRY(found, read(payload_key(*number), append));
-    TRY_VOID(appended);
+    TRY(found, append_resolved(resolved, *frame, read));
     if (!found) return false;
   }
   frames = std::move(resolved);
   return true;
+}
+
+Result<bool> append_resolved(std::string& frames, const wire::FrameView& frame,
+                             const ReadPayload& read) {
+  const std::optional<std::uint64_t> number = referenced_payload(frame);
+  if (!number) {
+    wire::put_frame(frames, frame.header.type, frame.payload);
+    return true;
+  }
+  Result<void> appended;
+  const auto append = [&](std::string_view row) {
+    appended = put_frame_of_row(frames, frame.header.type, row);
+  };
+  TRY(found, read(payload_key(*number), append));
+  TRY_VOID(appended);
+  return found;
 }
 
 Result<wire::Outcome> outcome_in_payload(std::string_view payload) {

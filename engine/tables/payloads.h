@@ -62,6 +62,10 @@ using ReadPayload = std::function<Result<bool>(std::string_view key, const UsePa
 // payload is gone, which means that the journal was deleted after it was read.
 Result<bool> resolve_references(std::string& frames, const ReadPayload& read);
 
+// Appends one frame, or the frame that it stands for. Returns false if the payload is gone.
+Result<bool> append_resolved(std::string& frames, const wire::FrameView& frame,
+                             const ReadPayload& read);
+
 // The result in the payload row of an Output entry. Error: corrupt.
 Result<wire::Outcome> outcome_in_payload(std::string_view payload);
 

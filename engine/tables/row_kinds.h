@@ -30,6 +30,8 @@
   CONSTANT(idle, 0x19, release_6)               \
   CONSTANT(held_queue, 0x1a, release_8)         \
   CONSTANT(scoped_state, 0x1b, release_9)       \
+  CONSTANT(scoped_promise, 0x1c, row_indexes)   \
+  CONSTANT(scoped_key, 0x1d, row_indexes)       \
   ENUMERATOR(outbox, 0x20, release_1)           \
   ENUMERATOR(timer, 0x21, release_1)            \
   CONSTANT(waiting, 0x22, release_6)            \
@@ -38,6 +40,10 @@
   CONSTANT(rate, 0x25, release_6)               \
   CONSTANT(schedule, 0x26, release_6)           \
   CONSTANT(schedule_payload, 0x27, release_6)   \
+  CONSTANT(dormant_spans, 0x28, row_indexes)    \
+  CONSTANT(dormant_series, 0x29, row_indexes)   \
+  CONSTANT(running, 0x2a, row_indexes)          \
+  CONSTANT(dormant, 0x2b, row_indexes)          \
   ENUMERATOR(completed, 0x30, release_1)        \
   ENUMERATOR(kept, 0x31, release_1)             \
   ENUMERATOR(long_kept, 0x32, release_1)        \

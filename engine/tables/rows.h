@@ -61,6 +61,8 @@ struct PartitionRow {
   // From this key on, the index of scoped state may lack rows (scoped_state.h). Empty: it lacks
   // none.
   std::string unindexed_state = {};
+  // The rows before this key are in the indexes of live_index.h and scoped_keys.h.
+  std::string indexed_before = {};
   // 8 was the version of a schema.
   static constexpr auto fields =
       wire::list(wire::field(1, "applied", &PartitionRow::applied),
@@ -86,7 +88,8 @@ struct PartitionRow {
                  wire::field(21, "waiting", &PartitionRow::waiting),
                  wire::field(25, "state_ttls", &PartitionRow::state_ttls),
                  wire::field(31, "last_removed_request", &PartitionRow::last_removed_request),
-                 wire::field(32, "unindexed_state", &PartitionRow::unindexed_state));
+                 wire::field(32, "unindexed_state", &PartitionRow::unindexed_state),
+                 wire::field(33, "indexed_before", &PartitionRow::indexed_before));
 };
 
 struct Scheduled {
@@ -246,6 +249,7 @@ struct EndedRow {
   std::uint64_t output_payload = 0;       // as in InvocationRow
   WallTime submitted_at = {};             // the same
   std::uint64_t random_seed = 0;          // the same, if `submitted_at` is set
+  std::uint64_t scoped_key = 0;  // its hash in the index of scoped_keys.h; 0: it is not there
   static constexpr auto fields = wire::list(
       wire::field(1, "kept_until", &EndedRow::kept_until),
       wire::field(2, "journal_until", &EndedRow::journal_until),
@@ -255,7 +259,8 @@ struct EndedRow {
       wire::field(7, "payloads", &EndedRow::payloads),
       wire::field(8, "output_payload", &EndedRow::output_payload),
       wire::field(9, "submitted_at", &EndedRow::submitted_at),
-      wire::field(10, "random_seed", &EndedRow::random_seed));
+      wire::field(10, "random_seed", &EndedRow::random_seed),
+      wire::field(11, "scoped_key", &EndedRow::scoped_key));
 };
 
 struct CompletedRow {

@@ -100,6 +100,7 @@ Result<void> Scan::open() {
     cursor_ = std::move(cursor);
     if (live_ == store_.active_.get()) return {};
     PROBE("tables.scan_opened_again");
+    was_reopened_ = true;
   }
   return fail(Code::retry_later, "the scan was interrupted by too many checkpoints; retry it");
 }

@@ -45,6 +45,8 @@ class Scan {
   // end.  Parks.  Errors: the family's; retry_later when apply outran the scan.
   using Rows = std::vector<std::pair<std::string, std::string>>;
   Result<Rows> next(std::size_t bytes_max);
+  // True: a checkpoint began while it was opened, so it shows a later moment than Store::scan().
+  bool was_reopened() const { return was_reopened_; }
 
  private:
   friend class Store;
@@ -72,7 +74,7 @@ class Scan {
   RangeSet live_erased_;  // as it was
   SavedRows saved_;
   std::size_t saved_bytes_ = 0;
-  bool outrun_ = false;
+  bool outrun_ = false, was_reopened_ = false;
   std::unique_ptr<io::Cursor> cursor_;
   Rows base_;  // the cursor's last batch, from base_next_ on
   std::size_t base_next_ = 0;

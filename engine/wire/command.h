@@ -305,6 +305,14 @@ struct IndexScopedState {
                                       field(2, "resume_at", &IndexScopedState::resume_at));
 };
 
+// Adds the rows of one kind in [from, to) to the indexes of tables/live_index.h and
+// tables/scoped_keys.h. It has no effect unless the back-fill stands at `from`.
+struct IndexRows {
+  std::string from, to;
+  static constexpr auto fields =
+      list(field(1, "from", &IndexRows::from), field(2, "to", &IndexRows::to));
+};
+
 // A node begins to lead.  From here on only records of this epoch's Self count, and what a
 // record may hold is what these features are.
 struct AnnounceLeader {

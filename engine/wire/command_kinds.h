@@ -52,7 +52,8 @@
   COMMAND(CalleeQueued, 40, release_6)       \
   COMMAND(MarkTopic, 38, release_6)          \
   COMMAND(ForgetSubscription, 39, release_6) \
-  COMMAND(IndexScopedState, 41, release_9)
+  COMMAND(IndexScopedState, 41, release_9)   \
+  COMMAND(IndexRows, 42, row_indexes)
 
 namespace perdure::wire {
 

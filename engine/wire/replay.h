@@ -17,6 +17,14 @@
 
 namespace perdure::wire {
 
+// The part of a journal that has not been read yet.
+struct JournalRest {
+  std::uint32_t entries = 0;
+  std::uint32_t chunk = 0;  // The tail counts as the chunk that it will become.
+  std::size_t offset = 0;   // in that chunk
+  Lsn born;                 // of the invocation
+};
+
 // All that an attempt begins with.
 struct Replay {
   Target target;
@@ -33,6 +41,8 @@ struct Replay {
   std::string encoded_state = {};
   InvocationId id = {};
   bool has_slot = false;  // of flow control, which it gives up while it waits for a retry
+  // If the reader asked for pieces: those of `entries` that `frames` does not have.
+  JournalRest rest = {};
 };
 
 struct StateView {

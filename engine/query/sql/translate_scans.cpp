@@ -283,7 +283,8 @@ void Translator::plan_aggregate(const AggregateCall& call, std::size_t used, Sco
     }
     scan.first = {.role = time, .is_descending = is_descending};
   };
-  const Role subject = call.size() == 1 ? role(call[0]) : Role::other;
+  const auto column = call.size() == 1 ? planned_column(call[0], scope) : std::nullopt;
+  const Role subject = column.value_or(PlannedColumn()).role;
   const Role sorted_by = call.order.size() == 1 ? role(call.order[0].term) : Role::other;
   if (call.name == "count" && !call.is_distinct) {
     const std::string weight = scan.alias + "." + std::string(weight_column);
@@ -297,6 +298,12 @@ void Translator::plan_aggregate(const AggregateCall& call, std::size_t used, Sco
              (sorted_by == Role::created_at || sorted_by == Role::modified_at)) {
     require_first(sorted_by, call.order[0].is_descending);
     excuse_operands(2);
+  } else if (call.name == "first_value" && column && call.order.empty() && !call.ignores_nulls) {
+    scan.needs_whole_rows = true;  // Any row of the result will do.
+    excuse_operands(1);
+  } else if (call.name == "sum" && subject == Role::grouped &&
+             scan.table->columns[column.value().index].name == "retry_count") {
+    scan.needs_whole_rows = true;  // It is null in the rows that stand for others.
   } else if (!is_one_of(call.name, "count min max bool_and bool_or")) {
     scan.can_count = false;  // Its result depends on how often a value occurs.
   }
@@ -340,10 +347,16 @@ bool Translator::plan_mode(const Query& query, std::span<const OrderTerm> order,
     plan.mode = ScanPlan::Mode::ordered;
     return true;
   }
-  const auto is_in_group = [](const PlannedColumn& column) { return column.role == Role::grouped; };
+  const auto is_in_group = [](const PlannedColumn& column) {
+    return column.role == Role::grouped || column.role == Role::service_key;
+  };
+  const bool by_key = std::ranges::count(scan.used, Role::service_key, &PlannedColumn::role) > 0;
+  const bool needs_whole_rows = by_key || scan.needs_whole_rows;
   if ((is_grouped || select.is_distinct) && scan.can_count && !calls_random_ &&
       is_invocation_table(*scan.table) && std::ranges::all_of(scan.used, is_in_group) &&
-      !(scan.first && plan.rows_max)) {
+      !(scan.first && plan.rows_max) && !(needs_whole_rows && (scan.first || plan.rows_max))) {
+    plan.counts_by_key = by_key;
+    plan.needs_whole_rows = needs_whole_rows;
     plan.mode = ScanPlan::Mode::counted;
     plan.order = scan.first;
     for (const PlannedColumn& column : scan.used) {

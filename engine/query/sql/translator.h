@@ -77,6 +77,7 @@ class Translator {
     std::vector<PlannedColumn> used = {};
     bool can_count = true;
     std::optional<TimeOrder> first = {};  // Its aggregates need the first row in this order.
+    bool needs_whole_rows = false;        // as in ScanPlan
   };
 
   // What the expressions of one SELECT can see, and what they have used.

@@ -13,6 +13,7 @@
 #include "sim/perdure/check/feature_level_rules.h"
 #include "sim/perdure/check/index_rules.h"
 #include "sim/perdure/check/payload_rules.h"
+#include "sim/perdure/check/row_index_rules.h"
 #include "sim/perdure/check/row_rules.h"
 #include "sim/perdure/check/scoped_state_rules.h"
 #include "sim/perdure/check/state_expiry_rules.h"
@@ -107,6 +108,7 @@ struct Replicas::Shadow {
     if (broken.empty()) broken = payload_rules.broken_after(written);
     if (broken.empty()) broken = expiry_rules.broken_after(record, written);
     if (broken.empty()) broken = wrong_scoped_state(record, changed, rows.rows());
+    if (broken.empty()) broken = row_index_rules.broken_after(changed);
     if (broken.empty()) broken = exceeds_feature_level(record, written.keys, rows.rows());
     model.apply(record);
     difference = reference::first_difference(model, rows.rows(), changed, changes);
@@ -179,6 +181,7 @@ struct Replicas::Shadow {
   IndexRules index_rules{rows.rows()};
   PayloadRules payload_rules{rows.rows()};
   StateExpiryRules expiry_rules{rows.rows()};
+  RowIndexRules row_index_rules{rows.rows()};
   reference::Model model{owner.partition, owner.partitions};
   std::string difference;    // from the model, after the last record
   std::string broken;        // by the last record, if any is

@@ -25,6 +25,7 @@
 #include "engine/metadata/metadata_words.h"
 #include "engine/ops/cluster_view.h"
 #include "engine/raft/message.h"
+#include "engine/registry/schema_parts.h"
 #include "engine/tables/history.h"
 #include "engine/tables/rows.h"
 #include "engine/tables/snapshots.h"
@@ -185,6 +186,7 @@ TEST(Corpus, WhatWasWrittenIsRead) {
   KIND(tables::EventRow);
   KIND(tables::ChunkTimesRow);
   KIND(wire::Schema);
+  KIND(registry::SchemaRoot);
   KIND(tables::PartitionRow);
   KIND(tables::InvocationRow);
   KIND(tables::EndedRow);

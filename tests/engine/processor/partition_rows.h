@@ -30,7 +30,7 @@ class PartitionRows {
   }
 
   Result<processor::Changes> apply(Lsn lsn, const wire::Record& record) {
-    processor::Changes changes;
+    processor::Changes changes{.departures = departures};
     Result<void> applied;
     in_fiber([&] {
       tables::Pins pins(*store);
@@ -78,6 +78,7 @@ class PartitionRows {
   TestFamily family{loop.fibers};
   const processor::Owner owner;
   std::unique_ptr<tables::Store> store;
+  std::vector<std::pair<std::string, std::string>>* departures = nullptr;
 
  private:
   const Warmth warmth_;

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "engine/tables/payloads.h"
 #include "host/manual_loop.h"
 #include "tests/engine/processor/names.h"
 #include "tests/engine/tables/test_family.h"
@@ -39,6 +40,45 @@ TEST(Reader, KeepsNoMoreStateThanItMay) {
     ASSERT_LE(pinned, 2 * bytes_max);
     reader.release_excess();
     EXPECT_EQ(reader.pinned_bytes(), pinned);
+  }));
+}
+
+TEST(Reader, ReadsALongJournalInPiecesWhileItGrows) {
+  host::ManualLoop loop;
+  tests::TestFamily family(loop.fibers);
+  const wire::InvocationId id{.partition_key = 1, .uuid = {.high = 1, .low = 1}};
+  tables::InvocationRow row{
+      .status = tables::Active{}, .journal = {.entries = 12, .chunks = 1}, .born = Lsn(5)};
+  std::string whole, chunk, tail;
+  for (std::uint64_t n = 1; n <= row.journal.entries; ++n) {
+    const std::string payload(400'000, static_cast<char>('a' + n));
+    wire::put_frame(whole, wire::MessageType::run_completion, payload);
+    tables::put_reference(n <= 5 ? chunk : tail, wire::MessageType::run_completion, n);
+    family.rows[tables::payload_key(n).str()] = payload;
+  }
+  family.rows[tables::live_key(id).str()] = wire::encode(row);
+  family.rows[tables::journal_chunk_key(id, 0).str()] = chunk;
+  family.rows[tables::journal_tail_key(id).str()] = tail;
+  ASSERT_TRUE(loop.run([&] {
+    tables::Store store(loop.fibers, family);
+    Reader reader(store);
+    Replay replay = reader.replay_beginning(id, nullptr, nullptr).value();
+    EXPECT_EQ(replay.entries, 12);
+    EXPECT_EQ(replay.rest.entries, 9);
+    replay.frames += reader.journal_piece(id, replay.rest).value();
+    const wire::JournalRest in_the_tail = replay.rest;
+
+    wire::put_frame(tail, wire::MessageType::run_command, "later");
+    store.put(tables::journal_chunk_key(id, row.journal.chunks++), tail);
+    store.put(tables::journal_tail_key(id), "");
+    store.put(tables::live_key(id), wire::encode(row));
+    while (replay.rest.entries > 0) replay.frames += reader.journal_piece(id, replay.rest).value();
+    EXPECT_TRUE(replay.frames == whole);
+
+    row.born = Lsn(6);
+    store.put(tables::live_key(id), wire::encode(row));
+    replay.rest = in_the_tail;
+    EXPECT_EQ(reader.journal_piece(id, replay.rest).error().code, Code::not_found);
   }));
 }
 

@@ -6,6 +6,7 @@
 #include <memory>
 #include <vector>
 
+#include "engine/processor/departures.h"
 #include "engine/query/source.h"
 #include "engine/tables/rows.h"
 #include "tests/engine/processor/partition_rows.h"
@@ -29,7 +30,12 @@ class AppliedSource : public query::Source {
       record.producer =
           wire::SelfProducer{.epoch = epoch_, .seq = partition.lsn.raw(), .applied = partition.lsn};
     }
+    Rows departed;
+    partition.rows.departures = &departed;
     CHECK(partition.rows.apply(partition.lsn, record).has_value());
+    partition.rows.departures = nullptr;
+    partition.departures.watch(Instant());
+    if (keeps_departures) partition.departures.add(partition.lsn, departed, Instant());
   }
   void apply(const wire::InvocationId& id, wire::Command command, bool is_by_leader = true) {
     apply(wire::partition_of(id.partition_key, count), {std::move(command)}, is_by_leader);
@@ -70,6 +76,21 @@ class AppliedSource : public query::Source {
     }
     return piece;
   }
+  Result<std::optional<Moment>> moment(PartitionId id, std::span<const std::string> keys,
+                                       const tables::KeyRange& range, Instant) override {
+    if (before_read) before_read(id);
+    const tests::Rows& all = stored(id);
+    Moment found{.values = {},
+                 .piece = {.rows = {all.lower_bound(range.from), all.lower_bound(range.to)},
+                           .is_last = true}};
+    for (const std::string& key : keys)
+      found.values.push_back(all.contains(key) ? all.at(key) : "");
+    return found;
+  }
+  Result<Rows> departures(PartitionId id, const tables::KeyRange& range, Lsn after,
+                          Instant) override {
+    return partitions_[id.raw()]->departures.after(after, range);
+  }
   Result<std::vector<query::Attempt>> attempts(PartitionId, std::optional<wire::InvocationId>,
                                                Instant) override {
     return running;
@@ -77,6 +98,7 @@ class AppliedSource : public query::Source {
 
   WallTime now;  // of the next record
   std::vector<query::Attempt> running;
+  bool keeps_departures = true;
   std::size_t rows_of_a_piece = 7;
   std::map<tables::Kind, std::size_t> rows_read;
   std::function<void(PartitionId)> before_read;
@@ -87,6 +109,7 @@ class AppliedSource : public query::Source {
         : rows({.partition = PartitionId(number), .partitions = count}) {}
     PartitionRows rows;
     Lsn lsn;
+    processor::Departures departures;
   };
   std::vector<std::unique_ptr<Partition>> partitions_;
   Epoch epoch_;

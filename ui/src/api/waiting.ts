@@ -9,6 +9,7 @@ import { lockHolder, ofObject } from "./state.ts";
 
 const INVOCATIONS_FOLLOWED_MAX = 40;
 const QUEUES_EXAMINED_MAX = 20;
+const QUEUED_EXAMINED_MAX = 1000;
 /** From this `sys_inbox.sequence_number` on, an invocation is in a queue that a limit holds back. */
 const FIRST_HELD_NUMBER = 1_000_000_000;
 export const QUEUE_POSITION_MAX = 1000;
@@ -67,9 +68,11 @@ export async function queuedAhead(invocation: Invocation, signal?: AbortSignal):
 /** Every deadlock between objects includes a queued invocation, so the search starts at the oldest queues. */
 export async function findDeadlocks(signal?: AbortSignal): Promise<Waiter[][]> {
   const rows = await select<{ queued: string }>(
-    `SELECT min(id) AS queued FROM sys_invocation WHERE status = 'pending' AND inboxed_at IS NOT NULL
-     AND created_at < now() - INTERVAL '2 seconds'
-     GROUP BY scope, target_service_name, target_service_key ORDER BY min(created_at) LIMIT ${QUEUES_EXAMINED_MAX}`,
+    `SELECT min(id) AS queued FROM (
+       SELECT id, scope, target_service_name, target_service_key, created_at, inboxed_at FROM sys_invocation
+       WHERE status = 'pending' AND target_service_ty = 'virtual_object' AND created_at < now() - INTERVAL '2 seconds'
+       ORDER BY created_at LIMIT ${QUEUED_EXAMINED_MAX})
+     WHERE inboxed_at IS NOT NULL GROUP BY scope, target_service_name, target_service_key ORDER BY min(created_at) LIMIT ${QUEUES_EXAMINED_MAX}`,
     signal,
   );
   const ids = rows.map((row) => row.queued);

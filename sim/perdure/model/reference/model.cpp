@@ -103,6 +103,7 @@ void Model::on(const wire::AnnounceLeader& command) {
 void Model::on(const wire::RecordFailure& /*command*/) {}
 void Model::on(const wire::SealIndex& /*command*/) {}
 void Model::on(const wire::IndexScopedState& /*command*/) {}
+void Model::on(const wire::IndexRows& /*command*/) {}
 void Model::on(const wire::CalleeQueued& /*command*/) {}
 
 // --- messages ---

@@ -319,7 +319,33 @@ bool Client::query_invocations(const std::string& service) {
                                       service + "'" + order));
   if (!response) return false;
   report("query", api_.check_rows(cluster_.timeline.all_of(service), window, *response));
+  compare_plans(service);
   return true;
+}
+
+// A subquery keeps the planner from using any index.
+void Client::compare_plans(const std::string& service) {
+  constexpr std::array queries = {
+      "SELECT status, target_handler_name, count(*), min(created_at) FROM {} GROUP BY 1, 2 ORDER "
+      "BY 1, 2",
+      "SELECT target_service_key, status, count(*) FROM {} GROUP BY 1, 2 ORDER BY 1, 2",
+      "SELECT id, scope FROM {} AND target_service_key = 'k0' ORDER BY id",
+      "SELECT id, status FROM {} AND status IN ('scheduled', 'invoked') ORDER BY id",
+      "SELECT id FROM {} ORDER BY created_at DESC, id LIMIT 3"};
+  const char* const query = queries.at(world_.random.below("generated.plan", queries.size()));
+  const auto ask = [&](const std::string& table) {
+    const std::string from = table + " WHERE target_service_name = '" + service + "'";
+    return admin("POST /query", query_body(fmt::format(fmt::runtime(query), from)));
+  };
+  const ApiModel::Window window = api_.open();
+  const auto planned = ask("sys_invocation_status");
+  const auto scanned = ask("(SELECT * FROM sys_invocation_status)");
+  if (!planned || !scanned || !api_.are_unchanged(cluster_.timeline.all_of(service), window))
+    return;
+  if (planned->body != scanned->body) {
+    report("query", fmt::format("'{}' returns {} with the indexes, and {} without", query,
+                                planned->body, scanned->body));
+  }
 }
 
 bool Client::query_state(const std::string& service, const std::string& key) {

@@ -54,6 +54,7 @@ class Client {
   bool call_api(ApiCall call, const Id& id);
   bool query_invocations(const std::string& service);
   bool query_state(const std::string& service, const std::string& key);  // empty: all keys
+  void compare_plans(const std::string& service);
   void read_on_follower(const DeclaredHandler& declared);
   bool needs_upgrade(const Answered& response) const;
   void report(std::string_view subject, std::string wrong);  // does nothing if that is empty
