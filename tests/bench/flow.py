@@ -141,8 +141,9 @@ def measure_control(options: argparse.Namespace) -> None:
                                       seconds=options.seconds + 0.5, warmup=0)
             beside = checked_load(node, "echo", 1, path=ONE_SCOPE, seconds=options.seconds, warmup=0.2)
             other.result()
-            ratios.append(beside["p50"] / alone["p50"])
-    print(f"\nBeside 5 ordinary calls in flight, the ratio of p50 is {statistics.median(ratios):.2f}.")
+            ratios.append((beside["p50"] / alone["p50"], beside["p99"] / alone["p99"]))
+    p50, p99 = map(statistics.median, zip(*ratios, strict=True))
+    print(f"\nBeside 5 ordinary calls in flight, the ratio of p50 is {p50:.2f}, and that of p99 {p99:.2f}.")
 
 
 def main() -> None:

@@ -34,6 +34,7 @@ enum class H {
   Rewrite
 };
 static uint64_t g_done[16];
+static uint64_t g_suspended;
 
 struct Completion {
   uint32_t id;
@@ -117,6 +118,7 @@ struct Invocation {
     } else
       pb::u(b, 1, id);
     frame(out, T_SUSPENSION, b);
+    ++g_suspended;
     finished = true;
   }
   // Await a completion: returns it, or nullptr when not there yet.
@@ -299,7 +301,10 @@ struct Invocation {
         if (step == 0) {
           timespec ts;
           clock_gettime(CLOCK_REALTIME, &ts);
-          uint64_t at = uint64_t(ts.tv_sec) * 1000 + ts.tv_nsec / 1000000 + input_number();
+          const uint64_t now = uint64_t(ts.tv_sec) * 1000 + ts.tv_nsec / 1000000;
+          const auto wanted =
+              uint64_t(input_number());  // a duration, or a time if it is that large
+          const uint64_t at = wanted > now / 2 ? wanted : now + wanted;
           string b;
           pb::u(b, 1, at);
           pb::u(b, 11, 1);

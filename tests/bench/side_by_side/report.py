@@ -4,6 +4,7 @@ import statistics
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
+import sleepers
 from cells import Cell, parse_cell
 from tables import DISTURBED, first_problem, problems
 
@@ -183,6 +184,8 @@ def markdown(results: dict) -> str:
             rounds = f"The median of {section.rounds} rounds" if section.rounds > 1 else "One round"
             method = [] if results["short"] else [f"{rounds} of {section.seconds:g} s.", ""]
             lines += [f"### {section.title}", "", *method, *table(section, rows), ""]
+    if results.get("sleepers"):
+        lines += ["### Suspended invocations", "", *sleepers.table(results["sleepers"]), ""]
     failed = failures(results)
     lines += (
         ["These measurements failed:", "", *(f"- {each}" for each in failed), ""]

@@ -28,7 +28,8 @@ struct Options {
   int concurrency = 1;
   int connections = 0;  // 0: one for each 16 in flight, 16 at most
   std::uint64_t paths = UINT64_MAX;
-  int keys = 10000, payload = 64, steps = 3, sleep_ms = 1;
+  int keys = 10000, payload = 64, steps = 3;
+  long long sleep_ms = 1;
   int entries = 1;
   Protocol protocol = Protocol::http2;
   std::string path;  // Empty: that of the scenario.

@@ -121,7 +121,8 @@ void Calls::fill(Request& request) {
 }
 
 Verdict Calls::judge(const Request& request, const Answer& answer) {
-  const bool sent = options_.scenario == Scenario::send || options_.scenario == Scenario::schedule;
+  const bool sent = options_.scenario == Scenario::send ||
+                    options_.scenario == Scenario::schedule || options_.path.ends_with("/send");
   if (answer.status != (sent ? 202 : 200)) return Verdict::failed;
   bool right = answer.echoes(request.body);
   if (sent) right = answer.start.find("invocationId") != std::string::npos;
