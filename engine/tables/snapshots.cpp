@@ -146,11 +146,18 @@ Result<SnapshotManifest> Snapshots::take(io::Family& family, Lsn applied, bool r
       .partition = partition_, .applied = applied, .number = next_number_++, .files = {}};
   const std::string folder = folder_of(snapshot), rows = folder + "/rows";
   leftovers_.push_back(folder);  // until it is whole
-  TRY_VOID(make_folders(snapshot));
-  TRY_VOID(family.export_to(rows));
-  TRY(files, look_at_new(family, rows));
-  snapshot.files = std::move(files);
-  TRY_VOID(keep(snapshot, replaces_all));
+  const Result<void> written = [&]() -> Result<void> {
+    TRY_VOID(make_folders(snapshot));
+    TRY_VOID(family.export_to(rows));
+    TRY(files, look_at_new(family, rows));
+    snapshot.files = std::move(files);
+    return keep(snapshot, replaces_all);
+  }();
+  if (!written) {
+    // On a full disk, each further attempt would otherwise have less space than the last.
+    if (disk_.remove_folder(folder)) std::erase(leftovers_, folder);
+    return std::unexpected(written.error());
+  }
   trace_.event(io::Level::info, "tables.snapshot.taken",
                {{"partition", partition_.raw()},
                 {"applied", applied.raw()},

@@ -327,5 +327,13 @@ TEST_F(SnapshotsTest, AFullDiskLeavesTheOldOnes) {
   EXPECT_EQ(std::ranges::find(events.names, "tables.snapshot.skipped"), events.names.end());
 }
 
+TEST_F(SnapshotsTest, OneThatFailsHalfWayFreesItsSpace) {
+  take(snapshots, 10, "ten");
+  disk.unsyncable = "manifest";
+  EXPECT_FALSE(snapshots.take(family, Lsn(20)));
+  EXPECT_EQ(*disk.list("snapshots/7"), std::vector<std::string>{"00000000000000000010-1"});
+  EXPECT_FALSE(snapshots.has_leftovers());
+}
+
 }  // namespace
 }  // namespace perdure::tables
