@@ -118,7 +118,7 @@ Result<void> open_wals(Rooms& r) {
     wal::Options options = within_budget(wal_options(r, marker->first_stream + stream),
                                          r.options.budgets, streams.size());
     options.must_exist = must_exist;
-    TRY(opened, open_whole_stream(r, stream, options));
+    TRY(opened, open_whole_stream(r.world, r.layout, r.first_stream, stream, options));
     opened->listen(watched_loglet, r.failure_watch);
     r.loglets[stream] = std::make_unique<log::LogletStore>(*opened, r.world.fibers, r.world.trace);
     r.wals[stream] = std::move(opened);

@@ -27,15 +27,19 @@ constexpr std::size_t tail_records_read_max = 64;
 
 // --- write marks ---------------------------------------------------------------------------------
 
-cluster::StreamMarks marks_in(const Shard::Rooms& r, std::uint32_t stream, const wal::Wal& wal) {
-  cluster::StreamMarks found{.stream = r.first_stream + stream,
-                             .first_stream = r.first_stream,
-                             .streams = r.layout.streams};
+cluster::StreamMarks marks_in(const cluster::Layout& layout, std::uint32_t first_stream,
+                              std::uint32_t stream, const wal::Wal& wal) {
+  cluster::StreamMarks found{
+      .stream = first_stream + stream, .first_stream = first_stream, .streams = layout.streams};
   for (std::uint32_t number = 0; number <= found.stream; ++number) {
     const auto held = wal.find(wal::mark_loglet(number));
     if (held) found.held.raise({.stream = number, .count = held->trim_point.raw()});
   }
   return found;
+}
+
+cluster::StreamMarks marks_in(const Shard::Rooms& r, std::uint32_t stream, const wal::Wal& wal) {
+  return marks_in(r.layout, r.first_stream, stream, wal);
 }
 
 std::string describe(const cluster::WriteMark& missing, const cluster::StreamMarks& stream) {
@@ -250,13 +254,16 @@ Result<void> watch_loss_reports(Shard::Rooms& r) {
 
 }  // namespace
 
-Result<std::unique_ptr<wal::Wal>> open_whole_stream(Shard::Rooms& r, std::uint32_t stream,
+Result<std::unique_ptr<wal::Wal>> open_whole_stream(const io::World& world,
+                                                    const cluster::Layout& layout,
+                                                    std::uint32_t first_stream,
+                                                    std::uint32_t stream,
                                                     const wal::Options& options) {
-  TRY(known, cluster::read_write_marks(r.world.disk, r.layout.storage_id));
+  TRY(known, cluster::read_write_marks(world.disk, layout.storage_id));
   wal::Options existing = options;
-  existing.must_exist |= known.count_of(r.first_stream + stream) > 0;
-  TRY(wal, wal::Wal::open(r.world.disk, r.world.fibers, r.world.trace, std::move(existing)));
-  const cluster::StreamMarks held = marks_in(r, stream, *wal);
+  existing.must_exist |= known.count_of(first_stream + stream) > 0;
+  TRY(wal, wal::Wal::open(world.disk, world.fibers, world.trace, std::move(existing)));
+  const cluster::StreamMarks held = marks_in(layout, first_stream, stream, *wal);
   const std::optional<cluster::WriteMark> missing = cluster::missing_mark(held, known);
   if (!missing) return std::move(wal);
   wal->stop();

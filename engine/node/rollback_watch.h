@@ -8,15 +8,20 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/cluster/layout.h"
 #include "engine/cluster/write_marks.h"
 #include "engine/io/fibers.h"
+#include "engine/io/world.h"
 #include "engine/node/shard.h"
 #include "engine/wal/wal.h"
 
 namespace perdure::node {
 
 // Opens a stream of the WAL. Error: corrupt, if it is older than the rest of the directory.
-Result<std::unique_ptr<wal::Wal>> open_whole_stream(Shard::Rooms& r, std::uint32_t stream,
+Result<std::unique_ptr<wal::Wal>> open_whole_stream(const io::World& world,
+                                                    const cluster::Layout& layout,
+                                                    std::uint32_t first_stream,
+                                                    std::uint32_t stream,
                                                     const wal::Options& options);
 
 // The write marks of all streams of a starting node, which its shards report to shard 0. The node
