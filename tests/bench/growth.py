@@ -2,7 +2,8 @@
 
 For each dimension, three servers run side by side: an empty one, one with a usual size, and one with ten times that.
 They are measured in alternating rounds, so each ratio to the empty one is from one run. With three nodes, one is then
-frozen. Last, all nodes are killed and restarted. Both times end when every partition has served a call.
+frozen, and later restarted. Last, all nodes are restarted. Each of these times ends when every partition has served a
+call, and a restart follows a kill -9.
 
 `journal` and `lag` instead measure the peak memory of one replay, and of a follower that catches up.
 """
@@ -25,7 +26,7 @@ from growth_memory import MEMORY_CASES
 from machine import cpu_seconds, peak_mb
 from queries import number
 from recovery import positive
-from servers import DATA, Server, alone_on_the_machine, load, service
+from servers import DATA, Server, alone_on_the_machine, load, service, until
 
 IN_FLIGHT = 16
 RECOVERY_CALLS = 200  # enough to reach every partition
@@ -96,12 +97,12 @@ def failover_ms(nodes: Cluster) -> float:
 
 
 def restart_ms(nodes: Cluster) -> float:
-    """Of all nodes at once, after kill -9."""
+    """Kills and starts those nodes at once."""
     for node in nodes:
         node.kill()
     for node in nodes:
         node.start(fresh=False)
-    nodes[0].wait_first_answer()
+    until(lambda: nodes[0].ask("node", "GET", "/health/ready")[0] == http.HTTPStatus.OK, 60, "the node to be ready")
     call_every_partition(nodes[0])
     return nodes[0].since_start_ms()
 
@@ -139,9 +140,9 @@ def measure(name: str, options: argparse.Namespace) -> None:
             ratios = " | ".join(
                 f"{statistics.median(getattr(each[index], field) / getattr(each[0], field) for each in rounds):.2f}"
                 for field in ("cpu_us", "p99_ms", "change_ms", "registration_ms"))
-            failover = f"{failover_ms(nodes):.0f}" if len(nodes) > 1 else "–"
+            one_node = f"{failover_ms(nodes):.0f} | {restart_ms(nodes[-1:]):.0f}" if len(nodes) > 1 else "– | –"
             print(f"| {name} | {sizes[index]:,} | {ratios} | {queries[index]:.0f} | {peaks[index]:.0f} "
-                  f"| {failover} | {restart_ms(nodes):.0f} |", flush=True)
+                  f"| {one_node} | {restart_ms(nodes):.0f} |", flush=True)
             for node in nodes:
                 node.remove()
 
@@ -166,7 +167,7 @@ def main() -> None:
         if DIMENSIONS.keys() & chosen:
             print("| What has grown | Size | CPU for a call, ratio | p99, ratio | Change of a rule, ratio | "
                   "Registration, ratio | Slowest query ms | Peak MiB while it grew | "
-                  "Failover ms | Restart ms |\n" + "|---" * 10 + "|")
+                  "Failover ms | Restart of that node ms | Restart of all nodes ms |\n" + "|---" * 11 + "|")
         for name in filter(DIMENSIONS.__contains__, chosen):
             with service():
                 measure(name, options)
