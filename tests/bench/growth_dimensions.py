@@ -100,6 +100,12 @@ def add_queued(server: Server, count: int) -> None:
     fill(server, "send", count, path="/BenchObject/{}/add/send", paths=1000)
 
 
+def add_objects(server: Server, count: int) -> None:
+    fill(server, "send", count, path="/BenchObject/{}/add/send", paths=count)
+    unfinished = "SELECT id FROM sys_invocation WHERE status != 'completed' LIMIT 1"
+    until(lambda: not query(server, unfinished), sleepers.SECONDS_MAX, "the sends to complete")
+
+
 def attach_clients(server: Server, count: int, stack: contextlib.ExitStack) -> None:
     driver = stack.enter_context(begin_load(server.address("ingress"), "sleep", count, sleep_ms=sleepers.DAY_MS,
                                             conns=count // 100, seconds=sleepers.SECONDS_MAX))
@@ -124,8 +130,7 @@ DIMENSIONS = {
     "delayed": Dimension(50_000, lambda server, count, _: fill(server, "schedule", count)),
     "suspended": Dimension(50_000, lambda server, count, _: sleepers.start(server, count)),
     "queued": Dimension(50_000, lambda server, count, _: add_queued(server, count)),
-    "state-keys": Dimension(20_000, lambda server, count, _: fill(server, "send", count, paths=count,
-                                                                  path="/BenchObject/{}/add/send")),
+    "state-keys": Dimension(20_000, lambda server, count, _: add_objects(server, count)),
     "timers": Dimension(10_000, lambda server, count, _: sleepers.start_and_wake(server, count)),
     "clients": Dimension(300, attach_clients),
     "partitions": Dimension(48, lambda *_: None, setting="PERDURE_PARTITIONS"),
