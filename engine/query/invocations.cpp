@@ -1,6 +1,8 @@
 #include "engine/query/invocations.h"
 
 #include <algorithm>
+#include <array>
+#include <iterator>
 #include <ranges>
 
 #include "engine/base/probe.h"
@@ -16,6 +18,8 @@ constexpr std::size_t invocations_of_a_fetch = 256;
 // A row that is read by its key costs several times as much as one of a scan.
 constexpr std::uint64_t selected_share = 4;
 constexpr std::uint64_t selected_max = 50'000;
+// For more invocations of a partition, one request reads all of its attempts.
+constexpr std::size_t attempts_read_singly_max = 16;
 
 // The row and the lock are read at different moments, so the row decides wherever it can.
 bool may_be_queued(const tables::InvocationRow& row) {
@@ -38,57 +42,141 @@ Result<bool> decode_completed(const Reading& reading, const wire::InvocationId& 
   return true;
 }
 
-Result<void> complete_live(const Reading& reading, With with, Invocation& found) {
-  found.queued = false;
-  found.attempt.reset();
-  if (may_be_queued(found.row)) {
-    const tables::Key key = tables::lock_key(tables::object_of(found.id, found.row.target));
-    TRY(lock, read_row(reading, found.partition, key));
-    found.queued = !lock || !tables::LockView(*lock).held_by(found.id);
+// Calls `task` for each partition that has some of `ids`, with their positions.
+Result<void> for_each_partition(
+    const Reading& reading, const auto& ids,
+    const std::function<Result<void>(PartitionId, const std::vector<std::size_t>&)>& task) {
+  std::map<PartitionId, std::vector<std::size_t>> by_partition;
+  std::size_t position = 0;
+  for (const wire::InvocationId& id : ids) {
+    by_partition[wire::partition_of(id.partition_key, reading.source.partitions())].push_back(
+        position++);
   }
-  if (with == With::rows) return {};
-  TRY(attempts, reading.source.attempts(found.partition, found.id, reading.deadline));
-  const auto attempt = std::ranges::find(attempts, found.id, &Attempt::id);
-  if (attempt != attempts.end()) found.attempt = std::move(*attempt);
+  const std::vector<std::pair<PartitionId, std::vector<std::size_t>>> tasks(by_partition.begin(),
+                                                                            by_partition.end());
+  return in_parallel(reading, tasks.size(),
+                     [&](std::size_t i) { return task(tasks[i].first, tasks[i].second); });
+}
+
+Result<Source::Values> read_rows(const Reading& reading, PartitionId partition,
+                                 std::span<const std::string> keys) {
+  Source::Values all;
+  while (all.size() < keys.size()) {
+    TRY(values, reading.values(partition, keys.subspan(all.size())));
+    std::ranges::move(values, std::back_inserter(all));
+  }
+  return all;
+}
+
+// Sets `queued` from the locks of their objects.
+Result<void> read_queued(const Reading& reading, PartitionId partition,
+                         std::span<Invocation* const> live) {
+  std::map<std::string, std::vector<Invocation*>> by_lock;
+  for (Invocation* each : live) {
+    each->queued = false;
+    if (may_be_queued(each->row))
+      by_lock[tables::lock_key(tables::object_of(each->id, each->row.target)).str()].push_back(
+          each);
+  }
+  const auto names = std::views::keys(by_lock);
+  const std::vector<std::string> keys(names.begin(), names.end());
+  TRY(locks, read_rows(reading, partition, keys));
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    const std::optional<std::string>& lock = locks[i];
+    for (Invocation* each : by_lock.at(keys[i]))
+      each->queued = !lock || !tables::LockView(*lock).held_by(each->id);
+  }
   return {};
 }
 
-Result<std::optional<Invocation>> find_invocation(const Reading& reading,
-                                                  const wire::InvocationId& id, With with) {
-  Invocation found{.id = id,
-                   .partition = wire::partition_of(id.partition_key, reading.source.partitions())};
-  const std::array keys = {tables::live_key(id).str(), tables::ended_key(id).str()};
-  TRY(values, reading.values(found.partition, keys));
-  while (values[0]) {
-    TRY(row, wire::decode<tables::InvocationRow>(*values[0]));
-    found.row = std::move(row);
-    TRY_VOID(complete_live(reading, with, found));
-    if (!found.queued) return found;
-    // It also does not hold the lock if it has completed since its row was read.
-    TRY(again, reading.values(found.partition, keys));
-    if (again[0] == values[0]) return found;
-    values = std::move(again);
+Result<void> read_attempts(const Reading& reading, PartitionId partition,
+                           const std::map<wire::InvocationId, std::vector<Invocation*>>& live) {
+  const auto read = [&](std::optional<wire::InvocationId> only) -> Result<void> {
+    TRY(attempts, reading.source.attempts(partition, only, reading.deadline));
+    for (const Attempt& attempt : attempts) {
+      if (const auto found = live.find(attempt.id); found != live.end()) {
+        for (Invocation* each : found->second) each->attempt = attempt;
+      }
+    }
+    return {};
+  };
+  if (live.size() > attempts_read_singly_max) return read(std::nullopt);
+  for (const wire::InvocationId& id : std::views::keys(live)) TRY_VOID(read(id));
+  return {};
+}
+
+// Reads the unfinished ones among the invocations of a partition, which have only their ids so
+// far. Returns the others.
+Result<std::vector<Invocation*>> read_live(const Reading& reading, PartitionId partition,
+                                           std::vector<Invocation*> unsettled, With with) {
+  std::vector<Invocation*> absent;
+  std::map<wire::InvocationId, std::vector<Invocation*>> may_run;
+  std::map<const Invocation*, std::string> queued_rows;  // only for lookups
+  while (!unsettled.empty()) {
+    std::vector<std::string> keys;
+    keys.reserve(unsettled.size());
+    for (const Invocation* each : unsettled) keys.push_back(tables::live_key(each->id).str());
+    TRY(values, read_rows(reading, partition, keys));
+    std::vector<Invocation*> changed;
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      std::optional<std::string>& value = values[i];
+      if (!value) {
+        absent.push_back(unsettled[i]);
+      } else if (*value != queued_rows[unsettled[i]]) {
+        TRY(row, wire::decode<tables::InvocationRow>(*value));
+        unsettled[i]->row = std::move(row);
+        queued_rows[unsettled[i]] = std::move(*value);
+        changed.push_back(unsettled[i]);
+      }
+    }
+    TRY_VOID(read_queued(reading, partition, changed));
+    // One that has completed since its row was read does not hold the lock either, so the row of a
+    // queued one is read again.
+    unsettled.clear();
+    for (Invocation* each : changed) (each->queued ? unsettled : may_run[each->id]).push_back(each);
   }
-  TRY(ended,
-      values.size() > 1 ? std::move(values[1]) : read_row(reading, found.partition, keys[1]));
-  if (!ended) return std::nullopt;
-  TRY(where, wire::decode<tables::EndedRow>(*ended));
-  const CompletedPlace place{.id = id, .bucket = tables::bucket_of(where.kept_until)};
-  TRY(completed, read_completed(reading, std::span(&place, 1)));
-  return std::move(completed[0]);
+  if (with == With::attempts) TRY_VOID(read_attempts(reading, partition, may_run));
+  return absent;
 }
 
 }  // namespace
 
 Result<std::vector<std::optional<Invocation>>> find_invocations(
     const Reading& reading, std::span<const wire::InvocationId> ids, With with) {
-  std::vector<std::optional<Invocation>> found(ids.size());
-  const auto find = [&](std::size_t i) -> Result<void> {
-    TRY(one, find_invocation(reading, ids[i], with));
-    found[i] = std::move(one);
+  std::vector<Invocation> rows(ids.size());
+  std::vector<bool> is_live(ids.size(), true);
+  std::vector<CompletedPlace> places;
+  std::vector<std::size_t> positions_of_places;
+  const auto find = [&](PartitionId partition,
+                        const std::vector<std::size_t>& positions) -> Result<void> {
+    std::vector<Invocation*> wanted;
+    for (const std::size_t i : positions) {
+      rows[i] = {.id = ids[i], .partition = partition};
+      wanted.push_back(&rows[i]);
+    }
+    TRY(absent, read_live(reading, partition, std::move(wanted), with));
+    std::vector<std::string> keys;
+    for (const Invocation* each : absent) keys.push_back(tables::ended_key(each->id).str());
+    TRY(ended, read_rows(reading, partition, keys));
+    for (std::size_t i = 0; i < absent.size(); ++i) {
+      const auto position = static_cast<std::size_t>(absent[i] - rows.data());
+      is_live[position] = false;
+      if (const std::optional<std::string>& value = ended[i]) {
+        TRY(where, wire::decode<tables::EndedRow>(*value));
+        places.push_back({.id = ids[position], .bucket = tables::bucket_of(where.kept_until)});
+        positions_of_places.push_back(position);
+      }
+    }
     return {};
   };
-  TRY_VOID(in_parallel(reading, ids.size(), find));
+  TRY_VOID(for_each_partition(reading, ids, find));
+  TRY(completed, read_completed(reading, places));
+  std::vector<std::optional<Invocation>> found(ids.size());
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    if (is_live[i]) found[i] = std::move(rows[i]);
+  }
+  for (std::size_t i = 0; i < places.size(); ++i)
+    found[positions_of_places[i]] = std::move(completed[i]);
   return found;
 }
 
@@ -218,7 +306,7 @@ Result<bool> LiveInvocations::next(Invocation& found) {
   found.queued = may_be_queued(found.row) && holder == holders_.end();
   // The holder may have been an earlier generation of this id, or a clock has stepped back.
   if (holder != holders_.end() && holder->second < found.row.times.queued) {
-    TRY_VOID(complete_live(reading_, With::rows, found));
+    TRY_VOID(read_queued(reading_, partition_, std::array{&found}));
   }
   found.completed_at.reset();
   found.attempt.reset();
@@ -233,16 +321,9 @@ bool LiveInvocations::has_returned(const wire::InvocationId& id) const {
 
 Result<std::vector<std::optional<Invocation>>> read_completed(
     const Reading& reading, std::span<const CompletedPlace> places) {
-  std::map<PartitionId, std::vector<std::size_t>> by_partition;
-  for (std::size_t i = 0; i < places.size(); ++i) {
-    by_partition[wire::partition_of(places[i].id.partition_key, reading.source.partitions())]
-        .push_back(i);
-  }
-  const std::vector<std::pair<PartitionId, std::vector<std::size_t>>> tasks(by_partition.begin(),
-                                                                            by_partition.end());
   std::vector<std::optional<Invocation>> found(places.size());
-  const auto read_partition = [&](std::size_t task) -> Result<void> {
-    const auto& [partition, positions] = tasks[task];
+  const auto read_partition = [&](PartitionId partition,
+                                  const std::vector<std::size_t>& positions) -> Result<void> {
     std::vector<std::string> keys;
     keys.reserve(positions.size());
     for (const std::size_t i : positions) {
@@ -259,7 +340,8 @@ Result<std::vector<std::optional<Invocation>>> read_completed(
     }
     return {};
   };
-  TRY_VOID(in_parallel(reading, tasks.size(), read_partition));
+  TRY_VOID(for_each_partition(reading, std::views::transform(places, &CompletedPlace::id),
+                              read_partition));
   return found;
 }
 
