@@ -597,7 +597,7 @@ void Attempt::close_request() {
 Result<void> Attempt::write_piece(std::string piece) {
   writing_bytes_ = piece.size();
   account();
-  // No deadline: whoever waits for the handler's words ends this too.
+  // There is no deadline, because the reader's timeout also ends this write.
   Result<void> written = call_->write_owned(std::move(piece), io::never);
   writing_bytes_ = 0;
   account();

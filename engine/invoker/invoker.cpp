@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/knob.h"
 #include "engine/base/match.h"
 #include "engine/base/probe.h"
 #include "engine/invoker/revision.h"
@@ -14,6 +15,8 @@ namespace perdure::invoker {
 namespace {
 
 constexpr std::size_t sorted_between_yields = 64;
+// More awaited invocations are a backlog themselves, and a place among them is slow to make.
+constexpr std::size_t awaited_ahead_max = 1'024;
 
 std::uint32_t entries_in(std::string_view frames) {
   std::uint32_t entries = 0;
@@ -62,18 +65,26 @@ Invoker::~Invoker() = default;
 // --- what the processor says -------------------------------------------------------------
 
 void Invoker::start(PartitionId partition, const wire::InvocationId& id) {
-  start(partition, id, false);
+  start(partition, id, false, false);
 }
 
 void Invoker::start_dispatched(PartitionId partition, const wire::InvocationId& id) {
-  start(partition, id, true);
+  start(partition, id, /*is_dispatched=*/true, false);
 }
 
-void Invoker::start(PartitionId partition, const wire::InvocationId& id, bool is_dispatched) {
+void Invoker::start_awaited(PartitionId partition, const wire::InvocationId& id) {
+  start(partition, id, false, /*is_awaited=*/true);
+}
+
+void Invoker::start(PartitionId partition, const wire::InvocationId& id, bool is_dispatched,
+                    bool is_awaited) {
   const auto [found, is_new] = live_.try_emplace(
       id, Live{.partition = partition, .id = id, .retry = RetryState(world_.clock.steady())});
   Live& live = found->second;
-  if (is_new || live.phase == Phase::waiting) live.is_dispatched = is_dispatched;
+  if (is_new || live.phase == Phase::waiting) {
+    live.is_dispatched = is_dispatched;
+    live.is_awaited = is_awaited;
+  }
   if (is_new) return enqueue(live);
   if (live.phase == Phase::waiting) return static_cast<void>(retry_now(id));
   live.to_pause = false;
@@ -160,6 +171,7 @@ void Invoker::shut_down() {
   retries_.clear();
   running_.clear();
   dispatched_.clear();
+  awaited_.clear();
   fibers_.stop();
 }
 
@@ -169,6 +181,7 @@ void Invoker::enqueue(Live& live) {
   live.phase = Phase::queued;
   live.next_retry.reset();
   if (live.is_dispatched) ++dispatched_;
+  if (live.is_awaited) ++awaited_;
   const std::size_t place = std::min(place_in_queue(live), queue_.size());
   queue_.insert(queue_.begin() + static_cast<std::ptrdiff_t>(place), live.id);
   begin_queued();
@@ -176,11 +189,17 @@ void Invoker::enqueue(Live& live) {
 
 // Never the first place, which sort_queue() may be reading.
 std::size_t Invoker::place_in_queue(const Live& live) const {
-  return live.is_dispatched ? 2 * dispatched_ - 1 : SIZE_MAX;
+  if (live.is_dispatched) return 2 * dispatched_ - 1;
+  if (!live.is_awaited || awaited_ > knob("invoker.awaited_ahead_max", awaited_ahead_max))
+    return SIZE_MAX;
+  const std::size_t place = 2 * (dispatched_ + awaited_) - 1;
+  PROBE_IF(place < queued(), "invoker.call_passes_backlog");
+  return place;
 }
 
 void Invoker::leave_queue(Live& live) {
   if (std::exchange(live.is_dispatched, false)) --dispatched_;
+  if (std::exchange(live.is_awaited, false)) --awaited_;
 }
 
 void Invoker::begin_queued() {
@@ -430,6 +449,7 @@ void Invoker::check_invariants() const {
   for (const auto& [id, live] : live_) {
     if (live.phase == Phase::running) ++running;
     IMPLIES(live.is_dispatched, live.phase == Phase::queued);
+    IMPLIES(live.is_awaited, live.phase == Phase::queued);
     IMPLIES(live.attempt != nullptr, live.phase == Phase::running);
     IMPLIES(live.phase == Phase::running, live.wanted);
     IMPLIES(live.share.has_value(), live.phase == Phase::running);

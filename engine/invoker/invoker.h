@@ -82,6 +82,8 @@ class Invoker {
   // The same for an invocation that flow control has dispatched. Such invocations get every second
   // slot, however many others wait.
   void start_dispatched(PartitionId, const wire::InvocationId&);
+  // The same for one whose result a caller waits for, so that it passes a backlog of sends.
+  void start_awaited(PartitionId, const wire::InvocationId&);
   void stored(const wire::InvocationId&, std::uint32_t index, std::string_view frames);
   void applied(const wire::InvocationId&);
   void stop(const wire::InvocationId&);
@@ -138,7 +140,7 @@ class Invoker {
 
   Live* find_live(const wire::InvocationId&);
   Live* find_queued(const wire::InvocationId&);
-  void start(PartitionId, const wire::InvocationId&, bool is_dispatched);
+  void start(PartitionId, const wire::InvocationId&, bool is_dispatched, bool is_awaited);
   void enqueue(Live&);
   void leave_queue(Live&);
   std::size_t place_in_queue(const Live&) const;
@@ -182,6 +184,7 @@ class Invoker {
   std::vector<Live*> running_;              // in no order
   Usage<"invoker.journal_reads"> reading_;  // their journals; some of them may have been stopped
   Usage<"invoker.dispatched"> dispatched_;  // queued, with Live::is_dispatched
+  Usage<"invoker.awaited"> awaited_;        // queued, with Live::is_awaited
   std::uint64_t tokens_ = 0;
   Instant next_ask_;  // to suspend
   bool watching_ = false;

@@ -42,6 +42,7 @@ struct Live {
   bool to_pause = false;            // when the attempt that runs has suspended or failed
   bool is_held = false;             // while waiting: for the end of a handover (handover.h)
   bool is_dispatched = false;       // while queued: it has waited its turn in a lane already
+  bool is_awaited = false;          // while queued: a caller waits for its result
   std::uint64_t token = 0;          // of the attempt that counts; grows with each
   std::uint32_t outstanding = 0;    // proposals that have not come back
   std::uint32_t entries_known = 0;  // of its journal: a replay that is shorter is stale

@@ -43,6 +43,13 @@ void InvokerHandlers::start_dispatched(PartitionId partition, const wire::Invoca
   checkpointer_.look();
 }
 
+void InvokerHandlers::start_awaited(PartitionId partition, const wire::InvocationId& id) {
+  if (is_paused_) return start(partition, id);
+  invoker_.start_awaited(partition, id);
+  report_backlog();
+  checkpointer_.look();
+}
+
 void InvokerHandlers::report_flow(PartitionId partition, const FlowLoad& load) {
   lanes_ += load.lanes;
   lanes_ -= std::exchange(flow_[partition], load).lanes;

@@ -67,6 +67,7 @@ class InvokerHandlers final : public processor::Handlers {
   }
   Capacity capacity() const override;
   void start_dispatched(PartitionId partition, const wire::InvocationId& id) override;
+  void start_awaited(PartitionId partition, const wire::InvocationId& id) override;
   bool suspend_if_idle(const wire::InvocationId& id, Instant before) override {
     return invoker_.suspend_if_idle(id, before);
   }

@@ -19,6 +19,7 @@ namespace perdure::processor {
 struct Run {  // an attempt is due: it has just begun, or goes on
   wire::InvocationId id;
   bool is_dispatched = false;  // It has waited in a lane of flow control.
+  bool is_awaited = false;     // A caller waits for its result.
 };
 struct Stored {  // its journal grew by these frames, commands and notifications alike
   wire::InvocationId id;

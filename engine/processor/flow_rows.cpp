@@ -152,7 +152,7 @@ Live* with_ticket(Context& context, const wire::InvocationId& id, std::uint64_t 
 void run_or_enqueue(Context& context, Live& live) {
   tables::InvocationRow& row = context.change(live);
   if (!row.flow && row.target.scope.empty()) {
-    context.changes.list.push_back(Run{.id = live.id});
+    context.changes.list.push_back(Run{.id = live.id, .is_awaited = !row.waiters.empty()});
     return;
   }
   // A Suspend whose future is complete already resumes the invocation, which keeps its slot.

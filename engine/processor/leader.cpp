@@ -194,6 +194,8 @@ void Leader::tell(const Change& change) {
       [&](const Run& c) {
         if (touched_) touched_->insert(c.id);
         if (c.is_dispatched) return handlers_.start_dispatched(partition_, c.id);
+        if (c.is_awaited || waiting_.contains(c.id))
+          return handlers_.start_awaited(partition_, c.id);
         handlers_.start(partition_, c.id);
       },
       [&](const Stored& c) { handlers_.stored(c.id, c.first, c.frames); },

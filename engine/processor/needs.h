@@ -71,6 +71,10 @@ class Handlers {
   virtual void start_dispatched(PartitionId partition, const wire::InvocationId& id) {
     start(partition, id);
   }
+  // Like start(), for an invocation whose result a caller waits for.
+  virtual void start_awaited(PartitionId partition, const wire::InvocationId& id) {
+    start(partition, id);
+  }
   // Asks the handler to suspend, if it has been silent since `before` and runs no step. Returns
   // whether it was asked.
   virtual bool suspend_if_idle(const wire::InvocationId&, Instant /*before*/) { return false; }

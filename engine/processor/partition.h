@@ -126,12 +126,12 @@ class Partition final : private log::Observer, private Proposer {
   // not lead), retry_later (full): not in the log.  failed, timed_out, cancelled: perhaps.
   // invalid: not a record; no retry will help.
   // `unseen` is what it begins, if the name was drawn in this very turn: then there can be no
-  // rows of it, and none are looked for.
+  // rows of it, and none are looked for. With `is_call`, the caller will wait for its result.
   Result<Submitted> submit(std::string record, Instant deadline,
-                           const wire::InvocationId* unseen = nullptr);
+                           const wire::InvocationId* unseen = nullptr, bool is_call = false);
   // The same for a caller that still has the record from which `bytes` were encoded.
   Result<Submitted> submit(std::string bytes, wire::Record record, Instant deadline,
-                           const wire::InvocationId* unseen);
+                           const wire::InvocationId* unseen, bool is_call = false);
 
   // --- of the leader's own rooms -------------------------------------------------------------
   // One record, appended at once, never refused for lack of room here.  Answered by one
@@ -180,7 +180,7 @@ class Partition final : private log::Observer, private Proposer {
   Lsn laid_down() const { return laid_down_; }  // durably, by the last checkpoint
   // New work is refused while false; what finishes existing work is not.
   void admit_new_work(bool admitted) { admits_new_work_ = admitted; }
-  // Parks for a while if much was replayed since the last call, and new work is not admitted.
+  // Parks for a while if much was replayed since it last checked, and new work is not admitted.
   Result<void> wait_for_memory();
   Departures& departures() { return departures_; }
 
@@ -200,6 +200,7 @@ class Partition final : private log::Observer, private Proposer {
     Instant appended;
     Ticket<Submitted>* ticket = nullptr;
     std::optional<wire::InvocationId> about;
+    bool is_call = false;
   };
 
   static Error elsewhere();

@@ -18,9 +18,9 @@ constexpr std::uint64_t dirtier_by = 1 << 20;  // of the log, which is worth tel
 constexpr std::size_t likely_running_max = 4096;
 // Replay shares its thread with requests of other shards and nodes, which may be starting too.
 constexpr std::size_t replayed_per_turn = 64;
-// Replay can fill memory faster than checkpoints empty it. It then waits after each large slice,
+// Replay can fill memory faster than checkpoints empty it. It then waits after this many bytes,
 // but not for ever, because the checkpoints may be failing.
-constexpr std::size_t large_slice_bytes = 128 << 10;
+constexpr std::size_t replayed_between_waits = 128 << 10;
 constexpr Duration memory_poll = std::chrono::milliseconds(10);
 constexpr Duration memory_wait_max = std::chrono::milliseconds(500);
 
@@ -174,7 +174,8 @@ Result<void> Partition::apply_bytes(std::span<const std::pair<Lsn, std::string>>
 }
 
 Result<void> Partition::wait_for_memory() {
-  if (std::exchange(replayed_bytes_, 0) < large_slice_bytes) return {};
+  if (replayed_bytes_ < replayed_between_waits) return {};
+  replayed_bytes_ = 0;
   const Instant until = world_.fibers.now() + memory_wait_max;
   while (!admits_new_work_ && world_.fibers.now() < until)
     TRY_VOID(world_.fibers.sleep_until(world_.fibers.now() + memory_poll));
@@ -267,6 +268,11 @@ void Partition::release_excess_pins() {
 
 // The record is applied: its changes are told, then whoever proposed it.
 void Partition::settle(const Pending& done) {
+  if (done.is_call) {
+    for (Change& change : changes_.list) {
+      if (auto* run = std::get_if<Run>(&change)) run->is_awaited = true;
+    }
+  }
   follow_changes();
   if (done.about) handlers_.applied(*done.about);
   if (!done.ticket) return;

@@ -48,16 +48,16 @@ Result<void> Partition::admit(const wire::Record& record, std::size_t bytes) con
 }
 
 Result<Submitted> Partition::submit(std::string bytes, Instant deadline,
-                                    const wire::InvocationId* unseen) {
+                                    const wire::InvocationId* unseen, bool is_call) {
   if (!leads() || log_ended()) return std::unexpected(elsewhere());
   auto decoded = wire::decode<wire::Record>(bytes);
   if (!decoded)
     return fail(Code::invalid, "cannot decode the submitted record: " + decoded.error().detail);
-  return submit(std::move(bytes), std::move(*decoded), deadline, unseen);
+  return submit(std::move(bytes), std::move(*decoded), deadline, unseen, is_call);
 }
 
 Result<Submitted> Partition::submit(std::string bytes, wire::Record record, Instant deadline,
-                                    const wire::InvocationId* unseen) {
+                                    const wire::InvocationId* unseen, bool is_call) {
   if (!leads() || log_ended()) return std::unexpected(elsewhere());
   TRY_VOID(check_submitted(record));
   TRY_VOID(check_feature_level(record, features_));
@@ -84,7 +84,8 @@ Result<Submitted> Partition::submit(std::string bytes, wire::Record record, Inst
                       .record = std::move(record),
                       .bytes = size,
                       .appended = world_.clock.steady(),
-                      .ticket = &ticket});
+                      .ticket = &ticket,
+                      .is_call = is_call});
   pending_bytes_ += size;
   return wait_for(ticket, lsn, deadline);
 }

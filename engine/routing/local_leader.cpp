@@ -82,13 +82,14 @@ Result<Admitted> Partitions::submit_here(PartitionId id, const Submission& submi
     return std::unexpected(ingress::overloaded());
   }
   const auto* const unseen = submission.unseen ? &*submission.invocation : nullptr;
+  const bool is_call = submission.invocation && submission.wait != Wait::applied;
   std::string bytes;
   bytes.reserve(submission.record.size() + stamp_bytes_max);
   bytes.append(submission.record);
-  TRY(submitted,
-      submission.decoded
-          ? partition->submit(std::move(bytes), std::move(*submission.decoded), deadline, unseen)
-          : partition->submit(std::move(bytes), deadline, unseen));
+  TRY(submitted, submission.decoded
+                     ? partition->submit(std::move(bytes), std::move(*submission.decoded), deadline,
+                                         unseen, is_call)
+                     : partition->submit(std::move(bytes), deadline, unseen, is_call));
   Admitted admitted{.fresh = submitted.began, .answer = {}, .refused_at = submitted.refused_at};
   if (admitted.refused_at) return admitted;
   if (!submission.invocation) return admitted;  // nothing begins, so nothing is fresh or not

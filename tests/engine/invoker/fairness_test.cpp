@@ -40,7 +40,7 @@ struct Deployments : tests::Bench {
       wire::Target target = tests::target_of_type("shared");
       target.service = "Obj" + std::to_string(object);
       journal.add(id, target).replay.state = {{"k", std::string(state_bytes, 'x')}};
-      invoker.start(PartitionId(0), id);
+      are_calls ? invoker.start_awaited(PartitionId(0), id) : invoker.start(PartitionId(0), id);
     }
   }
 
@@ -52,6 +52,7 @@ struct Deployments : tests::Bench {
   }
 
   std::set<std::string> healthy;
+  bool are_calls = false;
   std::uint64_t invocations = 0;
   std::size_t most_running = 0;
 };
@@ -121,6 +122,35 @@ TEST(Fairness, AFloodDoesNotDelayAnotherDeploymentOrExceedTheLimit) {
   }
   EXPECT_EQ(bench.ended_after(15s), 1020);
   EXPECT_LE(bench.most_running, 10U);
+}
+
+TEST(Fairness, CallsTakeTurnsWithABacklogOfSends) {
+  for (const bool is_sorted : {false, true}) {
+    Deployments bench({.attempts_max = 1});
+    bench.deploy(1, 1);
+    if (is_sorted) bench.deploy(2, 2);
+    bench.healthy = {"h1"};
+    bench.invoke(1, 500);
+    bench.loop.run_for(50ms);
+    bench.are_calls = true;
+    for (int i = 0; i < 3; ++i) {
+      bench.invoke(1, 1);
+      bench.loop.run_for(1ms);
+    }
+    EXPECT_EQ(bench.ended_after(700ms), 7);
+    for (std::uint64_t n = 501; n <= 503; ++n)
+      EXPECT_EQ(bench.journal.rows.at(tests::other(n)).status, "ended") << is_sorted;
+  }
+}
+
+TEST(Fairness, ManyCallsKeepTheirOrder) {
+  Deployments bench({.attempts_max = 1});
+  bench.deploy(1, 1);
+  bench.healthy = {"h1"};
+  bench.are_calls = true;
+  bench.invoke(1, 3'000);
+  EXPECT_EQ(bench.ended_after(250'050ms), 2'500);
+  EXPECT_EQ(bench.journal.rows.at(tests::other(2'500)).status, "ended");
 }
 
 TEST(Fairness, OneSlotGoesToEachDeploymentInTurn) {

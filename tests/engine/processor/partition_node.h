@@ -168,12 +168,17 @@ class PartitionNode final : private processor::Handlers, private processor::Outb
   std::function<void()> on_drop;  // called when a leadership ends, which must not park here
   int lose_deliveries = 0;        // so many take effect, and look as if they might not have
   std::optional<wire::Schema> limits;
+  std::set<wire::InvocationId> awaited;
 
  private:
   const wire::Schema* schema() override { return limits ? &*limits : nullptr; }
   void start(PartitionId partition, const wire::InvocationId& id) override {
     if (!started_.insert(id).second) return void(again_.emplace(id, partition));
     node.loop->scheduler.spawn_root("attempt", [this, partition, id] { attempt(partition, id); });
+  }
+  void start_awaited(PartitionId partition, const wire::InvocationId& id) override {
+    awaited.insert(id);
+    start(partition, id);
   }
   void stored(const wire::InvocationId&, std::uint32_t, std::string_view) override {}
   void stop(const wire::InvocationId& id) override {

@@ -344,6 +344,47 @@ TEST(Partition, ANewEpochEndsTheOldLeadership) {
   EXPECT_EQ(node.drops, 3);
 }
 
+TEST(Partition, TellsTheHandlersWhichInvocationsHaveACallerWaiting) {
+  PartitionNode node;
+  node.start();
+  node.lead();
+  ASSERT_TRUE(node.run([&] {
+    ASSERT_TRUE(node.submit(0, PartitionNode::invoke(id_at(0, 1), "Echo", "send")));
+    EXPECT_TRUE(node.awaited.empty());
+    ASSERT_TRUE(
+        node.all[0]->submit(wire::encode(PartitionNode::invoke(id_at(0, 2), "Echo", "call")),
+                            io::never, nullptr, /*is_call=*/true));
+    EXPECT_EQ(node.awaited, std::set{id_at(0, 2)});
+    ASSERT_TRUE(node.submit(0, PartitionNode::invoke(id_at(0, 3), "Call", "x")));
+    EXPECT_EQ(node.outcome(0, id_at(0, 3)), "said x");
+    EXPECT_TRUE(node.awaited.contains(id_at(0, 3)));  // It resumed for an attached client.
+    EXPECT_EQ(node.awaited.size(), 3U);               // The third is its callee.
+  }));
+}
+
+TEST(Partition, AFollowerWaitsForMemoryAlsoIfEachRecordIsSmall) {
+  PartitionNode node;
+  node.start();
+  node.lead();
+  tests::TestFamily family(node.node.loop->fibers);
+  tables::Store store(node.node.loop->fibers, family);
+  const std::unique_ptr<Partition> follower = node.another(0, store);
+  log::Log& log = *node.node.logs[0];
+  ASSERT_TRUE(node.run([&] {
+    ASSERT_TRUE(follower->open_tables());
+    for (std::uint64_t n = 1; n <= 160; ++n)
+      ASSERT_TRUE(
+          node.submit(0, PartitionNode::invoke(id_at(0, n), "Hang", std::string(4'000, 'x'))));
+    follower->admit_new_work(false);
+    const Instant began = node.node.loop->fibers.now();
+    while (follower->applied() < log.committed()) {
+      ASSERT_TRUE(follower->follow(log.read(follower->applied().next(), 1).value()));
+      ASSERT_TRUE(follower->wait_for_memory());
+    }
+    EXPECT_GE(node.node.loop->fibers.now() - began, std::chrono::seconds(2));
+  }));
+}
+
 // What the leader applies as it commits, a follower applies as somebody reads it; then either
 // may lead, over and over.
 TEST(Partition, AFollowerHasTheSameRowsAndMayLeadNext) {
