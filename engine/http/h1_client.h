@@ -35,6 +35,10 @@ class H1Client final : public Source, public ClientConnection {
   std::unique_ptr<io::HttpCall> open(io::Request request) override;
   void say_goodbye() override;
   void distrust_if_silent(Instant since) override;
+  Condition condition() const override {
+    return phase_ == Phase::idle && is_gateway_error(response_.status) ? Condition::failing
+                                                                       : Condition::good;
+  }
   // Source
   bool gather(std::string& into) override;
   void write_broke(const Error& error) override;

@@ -90,7 +90,8 @@ H2Client::H2Client(Context& context, ClientContext& client, Pool& pool,
       pool_(pool),
       target_(target),
       last_heard_(context.fibers.now()),
-      settings_due_(context.fibers.now() + client.limits.settings_wait) {}
+      settings_due_(context.fibers.now() + client.limits.settings_wait),
+      waiting_since_(context.fibers.now()) {}
 
 H2Client::~H2Client() = default;
 
@@ -104,7 +105,21 @@ bool H2Client::has_room() const {
 }
 
 bool H2Client::takes_calls() const {
-  return accepts_streams() && ping_sent_ == io::never && has_stream_id();
+  return accepts_streams() && ping_sent_ == io::never && has_stream_id() && !is_retired_;
+}
+
+ClientConnection::Condition H2Client::condition() const {
+  const Instant since = std::min(waiting_since_, blocked_since_);
+  if (since != io::never && context_.fibers.now() - since >= client_.limits.stalled_after)
+    return Condition::stalled;
+  if (has_last_call_failed_) return Condition::failing;
+  return has_settings_ ? Condition::good : Condition::starting;
+}
+
+// Some servers drop the open calls when they receive a GOAWAY.
+void H2Client::retire() {
+  is_retired_ = true;
+  if (open_ == 0) say_goodbye();
 }
 
 // Calls that are not sent yet will take the next ids.
@@ -123,6 +138,8 @@ std::size_t H2Client::expected_capacity() const {
 }
 
 void H2Client::settings_received() {
+  if (open_ == 0 && streams_allowed() > 0) waiting_since_ = io::never;
+  if (streams_allowed() == 0) waiting_since_ = std::min(waiting_since_, context_.fibers.now());
   has_settings_ = true;
   settings_due_ = io::never;
   pool_.stream_limit_advertised(streams_allowed());
@@ -138,6 +155,7 @@ std::unique_ptr<io::HttpCall> H2Client::open(io::Request request) {
   // Idle time is not silence, unless an earlier call is still without any response.
   if (streams() == 1 && !unanswered_) last_heard_ = context_.fibers.now();
   unanswered_ = true;
+  waiting_since_ = std::min(waiting_since_, context_.fibers.now());
   unsent_.push_back(&stream);
   link_->dirty();
   return std::make_unique<H2Call>(*this, stream);
@@ -145,6 +163,7 @@ std::unique_ptr<io::HttpCall> H2Client::open(io::Request request) {
 
 // The heads go out at the turn's end: then it is often known how long the body is.
 void H2Client::before_gather() {
+  blocked_since_ = may_send_data() ? io::never : std::min(blocked_since_, context_.fibers.now());
   if (unsent_.empty()) return;
   const std::vector<CallStream*> unsent = std::exchange(unsent_, {});
   for (CallStream* const stream : unsent) {
@@ -221,6 +240,7 @@ void H2Client::head_ends(H2Stream& stream) {
     return;
   }
   served_ = true;
+  if (streams_allowed() > 0) waiting_since_ = io::never;
   stream.head_over = true;
   stream.in.wake();
 }
@@ -229,9 +249,14 @@ void H2Client::stream_ends(H2Stream& stream, const Error* why) {
   auto& call = static_cast<CallStream&>(stream);
   if (!std::exchange(call.counted, false)) return;
   if (why != nullptr && why->code == Code::retry_later) note_refusal(call);
+  if (is_gateway_error(call.response.status) || call.in.ended()) {
+    has_last_call_failed_ = is_gateway_error(call.response.status);
+  } else if (call.held && !call.displaced) {
+    has_last_call_failed_ = true;
+  }
   --open_;
   pool_.room_came();
-  if (open_ == 0 && !has_stream_id()) say_goodbye();
+  if (open_ == 0 && (is_retired_ || !has_stream_id())) say_goodbye();
 }
 
 // Decides whether the server turned the call away in favour of others.

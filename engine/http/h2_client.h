@@ -40,6 +40,9 @@ class H2Client final : public H2Connection, public ClientConnection {
   void say_goodbye() override { H2Connection::say_goodbye(); }
   std::size_t expected_capacity() const override;
   void distrust_if_silent(Instant since) override;
+  Condition condition() const override;
+  std::size_t open_calls() const override { return open_; }
+  void retire() override;
 
  private:
   friend class H2Call;
@@ -72,9 +75,13 @@ class H2Client final : public H2Connection, public ClientConnection {
   Instant last_heard_;
   Instant settings_due_;  // never: they have arrived, or are no longer waited for
   bool has_settings_ = false;
-  bool unanswered_ = false;        // A call was opened, and nothing has been received since.
-  bool served_ = false;            // Some call has received a response.
-  Instant ping_sent_ = io::never;  // never: none is out
+  bool unanswered_ = false;            // A call was opened, and nothing has been received since.
+  bool served_ = false;                // Some call has received a response.
+  Instant ping_sent_ = io::never;      // never: none is out
+  Instant waiting_since_;              // for any response; never: no call was opened since the last
+  Instant blocked_since_ = io::never;  // by the connection's flow control
+  bool has_last_call_failed_ = false;
+  bool is_retired_ = false;
 };
 
 }  // namespace perdure::http

@@ -11,6 +11,8 @@ namespace perdure::http {
 namespace {
 
 constexpr int continuations_max = 16;  // frames of one head
+// A client that resets streams later has timed out, and the limit on open streams bounds its rate.
+constexpr Duration rapid_reset_within = std::chrono::milliseconds(20);
 
 std::string_view view(const std::uint8_t* bytes, std::size_t size) {
   return {reinterpret_cast<const char*>(bytes), size};
@@ -113,7 +115,8 @@ struct H2Callbacks {
 
   static int frame_recv(nghttp2_session* session, const nghttp2_frame* frame, void* user) {
     H2Connection& self = connection(user);
-    if (frame->hd.type == NGHTTP2_RST_STREAM) self.note_reset(frame->hd.stream_id);
+    if (frame->hd.type == NGHTTP2_RST_STREAM)
+      self.note_reset(frame->hd.stream_id, stream(session, frame->hd.stream_id));
     if (frame->hd.type == NGHTTP2_GOAWAY) {
       self.goodbye_ = true;
       self.last_stream_accepted_ = frame->goaway.last_stream_id;
@@ -391,6 +394,10 @@ std::uint32_t H2Connection::streams_allowed() const {
   return nghttp2_session_get_remote_settings(session_, NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
 }
 
+bool H2Connection::may_send_data() const {
+  return nghttp2_session_get_remote_window_size(session_) > 0;
+}
+
 std::uint32_t H2Connection::next_stream_id() const {
   return nghttp2_session_get_next_stream_id(session_);
 }
@@ -450,9 +457,10 @@ void H2Connection::note_ended_by_peer(std::int32_t id) {
   ended_by_peer_[ended_count_++ % ended_by_peer_.size()] = id;
 }
 
-void H2Connection::note_reset(std::int32_t id) {
+void H2Connection::note_reset(std::int32_t id, const H2Stream* stream) {
   if (!settings_.server) return;
   note_ended_by_peer(id);
+  if (stream != nullptr && context_.fibers.now() - stream->opened_at >= rapid_reset_within) return;
   if (resets_.spend(context_.fibers.now())) return;
   context_.trace.count("http.floods");
   terminate(H2Error::enhance_your_calm);
@@ -484,6 +492,7 @@ void H2Connection::close_stream(H2Stream& stream, std::uint32_t error) {
 
 H2Stream& H2Connection::add(std::unique_ptr<H2Stream> stream) {
   stream->place = streams_.size();
+  stream->opened_at = context_.fibers.now();
   streams_.push_back(std::move(stream));
   ++requests_;
   return *streams_.back();

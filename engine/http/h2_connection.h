@@ -63,6 +63,7 @@ class H2Stream {
   bool out_over = false;      // our END_STREAM has left
   bool closed = false;        // nghttp2 has forgotten it
   bool held = false;          // a fiber or a call uses it
+  Instant opened_at;
 };
 
 struct H2Settings {
@@ -131,6 +132,7 @@ class H2Connection : public Source {
   bool saying_goodbye() const { return goodbye_; }
   bool accepts_streams() const;           // a client's: the server has not said goodbye
   std::uint32_t streams_allowed() const;  // by the other side
+  bool may_send_data() const;             // by the connection's flow control
   std::uint32_t next_stream_id() const;   // of a request that is submitted now
   // The highest stream that the peer's GOAWAY promises to process; 0 if there was no GOAWAY.
   std::int32_t last_stream_accepted() const { return last_stream_accepted_; }
@@ -151,7 +153,7 @@ class H2Connection : public Source {
   void other_side_left();
   bool note_frame(std::uint8_t type, std::int32_t id, std::size_t length, std::uint8_t flags);
   bool is_misplaced(std::uint8_t type, std::int32_t id);
-  void note_reset(std::int32_t id);
+  void note_reset(std::int32_t id, const H2Stream* stream);
   void note_ended_by_peer(std::int32_t id);
   void note_session_end();
   void close_stream(H2Stream& stream, std::uint32_t error);

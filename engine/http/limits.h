@@ -29,6 +29,12 @@ struct ClientLimits {
   // A new HTTP/2 connection carries one call until its stream limit is known, or for this long.
   Duration settings_wait = std::chrono::seconds(1);
   std::uint32_t stream_id_max = 0x7FFF'FFFF;  // A connection is replaced after this stream id.
+
+  // See pool_renewal.cpp.
+  Duration age_max = std::chrono::seconds(30);
+  Duration stalled_after = std::chrono::seconds(5);
+  std::uint32_t calls_per_connection = 1000;  // Hypercorn drops a connection's calls beyond it.
+  std::uint32_t spread_connections_min = 8, spread_connections_max = 32;
 };
 
 // A server drops a response that its client does not read for this long, or for HttpLimits::idle if

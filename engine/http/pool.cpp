@@ -12,14 +12,10 @@ namespace {
 
 // How long a refused stream lowers the limit of a server that advertises a higher one.
 constexpr Duration refusal_memory = std::chrono::seconds(10);
+// Only for connections that no call waits for.
+constexpr Duration pause_after_failed_connect = std::chrono::seconds(1);
 
 }  // namespace
-
-struct Pool::Member {
-  std::uint64_t number = 0;
-  std::unique_ptr<ClientConnection> connection;  // none: it is being opened
-  bool forwarded = false;                        // see Dialed
-};
 
 Pool::Pool(Context& context, ClientContext& client, io::HttpTarget target)
     : context_(context),
@@ -36,6 +32,7 @@ Result<std::unique_ptr<io::HttpCall>> Pool::call(io::Request request, Instant de
   if (member) {
     if ((*member)->forwarded) address_to_proxy(request, target_, *proxy_);
     call = (*member)->connection->open(std::move(request));
+    note_call(**member);
   }
   // Waiting calls are woken one at a time, so each passes on the capacity that it leaves.
   if (waiting_ > 0 && with_room() != nullptr) {
@@ -50,12 +47,15 @@ Result<std::unique_ptr<io::HttpCall>> Pool::call(io::Request request, Instant de
 Result<Pool::Member*> Pool::wait_for_room(Instant deadline) {
   while (true) {
     if (client_.group.cancelled()) return fail(Code::cancelled, "the HTTP client is shutting down");
-    if (Member* const member = with_room()) return member;
+    if (Member* const member = choose()) return member;
     const std::uint64_t failures = failures_;
     ++waiting_;
     connect_if_needed();
-    const auto woken = changed_.wait(deadline);
+    // A connection that allows no streams stalls without any event.
+    const Instant review_at = context_.fibers.now() + client_.limits.stalled_after;
+    auto woken = changed_.wait(std::min(deadline, review_at));
     --waiting_;
+    if (!woken && woken.error().code == Code::timed_out && review_at < deadline) woken = {};
     const bool reached = connecting_ < members_.size();
     if (!woken && woken.error().code == Code::timed_out && full() && reached) {
       return fail(Code::retry_later, "all connections to " + target_.authority + " are in use");
@@ -83,14 +83,17 @@ void Pool::connect_if_needed() {
     if (another_would_not_help) return;
     expected += member->connection->expected_capacity();
   }
-  for (; expected < waiting_ && !full(); expected += each) {
-    auto made = std::make_unique<Member>();
-    Member& member = *made;
-    member.number = ++numbers_;
-    members_.emplace(member.number, std::move(made));
-    ++connecting_;
-    client_.group.start("http.connect", [this, &member] { connect(member); });
-  }
+  for (; expected < waiting_ && !full(); expected += each) add_member();
+}
+
+void Pool::add_member() {
+  auto made = std::make_unique<Member>();
+  Member& member = *made;
+  member.number = ++numbers_;
+  members_.emplace(member.number, std::move(made));
+  ++connecting_;
+  calls_at_connect_ = calls_;
+  client_.group.start("http.connect", [this, &member] { connect(member); });
 }
 
 void Pool::connect(Member& member) {
@@ -100,6 +103,7 @@ void Pool::connect(Member& member) {
   if (!dialed) {
     // Nothing was sent, so even a connect that timed out leaves nothing in doubt.
     ++failures_;
+    next_spare_connect_ = context_.fibers.now() + pause_after_failed_connect;
     const std::string route = proxy_ != nullptr ? " through the proxy " + proxy_->address : "";
     last_failure_ = {
         dialed.error().code == Code::conflict ? Code::conflict : Code::failed,
@@ -112,6 +116,7 @@ void Pool::connect(Member& member) {
   auto link = std::make_unique<Link>(context_, client_.group, std::move(dialed->stream),
                                      client_.limits.idle);
   member.forwarded = dialed->forwarded;
+  member.connected_at = context_.fibers.now();
   auto over = [this, &member] { forget(member); };
   if (target_.version == io::HttpVersion::http2) {
     member.connection = std::make_unique<H2Client>(context_, client_, *this, target_,
@@ -125,6 +130,7 @@ void Pool::connect(Member& member) {
 }
 
 void Pool::forget(Member& member) {
+  if (current_ == &member) current_ = nullptr;
   members_.erase(member.number);
   changed_.notify_all();  // whoever waits for room must look for another
 }

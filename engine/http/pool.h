@@ -11,7 +11,8 @@
 // was idle for long.
 //
 // The pool remembers how many HTTP/2 streams the server allows on one connection, and opens as
-// many connections at once as the waiting calls need under that limit.
+// many connections at once as the waiting calls need under that limit. pool_renewal.cpp spreads
+// calls over more connections than that, and replaces those that are old or do no useful work.
 #pragma once
 
 #include <cstdint>
@@ -52,7 +53,22 @@ class ClientConnection {
   virtual std::size_t expected_capacity() const { return 0; }
   // If it has received nothing after `since`, it takes no new call until the server responds.
   virtual void distrust_if_silent(Instant /*since*/) {}
+
+  // In the order of preference.
+  enum class Condition {
+    good,
+    starting,  // The server has not sent its SETTINGS yet.
+    failing,   // The last call that ended was reset, or got a gateway's error.
+    stalled,   // For ClientLimits::stalled_after, no call could start or send, or got a response.
+  };
+  virtual Condition condition() const { return Condition::good; }
+  virtual std::size_t open_calls() const { return has_room() ? 0 : 1; }
+  // It takes no new call, and closes when the open ones have ended.
+  virtual void retire() { say_goodbye(); }
 };
+
+// Whether the status says that a proxy or a server cannot serve requests at present.
+inline bool is_gateway_error(int status) { return status >= 502 && status <= 504; }
 
 class Pool {
  public:
@@ -80,12 +96,33 @@ class Pool {
   std::size_t assumed_streams() const;
 
  private:
-  struct Member;
+  struct Member {
+    std::uint64_t number = 0;
+    std::unique_ptr<ClientConnection> connection;  // none: it is being opened
+    bool forwarded = false;                        // see Dialed
+    Instant connected_at;
+    std::uint64_t calls = 0;
+    std::uint64_t last_call = 0;  // by the pool's count
+    bool has_started = false;     // It has left Condition::starting.
+    bool is_retired = false;
+  };
+  struct Census;
+
+  // pool_renewal.cpp
+  bool spreads() const;
+  bool may_renew() const;
+  bool is_old(const Member& member) const;
+  Member* choose();
+  void note_call(Member& member);
+  void review();
+  Census retire_unfit();
+  void retire(Member& member);
 
   Member* with_room();
   Result<Member*> wait_for_room(Instant deadline);
   bool full() const { return members_.size() >= client_.limits.connections_per_target; }
   void connect_if_needed();
+  void add_member();
   void connect(Member& member);
   void forget(Member& member);
 
@@ -103,6 +140,12 @@ class Pool {
   std::optional<std::uint32_t> advertised_streams_;  // by the latest SETTINGS of any connection
   std::size_t refused_beyond_ = 0;                   // 0: no stream was refused
   Instant refusal_forgotten_;
+
+  Member* current_ = nullptr;  // It takes the next `turn_left_` calls.
+  std::uint64_t turn_left_ = 0;
+  std::uint64_t turn_calls_ = 1;
+  std::uint64_t calls_ = 0, calls_at_connect_ = 0, calls_at_measurement_ = 0;
+  Instant measured_at_, next_review_, next_spare_connect_;
 };
 
 }  // namespace perdure::http

@@ -11,6 +11,7 @@ Each language's folder implements the same three services, and takes a port as i
 
 Python also has Basket, a SessionObject, which needs discovery V5.
 """
+import concurrent.futures
 import json
 import pathlib
 import subprocess
@@ -67,6 +68,19 @@ class Sdk(unittest.TestCase):
     def test_a_handler_runs_a_step_sleeps_calls_and_sends(self):
         self.assertEqual(self.call("/Greeter/greet", "Ada"), "Hello ADA 1")
         wait_until(lambda: self.call("/Counter/Ada/get") == 11, 60, "the message arrives")
+
+    def test_thousands_of_calls_need_no_retry(self):
+        def add(key):
+            return [self.call(f"/Counter/many{key}/add", 1) for _ in range(100)][-1]
+
+        with concurrent.futures.ThreadPoolExecutor(30) as callers:
+            self.assertEqual(list(callers.map(add, range(90))), [100] * 90)
+        failures = "select count(*) as n from sys_journal_events where id in " \
+            "(select id from sys_invocation where target_service_key like 'many%')"
+        request = urllib.request.Request(self.node.url("admin", "/query"), json.dumps({"query": failures}).encode(),
+                                         {"content-type": "application/json", "accept": "application/json"})
+        with urllib.request.urlopen(request, timeout=120) as response:
+            self.assertEqual(json.load(response)["rows"], [{"n": 0}])
 
     def test_a_terminal_error_reaches_the_caller(self):
         status, error, _ = self.request("/Greeter/refuse")

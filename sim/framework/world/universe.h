@@ -90,6 +90,7 @@ class Universe {
   host::StackPool stacks;
   Choices* choices = nullptr;       // If set, they decide which buggify points are on.
   bool narrow_connections = false;  // HTTP/2 clients with small stream windows have small ones here
+  bool usual_http_limits = false;   // Otherwise half of the hosts have few connections and streams.
   bool helpers_trigger_faults = true;  // False: only the marks that nodes reach can start a fault.
   std::uint64_t held_fibers_percent = 0;    // of the names of fibers; see held_fibers.h
   std::uint64_t failing_sites_percent = 0;  // see failing_sites.h

@@ -17,7 +17,7 @@ class FramedHttp final : public io::Http {
   FramedHttp(Shard& shard, io::Streams& streams, io::Fibers& fibers, io::Clock& clock,
              io::Trace& trace)
       : dice_(shard.universe().dice("http.limits", shard.host().number())),
-        narrow_(dice_.below(2) == 0),
+        narrow_(dice_.below(2) == 0 && !shard.universe().usual_http_limits),
         window_(std::size_t{512} << dice_.below(9)),
         streams_(1u << dice_.below(5)),
         connections_(2u << dice_.below(4)),

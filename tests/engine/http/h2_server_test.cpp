@@ -375,6 +375,23 @@ TEST(H2Server, RapidResetsEndTheConnectionButAFewDoNot) {
   }
 }
 
+TEST(H2Server, ResetsOfStreamsThatHaveWaitedAreNoFlood) {
+  House house;
+  const auto serve = [&](io::Exchange&) { (void)house.loop.fibers.sleep_until(io::never); };
+  EXPECT_TRUE(house.run(serve, [&] {
+    RawClient client(house);
+    client.say(hello());
+    for (std::uint32_t first = 1; first < 6000; first += 300) {
+      for (std::uint32_t id = first; id < first + 300; id += 2) client.say(get(id));
+      client.hear(100ms);
+      for (std::uint32_t id = first; id < first + 300; id += 2)
+        client.say(frame(rst_stream, 0, id, number(8)));
+    }
+    client.hear();
+    EXPECT_FALSE(client.closed || client.broken);
+  }));
+}
+
 TEST(H2Server, RefusesStreamsBeyondItsLimit) {
   House house;
   house.limits.streams_per_connection = 2;

@@ -268,5 +268,81 @@ TEST(Pool, DeploymentsBehindOneHostShareNoConnection) {
   }));
 }
 
+io::HttpTarget deployment_at(const Listening& server, HttpVersion version = HttpVersion::http2) {
+  io::HttpTarget target = server.target(version);
+  target.deployment = "/";
+  return target;
+}
+
+TEST(Pool, ReplacesAConnectionThatDoesNoUsefulWork) {
+  const auto calm_down = [](std::uint32_t id) { return frame(rst_stream, 0, id, number(11)); };
+  const auto unavailable = [](std::uint32_t id) {
+    return frame(headers, end_headers | end_stream, id, block({{":status", "503"}}));
+  };
+  const auto ignore = [](std::uint32_t id) { return frame(window_update, 0, id, number(1)); };
+  const std::string no_streams = frame(settings, 0, 0, std::string("\0\3", 2) + number(0));
+  const std::vector<std::pair<std::string, std::function<std::string(std::uint32_t)>>> ways = {
+      {no_settings(), calm_down}, {no_settings(), unavailable}, {no_settings(), refuse},
+      {no_settings(), ignore},    {no_streams, refuse},         {"", ignore}};
+  for (const auto& [greeting, respond] : ways) {
+    House house;
+    EXPECT_TRUE(house.run(echo(house), [&] {
+      int accepted = 0;
+      Listening server(house, [&](io::Stream& stream) {
+        (++accepted == 1 ? scripted(house, greeting, respond)
+                         : scripted(house, no_settings(), ok))(stream);
+      });
+      const Instant late = house.in(7s);
+      while (outcome(house, deployment_at(server), 500ms) != "200" &&
+             house.loop.fibers.now() < late)
+        ASSERT_TRUE(house.loop.fibers.sleep_until(house.in(100ms)));
+      ASSERT_TRUE(house.loop.fibers.sleep_until(late));
+      for (int i = 0; i < 20; ++i) EXPECT_EQ(outcome(house, deployment_at(server)), "200");
+      server.stop();
+    }));
+  }
+}
+
+TEST(Pool, ReplacesOldConnectionsWithoutFailingACall) {
+  for (const HttpVersion version : {HttpVersion::http1, HttpVersion::http2}) {
+    House house;
+    EXPECT_TRUE(house.run(answer_after(house, 2s), [&] {
+      Firewall relay(house);
+      const io::HttpTarget target = deployment_at(relay.listening, version);
+      for (int i = 0; i < 10; ++i) EXPECT_EQ(outcomes(house, target, 6).count("200"), 6U);
+      const int first_generation = relay.listening.connections;
+      EXPECT_EQ(relay.closed, 0);
+      for (int i = 0; i < 20; ++i) EXPECT_EQ(outcomes(house, target, 6).count("200"), 6U);
+      EXPECT_GE(relay.closed, first_generation);
+      EXPECT_LE(relay.listening.connections - relay.closed, 8);
+      relay.listening.stop();
+    }));
+  }
+}
+
+TEST(Pool, KeepsAnOldConnectionWhileNoNewOneCanBeOpened) {
+  House house;
+  EXPECT_TRUE(house.run(answer_after(house, 1s), [&] {
+    io::HttpTarget target = house.target(HttpVersion::http2);
+    target.deployment = "/";
+    EXPECT_EQ(outcome(house, target), "200");
+    house.pipes.unreachable = true;
+    for (int i = 0; i < 100; ++i) EXPECT_EQ(outcome(house, target), "200");
+  }));
+}
+
+TEST(Pool, NoConnectionOfADeploymentCarriesMoreThanAThousandCalls) {
+  House house({.spread_connections_min = 1, .spread_connections_max = 1});
+  EXPECT_TRUE(house.run(echo(house), [&] {
+    Listening server(house, scripted(house, no_settings(), [](std::uint32_t id) {
+                       return id < 2000 ? ok(id) : refuse(id);
+                     }));
+    for (int i = 0; i < 25; ++i)
+      EXPECT_EQ(outcomes(house, deployment_at(server), 100).count("200"), 100U);
+    EXPECT_EQ(server.connections, 3);
+    server.stop();
+  }));
+}
+
 }  // namespace
 }  // namespace perdure::http::test

@@ -51,14 +51,14 @@ class Stub final : public Guest {
 
 class Firewall final : public Guest {
  public:
-  Firewall(const io::World& world, std::string target, const std::uint32_t& cuts)
+  Firewall(const io::World& world, std::function<std::string()> target, const std::uint32_t& cuts)
       : world_(world), target_(std::move(target)), cuts_(cuts), relays_(world.fibers) {}
 
   void run(std::uint32_t /*shard*/) override {
     const auto listener = world_.streams.listen(listen_address);
     CHECK(listener.has_value());
     while (auto accepted = (*listener)->accept(io::never)) {
-      auto dialed = world_.streams.connect(target_, io::never);
+      auto dialed = world_.streams.connect(target_(), io::never);
       if (!dialed) continue;
       const std::shared_ptr<io::Stream> client = *std::move(accepted);
       const std::shared_ptr<io::Stream> server = *std::move(dialed);
@@ -82,7 +82,7 @@ class Firewall final : public Guest {
   }
 
   io::World world_;
-  const std::string target_;
+  const std::function<std::string()> target_;
   const std::uint32_t& cuts_;
   io::Group relays_;
 };
@@ -109,7 +109,17 @@ void complete_invocation(io::Exchange& exchange) {
 
 Factory firewall(std::string target, const std::uint32_t& cuts) {
   return [target = std::move(target), &cuts](std::span<const io::World> worlds) {
-    return std::make_unique<Firewall>(worlds.front(), target, cuts);
+    return std::make_unique<Firewall>(worlds.front(), [target] { return target; }, cuts);
+  };
+}
+
+Factory balancer(const std::vector<std::string>& targets) {
+  return [&targets](std::span<const io::World> worlds) {
+    static constexpr std::uint32_t no_cuts = 0;
+    auto next = [&targets, turn = std::size_t{0}]() mutable {
+      return targets[turn++ % targets.size()];
+    };
+    return std::make_unique<Firewall>(worlds.front(), next, no_cuts);
   };
 }
 

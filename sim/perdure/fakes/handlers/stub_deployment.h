@@ -1,9 +1,10 @@
-// Guests that play a deployment without an SDK, and a firewall in front of one.
+// Guests that play a deployment without an SDK, and a firewall or a balancer in front of them.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "engine/io/http.h"
 #include "engine/io/world.h"
@@ -29,5 +30,8 @@ void complete_invocation(io::Exchange& exchange);
 // Relays its port 9080 to `target`. When `cuts` grows, the connections that are open at that time
 // drop all bytes but stay open. `cuts` outlives the host.
 Factory firewall(std::string target, const std::uint32_t& cuts);
+
+// Relays each connection to its port 9080 to the next of `targets`, which outlives the host.
+Factory balancer(const std::vector<std::string>& targets);
 
 }  // namespace perdure::sim

@@ -6,6 +6,7 @@
 #include <array>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -26,6 +27,7 @@ using std::chrono::seconds;
 
 constexpr std::uint32_t calls_made = 12;
 constexpr std::uint64_t attempts_allowed = 3;
+constexpr std::size_t replicas_max = 4;
 
 // What the hosts and the client share. It outlives their fibers.
 struct DefectStage {
@@ -33,6 +35,9 @@ struct DefectStage {
   std::uint32_t slots = 0;                               // attempts in flight, per shard
   std::uint32_t cuts = 0;                                // of the firewall
   std::map<std::string, std::vector<Instant>> requests;  // at the deployment, by invocation
+  std::vector<std::string> replicas = {};                // behind the balancer
+  std::map<std::string, std::uint32_t> served = {};      // calls, by replica
+  std::set<std::string> connections = {}, spoiled = {};  // by their peers
   bool done = false;
 
   void report(std::string check, std::string detail) const {
@@ -196,16 +201,87 @@ void check_silence(DefectStage& stage, io::World& world) {
   }
 }
 
+std::string replica_name(std::size_t number) { return fmt::format("replica{}", number); }
+
+StubOptions replica(DefectStage& stage, std::size_t number) {
+  const auto invoke = [&stage, name = replica_name(number)](io::World& world,
+                                                            io::Exchange& exchange) {
+    ++stage.served[name];
+    if (sleep_for(world, milliseconds(400))) complete_invocation(exchange);
+  };
+  return {.service = "Bad", .invoke = invoke};
+}
+
+// The last replica joins later.
+void check_spread(DefectStage& stage, io::World& world) {
+  const auto load_for = [&](Duration span) {
+    stage.served.clear();
+    for (const Instant end = world.fibers.now() + span; world.fibers.now() < end;)
+      call_at_once(world, minutes(1));
+  };
+  const auto check = [&] {
+    std::uint32_t all = 0;
+    for (const auto& [name, calls] : stage.served) all += calls;
+    for (std::size_t i = 0; i < stage.replicas.size(); ++i) {
+      const std::uint32_t calls = stage.served[replica_name(i)];
+      if (4 * stage.replicas.size() * calls >= all) continue;
+      stage.report("load-spread", fmt::format("{} of {} replicas got {} of {} calls",
+                                              replica_name(i), stage.replicas.size(), calls, all));
+    }
+  };
+  for (std::size_t i = 0; i + 1 < replicas_max; ++i)
+    stage.replicas.push_back(replica_name(i) + ":9080");
+  register_host(world, "balancer");
+  load_for(seconds(25));
+  check();
+  stage.replicas.push_back(replica_name(replicas_max - 1) + ":9080");
+  load_for(seconds(40));
+  load_for(seconds(20));
+  check();
+}
+
+// A spoiled connection still answers each PING.
+StubOptions spoiling(DefectStage& stage) {
+  const std::uint64_t way = stage.experiment->dice("defect.spoiled").below(3);
+  const auto invoke = [&stage, way](io::World& world, io::Exchange& exchange) {
+    stage.connections.insert(exchange.peer());
+    if (!stage.spoiled.contains(exchange.peer())) return complete_invocation(exchange);
+    if (way == 0) return exchange.reset();
+    if (way == 1) return exchange.respond({.status = 503, .headers = {}}, "");
+    sleep_for(world, minutes(60));
+  };
+  return {.service = "Bad", .abort_timeout = seconds(2), .invoke = invoke};
+}
+
+void check_replacement(DefectStage& stage, io::World& world) {
+  register_host(world, "bad");
+  for (int round = 0; round < 10; ++round) call_at_once(world, minutes(1));
+  stage.spoiled = stage.connections;
+  for (const Instant end = world.fibers.now() + seconds(20); world.fibers.now() < end;) {
+    call_at_once(world, minutes(1));
+    sleep_for(world, milliseconds(500));
+  }
+  if (const std::uint32_t answered = call_at_once(world, minutes(1))[200]; answered < calls_made) {
+    stage.report(
+        "useless-connections-replaced",
+        fmt::format("{} of {} calls succeeded, 20 s after the old connections were spoiled",
+                    answered, calls_made));
+  }
+}
+
 struct Defect {
   StubOptions (*deployment)(DefectStage&);
   void (*client)(DefectStage&, io::World&);
+  bool needs_spare_connections = false;
 };
-constexpr std::array<Defect, 5> defects = {{
+constexpr std::array<Defect, 7> defects = {{
     {hanging, check_isolation},
     {rejecting, check_attempts},
     {rejecting, check_deletion},
     {limited, check_stream_limit},
     {behind_firewall, check_silence},
+    {limited, check_spread, true},
+    {spoiling, check_replacement, true},
 }};
 
 }  // namespace
@@ -221,6 +297,7 @@ Verdict bad_deployment(const Config& config) {
   Dice dice = experiment->dice("defect");
   const Defect& defect =
       defects.at(experiment->setting("limit.defect", dice.below(defects.size())) % defects.size());
+  universe.usual_http_limits = defect.needs_spare_connections;
 
   const auto shards =
       static_cast<std::uint32_t>(experiment->setting("cluster.shards", 1 + dice.below(2)));
@@ -239,6 +316,9 @@ Verdict bad_deployment(const Config& config) {
   add_helper("bad", stub_deployment(defect.deployment(stage)));
   add_helper("good", stub_deployment({.service = "Good", .invoke = answer_at_once}));
   add_helper("firewall", firewall("bad:9080", stage.cuts));
+  add_helper("balancer", balancer(stage.replicas));
+  for (std::size_t i = 0; i < replicas_max; ++i)
+    add_helper(replica_name(i), stub_deployment(replica(stage, i)));
   add_helper("client1", on_shard_0([&](io::World& world) {
                defect.client(stage, world);
                stage.done = true;

@@ -10,6 +10,8 @@
 //     2              is deleted while calls are retried   attempts-bounded
 //     3              allows one stream per connection     stream-limit-respected
 //     4              is cut off on its open connections   silent-connections-replaced
+//     5              has replicas behind a TCP balancer   load-spread
+//     6              stops working on its connections     useless-connections-replaced
 #pragma once
 
 #include "sim/framework/scenario.h"

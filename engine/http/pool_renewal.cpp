@@ -1,0 +1,151 @@
+// Which connection takes a call, and when connections are replaced.
+//
+// A TCP balancer or a DNS name chooses a replica for each connection, not for each call. So:
+//
+// - Calls to an HTTP/2 deployment are spread over several connections, the least loaded first.
+// - An old connection is replaced, which reaches new replicas. It serves until its successor works.
+// - A connection that fails or stalls takes no more calls. Its open calls go on.
+#include <algorithm>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "engine/base/probe.h"
+#include "engine/http/pool.h"
+
+namespace perdure::http {
+namespace {
+
+using Condition = ClientConnection::Condition;
+
+// At a high rate, a connection takes the calls of this long in a row, so that they share writes.
+constexpr Duration connection_turn = std::chrono::milliseconds(10);
+constexpr Duration rate_period = std::chrono::milliseconds(100);
+constexpr Duration review_period = std::chrono::milliseconds(100);
+// If all connections fail, each still lasts this long.
+constexpr Duration failing_age_min = std::chrono::seconds(1);
+constexpr std::uint64_t calls_per_spare_connection = 16;
+constexpr std::size_t open_calls_per_spread_connection = 4;
+constexpr std::size_t pending_spares_max = 4;
+// Long calls keep retired connections open. With this many, only failing ones are replaced.
+constexpr std::size_t renewed_connections_max = 128;
+
+}  // namespace
+
+// Of the connections that are not retired.
+struct Pool::Census {
+  std::size_t pending = 0, working = 0, idle = 0, open_calls = 0;
+  std::size_t newly_started = 0;
+  std::vector<Member*> old;  // the oldest first
+};
+
+bool Pool::spreads() const {
+  return target_.deployment && target_.version == io::HttpVersion::http2;
+}
+
+bool Pool::may_renew() const {
+  return members_.size() <
+         std::min<std::size_t>(renewed_connections_max, client_.limits.connections_per_target / 2);
+}
+
+bool Pool::is_old(const Member& member) const {
+  return context_.fibers.now() - member.connected_at >= client_.limits.age_max ||
+         (spreads() && member.calls * 10 >= std::uint64_t{client_.limits.calls_per_connection} * 9);
+}
+
+Pool::Member* Pool::choose() {
+  if (current_ != nullptr && turn_left_ > 0 && context_.fibers.now() < next_review_ &&
+      current_->connection->has_room() && current_->connection->condition() == Condition::good)
+    return current_;
+  if (spreads() || context_.fibers.now() >= next_review_) review();
+  if (!spreads()) return with_room();
+  const auto rank = [](const Member* member) {
+    return std::tuple(member->connection->condition(), member->connection->open_calls(),
+                      member->last_call);
+  };
+  current_ = nullptr;
+  for (const auto& [number, member] : members_) {
+    if (member->connection == nullptr || !member->connection->has_room()) continue;
+    if (current_ == nullptr || rank(member.get()) < rank(current_)) current_ = member.get();
+  }
+  turn_left_ = turn_calls_;
+  return current_;
+}
+
+void Pool::note_call(Member& member) {
+  member.last_call = ++calls_;
+  ++member.calls;
+  if (!spreads()) return;
+  --turn_left_;
+  if (member.calls >= client_.limits.calls_per_connection && may_renew()) retire(member);
+}
+
+void Pool::retire(Member& member) {
+  member.is_retired = true;
+  member.connection->retire();
+}
+
+Pool::Census Pool::retire_unfit() {
+  Census census{.pending = connecting_};
+  const bool is_shared = target_.version == io::HttpVersion::http2;
+  for (const auto& [number, member] : members_) {
+    if (member->connection == nullptr || member->is_retired) continue;
+    const Condition condition = member->connection->condition();
+    const bool has_failed = condition == Condition::failing &&
+                            context_.fibers.now() - member->connected_at >= failing_age_min;
+    if (has_failed || (condition == Condition::stalled && may_renew())) {
+      PROBE("http.useless_connection_replaced");
+      retire(*member);
+    } else if (!is_shared) {
+      if (is_old(*member)) retire(*member);
+    } else if (condition == Condition::starting) {
+      ++census.pending;
+    } else if (member->connection->has_room() || member->connection->open_calls() > 0) {
+      ++census.working;
+      census.open_calls += member->connection->open_calls();
+      if (member->connection->open_calls() == 0) ++census.idle;
+      if (is_old(*member)) {
+        census.old.push_back(member.get());
+      } else if (!std::exchange(member->has_started, true)) {
+        ++census.newly_started;
+      }
+    }
+  }
+  return census;
+}
+
+void Pool::review() {
+  const Instant now = context_.fibers.now();
+  next_review_ = now + review_period;
+  if (const Duration period = now - measured_at_; period >= rate_period) {
+    const std::uint64_t calls = calls_ - std::exchange(calls_at_measurement_, calls_);
+    turn_calls_ = 1 + calls / static_cast<std::uint64_t>(period / connection_turn);
+    measured_at_ = now;
+  }
+  Census census = retire_unfit();
+  if (census.working == 0 || !may_renew()) return;  // A call that must wait opens what it needs.
+  const std::size_t wanted =
+      spreads() ? std::clamp<std::size_t>(census.open_calls / open_calls_per_spread_connection,
+                                          client_.limits.spread_connections_min,
+                                          client_.limits.spread_connections_max)
+                : 1;
+  std::size_t old = census.old.size();
+  for (Member* const member : census.old) {
+    const bool has_successor = census.newly_started > 0;
+    const bool is_surplus = census.working > wanted && member->connection->open_calls() == 0;
+    if (!has_successor && !is_surplus) continue;
+    if (has_successor) --census.newly_started;
+    PROBE("http.old_connection_replaced");
+    retire(*member);
+    --census.working;
+    --old;
+  }
+  const bool is_in_demand =
+      census.idle == 0 || calls_ - calls_at_connect_ >= calls_per_spare_connection;
+  const bool wants_more = is_in_demand && census.working + census.pending < wanted;
+  if ((wants_more || census.pending < old) && census.pending < pending_spares_max &&
+      now >= next_spare_connect_)
+    add_member();
+}
+
+}  // namespace perdure::http
