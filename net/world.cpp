@@ -24,7 +24,6 @@ namespace {
 // A commit must not queue behind the syncs of snapshots and of the next log segment.
 constexpr std::size_t sync_threads_per_shard = 8;
 constexpr std::size_t bucket_threads = 4;
-constexpr std::size_t look_ups_at_once = 4;
 
 sigset_t stop_signals() {
   sigset_t set;
@@ -58,10 +57,9 @@ struct Process::Shard {
       : index(number),
         syncs(loop, process.sync_pool_),
         work(loop, process.work_pool_),
-        look_ups(loop, process.names_pool_),
         bucket(loop, process.bucket_pool_),
         trace(process.log_, loop.clock, number),
-        names(look_ups),
+        names(loop),
         streams(loop, names, process.ports_),
         disk(process.options_.data_dir, syncs, work),
         objects(process.options_.data_dir + "/snapshots", work, random),
@@ -76,7 +74,7 @@ struct Process::Shard {
 
   const std::uint32_t index;
   Loop loop;
-  Offload syncs, work, look_ups, bucket;
+  Offload syncs, work, bucket;
   ShardTrace trace;
   KernelRandom random;
   SystemNames names;
@@ -108,7 +106,6 @@ Process::Process(ProcessOptions options, FolderLock lock)
       ports_(DescriptorBudget::of_process()),
       sync_pool_("sync", sync_threads_per_shard * options_.shards),
       work_pool_("work", options_.blocking_threads),
-      names_pool_("names", look_ups_at_once),
       bucket_pool_("bucket", bucket_threads),
       interrupted_(::eventfd(0, EFD_CLOEXEC)) {
   CHECK(options_.shards > 0);
@@ -198,7 +195,6 @@ void Process::stop() {
   // Jobs write into the stacks of fibers that wait for them: these end first.
   sync_pool_.stop();
   work_pool_.stop();
-  names_pool_.stop();
   bucket_pool_.stop();
   for (const auto& shard : shards_) {
     if (!shard->thread.joinable()) continue;

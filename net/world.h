@@ -125,7 +125,7 @@ class Process {
   Log log_;
   Ports ports_;
   Mesh mesh_;
-  Pool sync_pool_, work_pool_, names_pool_;
+  Pool sync_pool_, work_pool_;
   Pool bucket_pool_;  // a network file system that hangs must not take the threads of the tables
   Fd interrupted_;
   std::vector<std::unique_ptr<Shard>> shards_;

@@ -2,7 +2,7 @@
 //
 // Promised   An answer is an address that the name had at some time.
 // Allowed    It lags behind a change, takes seconds, or fails.
-// Not here   caching: a connection keeps its address as long as it lives.
+// Not here   moving a connection: it keeps its address as long as it lives.
 #pragma once
 
 #include <string>

@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdint>
 #include <system_error>
@@ -14,6 +15,9 @@
 
 namespace perdure::net {
 namespace {
+
+constexpr Duration failed_address_avoided = std::chrono::seconds(20);
+constexpr std::size_t rotations_max = 4096;
 
 std::string message(int error) { return std::generic_category().message(error); }
 
@@ -139,12 +143,35 @@ Result<std::unique_ptr<io::Stream>> SocketStreams::connect(std::string_view text
   return std::move(stream);
 }
 
+// The addresses of the family that the resolver prefers take turns, because each may be a replica.
+// Those that have failed lately come last.
+void SocketStreams::put_in_turn(const std::string& name, std::vector<std::string>& hosts) {
+  if (rotations_.size() >= rotations_max) rotations_.clear();
+  Rotation& rotation = rotations_[name];
+  std::erase_if(rotation.failed_at, [this](const auto& each) {
+    return loop_.clock.steady() - each.second >= failed_address_avoided;
+  });
+  const auto failed = std::ranges::stable_partition(
+      hosts, [&rotation](const std::string& host) { return !rotation.failed_at.contains(host); });
+  const bool prefers_v6 = hosts.front().contains(':');
+  const auto others = std::stable_partition(
+      hosts.begin(), failed.begin(),
+      [prefers_v6](const std::string& host) { return host.contains(':') == prefers_v6; });
+  const auto count = static_cast<std::size_t>(others - hosts.begin());
+  if (count == 0) return;
+  std::sort(hosts.begin(), others);
+  std::rotate(hosts.begin(),
+              hosts.begin() + static_cast<std::ptrdiff_t>(rotation.connects++ % count), others);
+}
+
 Result<std::unique_ptr<SocketStream>> SocketStreams::open(std::string_view text, Instant deadline) {
   TRY(where, parse_host_port(text));
   if (where.port == 0) return fail(Code::invalid, "'" + std::string(text) + "' has no port");
   TRY(hosts, names_.resolve(where.host, deadline));
   Result<std::unique_ptr<SocketStream>> last =
       fail(Code::not_found, "no IP address found for " + where.host);
+  const std::string name(text);
+  if (hosts.size() > 1) put_in_turn(name, hosts);
   auto left = static_cast<std::int64_t>(hosts.size());
   for (const std::string& host : hosts) {
     const Instant now = loop_.clock.steady();
@@ -153,6 +180,7 @@ Result<std::unique_ptr<SocketStream>> SocketStreams::open(std::string_view text,
     if (!address) continue;
     last = connect_to(*address, its_share);
     if (last || last.error().code == Code::cancelled) break;
+    if (hosts.size() > 1) rotations_[name].failed_at[host] = loop_.clock.steady();
   }
   return last;
 }

@@ -22,6 +22,7 @@
 #include <mutex>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/io/names.h"
 #include "engine/io/streams.h"
@@ -70,11 +71,18 @@ class SocketStreams : public io::Streams {
   Result<std::unique_ptr<SocketStream>> open(std::string_view address, Instant deadline);
 
  private:
+  struct Rotation {
+    std::size_t connects = 0;
+    std::map<std::string, Instant> failed_at;  // by address
+  };
+
+  void put_in_turn(const std::string& name, std::vector<std::string>& hosts);
   Result<std::unique_ptr<SocketStream>> connect_to(const SocketAddress& to, Instant deadline);
 
   Loop& loop_;
   io::Names& names_;
   Ports& ports_;
+  std::map<std::string, Rotation> rotations_;  // by "host:port", if it has several addresses
 };
 
 }  // namespace perdure::net
