@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/http/headers.h"
 #include "engine/wire/values.h"
 #include "net/config/addresses.h"
 #include "net/config/option_types.h"
@@ -31,6 +32,14 @@ Option advertised_node(Words words) {
     return {};
   };
   return option;
+}
+
+Result<std::string> header_name(std::string_view text) {
+  std::string name(text);
+  if (!http::is_token(name))
+    return fail(Code::invalid, "'" + name + "' is not the name of a header");
+  http::make_lower(name);
+  return name;
 }
 
 // A URL or a host stays as it is. The setting 'ingress' supplies the host for a bare port.
@@ -435,6 +444,11 @@ std::vector<Option> invocation_options() {
             "Comma-separated hosts, domains and networks of deployments that are reached without a "
             "proxy, or * for all. If unset, the variable no_proxy or NO_PROXY."},
            "HOST,...", [](Settings& s) -> std::string& { return s.no_proxy; }),
+      list({"deployment-routing-headers",
+            "Names of additional headers by which a proxy chooses the version of a service. "
+            "Registrations of one URI are different deployments if they differ in one of them."},
+           "header names", "NAME", header_name,
+           [](Settings& s) -> Strings& { return s.node.deployment_routing_headers; }),
       duration<Duration>({"discovery-timeout",
                           "How long a registration waits for the deployment's manifest, including "
                           "its cold start."},

@@ -6,6 +6,7 @@
 #include "engine/base/match.h"
 #include "engine/io/admission.h"
 #include "engine/io/fibers.h"
+#include "engine/io/media_type.h"
 #include "engine/io/trace.h"
 
 namespace perdure::admin {
@@ -19,6 +20,8 @@ Result<MaybeReply> read_body(io::Exchange& exchange, Call& call) {
     const Instant deadline = call.needs.fibers.now() + call.options.body_silence_max;
     TRY(piece, exchange.read(deadline));
     if (piece.empty()) return MaybeReply();
+    if (io::has_encoded_body(call.request))
+      return MaybeReply(refused(415, std::string(io::encoded_body_refusal)));
     if (call.body.size() + piece.size() > call.options.body_bytes_max)
       return MaybeReply(too_large());
     call.body += piece;

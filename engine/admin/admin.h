@@ -171,6 +171,8 @@ struct Options {
   Duration retry_pause = std::chrono::milliseconds(100);
   Duration body_silence_max = std::chrono::seconds(30);
   bool protocol_v7 = true;  // reported by GET /version
+  // The address that the ingress listens on, or "". It gives the port if `ingress_endpoint` has 0.
+  std::function<std::string()> bound_ingress = {};
 };
 
 class Jobs;           // engine/admin/jobs.h

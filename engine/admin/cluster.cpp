@@ -13,13 +13,16 @@ MaybeReply get_version(Call& call) {
                               {"min_admin_api_version", 2},
                               {"max_admin_api_version", 4}};
   if (!call.options.ingress_endpoint.empty())
-    body["ingress_endpoint"] = call.options.ingress_endpoint;
+    body["ingress_endpoint"] = ingress_endpoint_of(call.options);
   body["features"]["protocol_v7"] = call.options.protocol_v7;
   // Restate 1.7 has switches of these names, and its clients read them.
   body["features"]["vqueues"] = true;
   body["features"]["scoped_virtual_objects"] = true;
   return json_reply(200, body);
 }
+
+// A node serves this route itself, because the response is a stream (node/export_route.cpp).
+MaybeReply export_cluster(Call&) { return refused(501, "This server cannot export."); }
 
 MaybeReply get_cluster_health(Call& call) {
   nlohmann::ordered_json body{{"cluster_name", call.options.cluster_name}};

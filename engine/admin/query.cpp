@@ -3,6 +3,7 @@
 
 #include "engine/admin/text.h"
 #include "engine/io/fibers.h"
+#include "engine/io/media_type.h"
 
 namespace perdure::admin {
 namespace {
@@ -39,7 +40,8 @@ MaybeReply run_query(Call& call) {
   }
   // Just that: a client that takes anything gets what says more.
   const std::string* const accepts = io::find_header(call.request.headers, "accept");
-  const bool as_json = accepts && *accepts == "application/json";
+  const bool as_json =
+      accepts && !accepts->contains(',') && io::media_type_of(*accepts) == "application/json";
   const Instant deadline = call.needs.fibers.now() + call.options.query_within;
   Result<std::string> found =
       call.needs.queries.query(sql->get_ref<const std::string&>(), as_json, deadline);

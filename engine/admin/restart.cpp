@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "engine/base/probe.h"
+
 namespace perdure::admin {
 namespace {
 
@@ -51,24 +53,83 @@ void append(std::string& frames, const wire::FrameView& frame) {
   wire::put_frame(frames, frame.header.type, frame.payload, frame.header.flags);
 }
 
-// Entries up to `from`, and the completions of theirs that came later.
+// Whether the command may pass the id of an awakeable to somebody else.
+bool may_hand_out(wire::MessageType type) {
+  using enum wire::MessageType;
+  return type == run_command || type == call_command || type == one_way_call_command ||
+         type == set_state_command || type == complete_promise_command ||
+         type == send_signal_command || type == complete_awakeable_command;
+}
+
+// The highest awakeable of that invocation whose id is in `payload` as text; 0 if there is none.
+std::uint32_t highest_awakeable_in(std::string_view payload, const wire::InvocationId& id) {
+  constexpr std::string_view start = "sign_1";
+  const std::size_t size = wire::AwakeableId().text().size();
+  std::uint32_t highest = 0;
+  for (std::size_t at = 0; (at = payload.find(start, at)) != std::string_view::npos; ++at) {
+    const auto awakeable = wire::AwakeableId::from_text(payload.substr(at, size));
+    if (awakeable && awakeable->invocation == id) highest = std::max(highest, awakeable->signal);
+  }
+  return highest;
+}
+
+// A signal that the outside sent because of the prefix will not be sent to the new invocation.
+// Journals do not record the creation of an awakeable, so the signal must have arrived before any
+// later command could have caused it, or the prefix must show its id. SDKs number them in order.
+class LateSignals {
+ public:
+  explicit LateSignals(const wire::InvocationId& id) : id_(id) {}
+
+  void see_in_prefix(const wire::FrameView& frame) {
+    is_known_outside_ |= may_hand_out(frame.header.type);
+    highest_ = std::max(highest_, highest_awakeable_in(frame.payload, id_));
+  }
+
+  // Call it for each later frame, in order.
+  bool belongs_to_prefix(const wire::FrameView& frame) {
+    has_later_cause_ |= may_hand_out(frame.header.type);
+    if (!is_known_outside_ || frame.header.type != wire::MessageType::signal_notification)
+      return false;
+    const auto signal = wire::decode<wire::Notification>(frame.payload);
+    if (!signal) return false;
+    const auto* const number = std::get_if<2>(&signal->id);
+    if (number == nullptr) return !has_later_cause_;
+    if (*number < wire::first_awakeable_signal) return false;
+    if (!has_later_cause_) highest_ = std::max(highest_, *number);
+    return *number <= highest_;
+  }
+
+ private:
+  const wire::InvocationId id_;
+  bool is_known_outside_ = false, has_later_cause_ = false;
+  std::uint32_t highest_ = 0;
+};
+
+// Entries up to `from`, and the completions and signals of theirs that came later.
 struct Prefix {
   std::string frames;
   bool complete = false;  // the journal has that many, and all of those
 };
-Prefix prefix(std::string_view journal, std::uint64_t from) {
+Prefix prefix(std::string_view journal, std::uint64_t from, const wire::InvocationId& id) {
   std::string taken;
   std::vector<std::uint32_t> open;
+  LateSignals signals(id);
   std::uint64_t index = 0;
   while (const auto frame = wire::next_frame(journal)) {
     const auto completion = completion_in(*frame);
     const bool answers = completion && std::erase(open, *completion) > 0;
     if (index <= from) {
-      for (const std::uint32_t id : completions_of(*frame)) open.push_back(id);
+      for (const std::uint32_t each : completions_of(*frame)) open.push_back(each);
     }
-    if (index <= from || answers) append(taken, *frame);
+    if (index <= from || answers) {
+      append(taken, *frame);
+      signals.see_in_prefix(*frame);
+    } else if (signals.belongs_to_prefix(*frame)) {
+      PROBE("admin.restart_copies_signal");
+      append(taken, *frame);
+    }
     ++index;
-    if (index > from && open.empty()) break;
+    if (from == 0) break;
   }
   return {.frames = std::move(taken), .complete = index > from && open.empty()};
 }
@@ -103,8 +164,8 @@ std::optional<Refused> misplaced(const Restart& restart, const Past& past) {
 
 }  // namespace
 
-std::string prefix_of(std::string_view journal, std::uint64_t from) {
-  return prefix(journal, from).frames;
+std::string prefix_of(std::string_view journal, std::uint64_t from, const wire::InvocationId& id) {
+  return prefix(journal, from, id).frames;
 }
 
 std::variant<Refused, wire::Invoke> restarted(const Restart& restart, Past past) {
@@ -125,7 +186,7 @@ std::variant<Refused, wire::Invoke> restarted(const Restart& restart, Past past)
                               "restarting invocations created using the old service protocol."};
   }
   if (auto refused = misplaced(restart, past)) return std::move(*refused);
-  Prefix taken = prefix(past.journal, restart.from);
+  Prefix taken = prefix(past.journal, restart.from, restart.id);
   if (!taken.complete) {
     return Refused{.status = 400,
                    .message = "The prefix of the journal '" + id +

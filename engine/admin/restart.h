@@ -32,6 +32,7 @@ struct Restart {
 std::variant<Refused, wire::Invoke> restarted(const Restart&, Past);
 
 // What restarted() looks at of a journal: with only this in Past it says the same.
-std::string prefix_of(std::string_view journal, std::uint64_t from);
+std::string prefix_of(std::string_view journal, std::uint64_t from,
+                      const wire::InvocationId& id = {});
 
 }  // namespace perdure::admin

@@ -457,6 +457,12 @@ constexpr Row all_rows[] = {
      "Run a SQL query. The response is JSON if the request accepts only JSON, otherwise an Arrow "
      "stream.",
      {.body = "QueryRequest", .reply = "QueryResponse", .statuses = "200 400 413 429 500 503"}},
+    {"POST",
+     "/export",
+     export_cluster,
+     "export_cluster",
+     "Stream the contents of a paused cluster as lines of JSON, for 'perdure export'.",
+     {.statuses = "200 400 409 501 503"}},
     {"GET",
      "/subscriptions",
      list_subscriptions,

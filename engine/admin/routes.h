@@ -119,6 +119,7 @@ MaybeReply list_jobs(Call&);
 MaybeReply get_job(Call&);
 MaybeReply cancel_job(Call&);
 MaybeReply run_query(Call&);
+MaybeReply export_cluster(Call&);
 MaybeReply get_openapi(Call&);
 MaybeReply get_service_openapi(Call&);
 

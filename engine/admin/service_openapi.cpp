@@ -304,7 +304,7 @@ MaybeReply get_service_openapi(Call& call) {
   if (!service) {
     return refused(404, "The requested service '" + call.parameter() + "' does not exist");
   }
-  return json_reply(200, Document(*service).made(call.options.ingress_endpoint));
+  return json_reply(200, Document(*service).made(ingress_endpoint_of(call.options)));
 }
 
 }  // namespace perdure::admin

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "engine/base/percent.h"
+#include "engine/io/media_type.h"
 #include "engine/wire/json.h"
 
 namespace perdure::admin {
@@ -12,8 +13,7 @@ namespace {
 bool says_json(const io::Request& request) {
   const std::string* type = io::find_header(request.headers, "content-type");
   if (!type) return false;
-  std::string_view bare = std::string_view(*type).substr(0, type->find(';'));
-  while (bare.ends_with(' ')) bare.remove_suffix(1);
+  const std::string bare = io::media_type_of(*type);
   return bare == "application/json" ||
          (bare.starts_with("application/") && bare.ends_with("+json"));
 }
@@ -39,6 +39,14 @@ std::string url_of(std::string_view address) {
   std::string url = "http://";
   url.append(is_everywhere ? "127.0.0.1" : host).append(address.substr(host.size()));
   return url.ends_with('/') ? url : url + "/";
+}
+
+std::string ingress_endpoint_of(const Options& options) {
+  constexpr std::string_view any_port = ":0/";
+  const std::string& url = options.ingress_endpoint;
+  const std::string bound = options.bound_ingress ? options.bound_ingress() : "";
+  if (!url.ends_with(any_port) || !bound.contains(':')) return url;
+  return url.substr(0, url.size() - any_port.size()) + bound.substr(bound.rfind(':')) + "/";
 }
 
 Reply empty(int status) { return {.response = {.status = status}}; }

@@ -24,6 +24,7 @@ std::optional<std::string> query_parameter(std::string_view query, std::string_v
 // Of an address that somebody listens on, or says that he does: "host:port", with http:// or not.
 // Where it names every interface, the URL is right for this machine.
 std::string url_of(std::string_view address);
+std::string ingress_endpoint_of(const Options& options);
 
 Reply empty(int status);
 Reply plain(int status, std::string text);

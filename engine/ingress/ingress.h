@@ -89,6 +89,7 @@ struct Admitted {
   // Set: nothing was done, since the time in the request's id is too far from this one, by
   // which its partition goes.  An id of that time would do.
   std::optional<WallTime> refused_at = {};
+  std::optional<WallTime> due = {};  // of a delayed invocation that is not fresh
 };
 
 // The error of a leader that lacks the memory for a new invocation. The ingress answers 429 at

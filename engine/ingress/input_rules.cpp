@@ -1,16 +1,16 @@
 #include "engine/ingress/input_rules.h"
 
+#include "engine/io/media_type.h"
+
 namespace perdure::ingress {
 namespace {
 
 // pattern: "*/*", "a/*" or "a/b"; parameters of the content type do not count.
 bool matches(std::string_view content_type, std::string_view pattern) {
   if (pattern == "*/*") return true;
-  content_type = content_type.substr(0, content_type.find(';'));
-  while (content_type.ends_with(' ')) content_type.remove_suffix(1);
-  if (!pattern.ends_with("/*")) return content_type == pattern;
-  pattern.remove_suffix(1);  // "a/"
-  return content_type.starts_with(pattern);
+  const std::string given = io::media_type_of(content_type), wanted = io::media_type_of(pattern);
+  if (!wanted.ends_with("/*")) return given == wanted;
+  return given.starts_with(std::string_view(wanted).substr(0, wanted.size() - 1));
 }
 
 }  // namespace

@@ -39,10 +39,10 @@ struct Name {
   std::optional<std::string> idempotency_key;  // the caller's or the drawn one
 };
 Name name_invocation(const wire::Service&, const wire::Handler&, std::string_view key,
-                     const std::string* idempotency_key, const Chance&,
-                     std::string_view scope = {});
+                     const std::string* idempotency_key, const Chance&, std::string_view scope = {},
+                     bool has_older_id = false);
 
 // Of a call of a plain service without an idempotency key.
-std::uint64_t drawn_partition_key(const wire::Service&, const Chance&);
+std::uint64_t drawn_partition_key(const wire::Service&, const Chance&, bool has_older_id = false);
 
 }  // namespace perdure::ingress

@@ -148,10 +148,9 @@ std::optional<Reply> Request::invoke(Invocation& invocation) {
   std::string().swap(invocation.submission.record);  // as large as the body; we may wait for days
   body_is_gone();
   if (invocation.send) {
-    // When the one that was there already is due, we do not know.
     return sent({.id = invocation.id,
                  .fresh = admitted->fresh,
-                 .due = admitted->fresh ? invocation.due : std::nullopt});
+                 .due = admitted->fresh ? invocation.due : admitted->due});
   }
   return result(invocation, std::move(*admitted));
 }
@@ -189,8 +188,8 @@ Chance Request::draw_name(const route::Call& found) const {
   Chance nearest = chance;
   Distance least = Distance::beyond;
   for (int names = 0; names < names_max && least > near_enough_; ++names, ++chance.low) {
-    const Distance distance =
-        needs_.partitions.distance(drawn_partition_key(*found.service, chance));
+    const Distance distance = needs_.partitions.distance(
+        drawn_partition_key(*found.service, chance, needs_.schemas.current().has_older_ids));
     if (distance >= least) continue;
     least = distance;
     nearest = chance;
@@ -216,9 +215,12 @@ std::variant<Refusal, Request::Invocation> Request::invocation(const route::Call
   wire::Invoke& invoke = std::get<wire::Invoke>(said);
 
   const wire::Handler& handler = *found.handler;
-  const std::string* idempotency_key = io::find_header(request_.headers, idempotency_key_header);
-  Name name = name_invocation(*found.service, handler, found.key, idempotency_key, draw_name(found),
-                              invoke.target.scope);
+  std::optional<std::string> idempotency_key;
+  if (const std::string* given = io::find_header(request_.headers, idempotency_key_header))
+    idempotency_key = header_text(*given);
+  Name name = name_invocation(*found.service, handler, found.key,
+                              idempotency_key ? &*idempotency_key : nullptr, draw_name(found),
+                              invoke.target.scope, needs_.schemas.current().has_older_ids);
   const bool once = handler.type == wire::HandlerType::workflow;
   Invocation invocation{.id = name.id,
                         .form = {.content_type = handler.output.content_type,

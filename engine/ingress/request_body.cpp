@@ -6,6 +6,7 @@
 #include "engine/base/knob.h"
 #include "engine/ingress/request.h"
 #include "engine/io/admission.h"
+#include "engine/io/media_type.h"
 #include "engine/io/memory.h"
 #include "engine/io/trace.h"
 
@@ -37,6 +38,8 @@ std::variant<Request::Body, std::optional<Reply>> Request::read_body(std::size_t
     }
     if (!piece) return MaybeReply();
     if (piece->empty()) return body;
+    if (body.bytes.empty() && io::has_encoded_body(request_))
+      return MaybeReply(refused({.status = 415, .message = std::string(io::encoded_body_refusal)}));
     if (body.bytes.size() + piece->size() > bytes_max) {
       return MaybeReply(refused({.status = 413, .message = "length limit exceeded"}));
     }

@@ -1,6 +1,6 @@
 // Checks what a client says of a call, in the order in which Restate reports errors.
 #include <algorithm>
-#include <set>
+#include <map>
 #include <utility>
 
 #include "engine/ingress/input_rules.h"
@@ -16,11 +16,12 @@ namespace perdure::ingress {
 namespace {
 
 constexpr std::string_view limit_key_header = "x-restate-limit-key";
+constexpr std::string_view ingress_path_header = "x-restate-ingress-path";
 
 // Not told to the handler: they concern only this hop, or us.
 bool is_ours(std::string_view name) {
   return name == "connection" || name == "host" || name == idempotency_key_header ||
-         name == "idempotency-expires";
+         name == "idempotency-expires" || name == ingress_path_header;
 }
 
 bool is_visible_ascii(std::string_view value) {
@@ -30,25 +31,41 @@ Refusal bad_header(std::string_view name) {
   return bad("bad header " + std::string(name) + ": its value is not visible ASCII");
 }
 
-// The first value of each name, after the path; an error names what cannot be forwarded.
-std::variant<Refusal, std::vector<wire::KeyValue>> forwarded(const io::Headers& headers,
-                                                             std::string ingress_path) {
+// The values of a repeated name are joined, because SDKs keep one value for each name.
+std::vector<wire::KeyValue> forwarded(const io::Headers& headers, std::string ingress_path) {
   std::vector<wire::KeyValue> out;
   out.reserve(headers.size() + 1);
-  out.push_back({.key = "x-restate-ingress-path", .value = std::move(ingress_path)});
+  out.push_back({.key = std::string(ingress_path_header), .value = std::move(ingress_path)});
   constexpr std::size_t few = 64;  // beyond, looking through the list would take too long
-  std::set<std::string_view> seen;
+  std::map<std::string_view, std::size_t> places;
   for (const io::Header& header : headers) {
     if (is_ours(header.name)) continue;
-    if (headers.size() > few) {
-      if (!seen.insert(header.name).second) continue;
-    } else if (std::ranges::find(out, header.name, &wire::KeyValue::key) != out.end()) {
-      continue;
+    const std::size_t place =
+        headers.size() > few
+            ? places.try_emplace(header.name, out.size()).first->second
+            : static_cast<std::size_t>(std::ranges::find(out, header.name, &wire::KeyValue::key) -
+                                       out.begin());
+    if (place == out.size()) {
+      out.push_back({.key = header.name, .value = header_text(header.value)});
+    } else if (header.name != "content-type" && header.name != "content-length") {
+      out[place]
+          .value.append(header.name == "cookie" ? "; " : ", ")
+          .append(header_text(header.value));
     }
-    if (!is_visible_ascii(header.value)) return bad_header(header.name);
-    out.push_back({.key = header.name, .value = header.value});
   }
   return out;
+}
+
+// Returns the name of a header that decides what the request does, and has two different values.
+std::optional<std::string_view> contradicted_header(const io::Headers& headers) {
+  for (const std::string_view name : {std::string_view(idempotency_key_header), limit_key_header}) {
+    const std::string* const first = io::find_header(headers, name);
+    const auto differs = [&](const io::Header& other) {
+      return other.name == name && other.value != *first;
+    };
+    if (first != nullptr && std::ranges::any_of(headers, differs)) return name;
+  }
+  return std::nullopt;
 }
 
 // Clients may send any bytes here, and handlers' SDKs cannot read a message with a text that is no
@@ -61,10 +78,25 @@ std::string ingress_path(const RequestTarget& target) {
 
 }  // namespace
 
+// Proxies and curl send UTF-8. Browsers, Node.js and Python send Latin-1.
+std::string header_text(std::string_view value) {
+  if (wire::utf8_prefix(value) == value.size()) return std::string(value);
+  std::string text;
+  for (const char c : value) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte >= 0x80) text += static_cast<char>(0xC0 | byte >> 6);
+    text += byte >= 0x80 ? static_cast<char>(0x80 | (byte & 0x3F)) : c;
+  }
+  return text;
+}
+
 // What can be refused before the body is read.
 std::optional<Refusal> Request::check_head(const route::Call& found) const {
   const std::string* key = io::find_header(request_.headers, idempotency_key_header);
-  if (key && !is_visible_ascii(*key)) return bad_header(idempotency_key_header);
+  if (const auto name = contradicted_header(request_.headers))
+    return bad("bad header " + std::string(*name) + ": it is given twice, with different values");
+  if (key && key->empty())
+    return bad("bad header idempotency-key: it is empty; give it a unique value, or leave it out");
   if (key && found.handler->type == wire::HandlerType::workflow) {
     return bad(
         "cannot use the idempotency key with workflow handlers. The handler invocation will "
@@ -137,7 +169,6 @@ std::variant<Refusal, wire::Invoke> Request::checked(const route::Call& found,
   if (const auto refusal = check_head(found)) return *refusal;
   if (const auto refusal = check_body(found, input)) return *refusal;
   auto headers = forwarded(request_.headers, ingress_path(target_));
-  if (const auto* refusal = std::get_if<Refusal>(&headers)) return *refusal;
   const auto due_or_refusal = due();
   if (const auto* refusal = std::get_if<Refusal>(&due_or_refusal)) return *refusal;
   const auto& delayed_until = std::get<std::optional<WallTime>>(due_or_refusal);
@@ -147,9 +178,8 @@ std::variant<Refusal, wire::Invoke> Request::checked(const route::Call& found,
     return bad(
         "cannot use the delay query parameter with calls. The delay is supported only with sends");
   }
-  wire::Invoke invoke{.headers = std::move(std::get<std::vector<wire::KeyValue>>(headers)),
-                      .input = std::move(input),
-                      .due = delayed_until};
+  wire::Invoke invoke{
+      .headers = std::move(headers), .input = std::move(input), .due = delayed_until};
   invoke.target = wire::target_of(*found.service, *found.handler, found.key);
   if (found.scope) {
     invoke.target.scope = *found.scope;

@@ -25,4 +25,7 @@ inline bool is_worth_retrying(Code code) {
 
 inline bool is_overload(const Error& error) { return error.detail == overloaded().detail; }
 
+// Returns a header's value as UTF-8, which is all that SDKs can read.
+std::string header_text(std::string_view value);
+
 }  // namespace perdure::ingress

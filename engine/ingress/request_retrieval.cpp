@@ -80,7 +80,8 @@ std::optional<Reply> Request::retrieve_by_body(Ask ask) {
   if (auto* instead = std::get_if<MaybeReply>(&read)) return std::move(*instead);
   const auto target =
       target_of_body(std::get<Body>(read).bytes,
-                     ask == Ask::lookup ? "invalid lookup body" : "invalid request body");
+                     ask == Ask::lookup ? "invalid lookup body" : "invalid request body",
+                     needs_.schemas.current().has_older_ids);
   if (const auto* refusal = std::get_if<Refusal>(&target)) {
     // The older routes keep the 500 with which Restate 1.7 rejects a malformed body.
     return refused(ask == Ask::status ? bad(refusal->message) : *refusal);

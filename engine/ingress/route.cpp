@@ -167,7 +167,8 @@ Route invocation(std::string_view method, Segments segments, const wire::Schema&
       .id = idempotent_id({.service = *first,
                            .key = keyed ? std::optional<std::string_view>(key) : std::nullopt,
                            .handler = *handler,
-                           .idempotency_key = *idempotency_key})};
+                           .idempotency_key = *idempotency_key,
+                           .has_older_id = schema.has_older_ids})};
 }
 
 // /restate/workflow/{name}/{key}/attach|output
@@ -243,6 +244,8 @@ RequestTarget split_target(std::string_view target) {
   const std::size_t mark = target.find('?');
   split.path = target.substr(0, mark);
   if (mark != std::string_view::npos) split.query = target.substr(mark + 1);
+  while (split.path.starts_with("//"))
+    split.path.remove_prefix(1);  // after a base URL with a slash
   while (split.path.size() > 1 && split.path.ends_with('/')) split.path.remove_suffix(1);
   return split;
 }

@@ -54,7 +54,7 @@ std::optional<Refusal> wrong_scope_of(const std::optional<std::string>& scope) {
 
 }  // namespace
 
-Meant target_of_body(std::string_view body, std::string_view what) {
+Meant target_of_body(std::string_view body, std::string_view what, bool has_older_ids) {
   const auto parsed = wire::json_from_text<nlohmann::json>(body);
   if (!parsed) return unreadable(what, parsed.error().detail);
   if (!parsed->is_object()) return unreadable(what, "expected an object");
@@ -89,7 +89,8 @@ Meant target_of_body(std::string_view body, std::string_view what) {
                           .key = key,
                           .handler = handler,
                           .idempotency_key = idempotency_key,
-                          .scope = scope ? std::string_view(*scope) : std::string_view()});
+                          .scope = scope ? std::string_view(*scope) : std::string_view(),
+                          .has_older_id = has_older_ids});
   }
   return unreadable(what,
                     "unknown variant `" + kind +

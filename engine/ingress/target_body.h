@@ -18,6 +18,7 @@ namespace perdure::ingress {
 
 // `what` begins the complaint: "invalid lookup body".
 std::variant<Refusal, wire::InvocationId> target_of_body(std::string_view body,
-                                                         std::string_view what);
+                                                         std::string_view what,
+                                                         bool has_older_ids = false);
 
 }  // namespace perdure::ingress

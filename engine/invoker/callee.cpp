@@ -28,7 +28,8 @@ wire::InvocationId name(const wire::InvocationId& caller, const wire::Target& ta
          .key = keyed ? std::optional<std::string_view>(target.key) : std::nullopt,
          .handler = target.handler,
          .idempotency_key = *once,
-         .scope = target.scope});
+         .scope = target.scope,
+         .has_older_id = around.schema.has_older_ids});
   }
   if (keyed || !target.scope.empty()) {
     return {.partition_key = wire::partition_key_of(target.scope, target.key),
@@ -127,6 +128,8 @@ std::expected<std::optional<wire::Callee>, AttemptFailure> resolve_scoped_attach
     return resolve(*workflow);
   }
   const auto* request = std::get_if<wire::IdempotentRequestTarget>(&attach.target);
+  if (request != nullptr && !request->scope && around.schema.has_older_ids)
+    return wire::Callee{.id = wire::attached_id(*request, /*has_older_id=*/true)};
   return request != nullptr ? resolve(*request) : std::nullopt;
 }
 

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "engine/base/number.h"
+#include "engine/io/media_type.h"
 #include "engine/telemetry/trace_context.h"
 
 namespace perdure::invoker {
@@ -185,7 +186,7 @@ std::optional<AttemptFailure> judge(const io::Response& response, std::uint32_t 
   const std::string* type = io::find_header(response.headers, "content-type");
   const std::string wanted = content_type_of(version);
   if (!type) return failure("RT0012", "the deployment's response has no content-type");
-  if (*type == wanted) return {};
+  if (*type == wanted || io::media_type_of(*type) == wanted) return {};
   return failure("RT0012", "the deployment responded with content-type '" + shown(*type) +
                                "', expected '" + wanted + "'");
 }

@@ -33,6 +33,19 @@ Result<void> restore_if_asked(Shard::Rooms& r) {
   return done;
 }
 
+void report_unused_source(Shard::Rooms& r, bool has_joined) {
+  const backup::Options& options = r.options.backup;
+  if (options.restore_from.empty() && options.import_from.empty()) return;
+  r.world.trace.event(
+      has_joined ? io::Level::info : io::Level::warn,
+      options.import_from.empty() ? "backup.restore.skipped" : "migration.import.skipped",
+      {{"why",
+        has_joined
+            ? "this node has joined a cluster, and only the node that creates one loads data"
+            : "the data directory already belongs to a cluster, which is served as it is; to load "
+              "the data, give an empty --data-dir, and otherwise remove the flag"}});
+}
+
 Result<void> open_archiver(Shard::Rooms& r) {
   if (r.options.backup.destination.empty()) return {};
   TRY(bucket, r.options.backup.open(r.world, r.options.backup.destination));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "engine/admin/routes.h"
 #include "engine/jobs/store.h"
 #include "engine/migration/exporter.h"
 #include "engine/migration/item_json.h"
@@ -106,10 +107,17 @@ class LiveExport final : private migration::RowSource {
 }  // namespace
 
 bool serve_export(Shard::Rooms& r, io::Exchange& exchange) {
-  if (exchange.request().method != "POST" || exchange.request().target != "/export") return false;
-  if (exchange.read(r.world.fibers.now() + export_read_timeout) != "") {
-    exchange.respond({.status = 400, .headers = {{"content-type", "application/json"}}},
-                     R"({"message":"POST /export takes no body","restate_code":null})");
+  const io::Request& request = exchange.request();
+  const std::string_view path =
+      std::string_view(request.target).substr(0, request.target.find('?'));
+  if (!path.ends_with("/export")) return false;
+  const admin::Match match = admin::match_route(request.method, path);
+  const auto* const found = std::get_if<admin::Found>(&match);
+  if (found == nullptr || found->row->function != admin::export_cluster) return false;
+  if (exchange.read(r.world.fibers.now() + export_read_timeout) != "" || path != request.target) {
+    exchange.respond(
+        {.status = 400, .headers = {{"content-type", "application/json"}}},
+        R"({"message":"POST /export takes no body and no query","restate_code":null})");
     return true;
   }
   io::Event ended(r.world.fibers);

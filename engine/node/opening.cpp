@@ -405,16 +405,26 @@ membership::NodeEntry entry_of(const Rooms& r) {
 }
 
 Result<void> find_identity(Rooms& r) {
-  return cluster::find_identity(
-      {.world = r.world,
-       .options = r.options,
-       .entry = [&r] { return entry_of(r); },
-       .told_to_provision = r.told_to_provision,
-       .provisioned = r.provisioned,
-       .layout = r.layout,
-       .known = r.known,
-       .before_joining = [&r] { return backup::discard_restore(r.world); },
-       .before_creating = [&r] { return restore_if_asked(r); }});
+  bool is_new = false, creates = false;
+  TRY_VOID(cluster::find_identity({.world = r.world,
+                                   .options = r.options,
+                                   .entry = [&r] { return entry_of(r); },
+                                   .told_to_provision = r.told_to_provision,
+                                   .provisioned = r.provisioned,
+                                   .layout = r.layout,
+                                   .known = r.known,
+                                   .before_joining =
+                                       [&] {
+                                         is_new = true;
+                                         return backup::discard_restore(r.world);
+                                       },
+                                   .before_creating =
+                                       [&] {
+                                         creates = true;
+                                         return restore_if_asked(r);
+                                       }}));
+  if (!creates) report_unused_source(r, /*has_joined=*/is_new);
+  return {};
 }
 
 Result<void> open_storage(Shard::Rooms& r) {
@@ -481,7 +491,8 @@ void open_administration(Rooms& r) {
                                 .features = [&r] { return r.state->nodes().features; },
                                 .protocol_offered = r.options.protocol_v7 ? 7U : 6U,
                                 .schema = &r.schema->copy(),
-                                .packs_revisions = true});
+                                .packs_revisions = true,
+                                .routing_headers = r.options.deployment_routing_headers});
   r.admin_registry =
       std::make_unique<AdminRegistry>(r.world, *r.registry, *r.schema, r.rpc, *r.state);
   r.jobs = std::make_unique<jobs::Service>(jobs::Service::Parts{
@@ -511,14 +522,17 @@ void open_administration(Rooms& r) {
   }
   r.admin = std::make_unique<admin::Admin>(
       needs,
-      admin::Options{.version = r.options.version,
-                     .ingress_endpoint = admin::url_of(r.options.advertised_ingress.empty()
-                                                           ? r.options.ingress_address
-                                                           : r.options.advertised_ingress),
-                     .cluster_name = r.options.cluster_name,
-                     .metadata_members = [&r] { return cluster::member_numbers(r.state->nodes()); },
-                     .handler_defaults = r.options.invocation_defaults,
-                     .protocol_v7 = r.options.protocol_v7});
+      admin::Options{
+          .version = r.options.version,
+          .ingress_endpoint =
+              admin::url_of(r.options.advertised_ingress.empty() ? r.options.ingress_address
+                                                                 : r.options.advertised_ingress),
+          .cluster_name = r.options.cluster_name,
+          .metadata_members = [&r] { return cluster::member_numbers(r.state->nodes()); },
+          .handler_defaults = r.options.invocation_defaults,
+          .protocol_v7 = r.options.protocol_v7,
+          .bound_ingress =
+              [&r] { return r.ingress_server ? r.ingress_server->address() : std::string(); }});
 }
 
 }  // namespace perdure::node

@@ -87,7 +87,8 @@ struct Options {
   std::uint32_t concurrent_invocations_max = 10'000;  // attempts in flight, one shard
   bool protocol_v7 = true;                            // offer version 7 to new invocations
   wire::EffectiveOptions invocation_defaults;
-  Duration discovery_timeout = std::chrono::minutes(2);  // for a deployment's manifest
+  Duration discovery_timeout = std::chrono::minutes(2);      // for a deployment's manifest
+  std::vector<std::string> deployment_routing_headers = {};  // in lower case
 
   std::uint64_t segment_bytes = 64u << 20;                 // of the WAL
   std::uint64_t log_bytes_max = std::uint64_t{256} << 30;  // files of one stream of the WAL

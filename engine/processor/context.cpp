@@ -366,7 +366,10 @@ void Context::finish(Live& live, wire::Outcome outcome, Keep wish) {
     remove_timer({.due = sleep.due, .id = live.id, .completion_id = sleep.completion_id});
   }
   if (const auto* scheduled = std::get_if<tables::Scheduled>(&row.status)) {
-    remove_timer({.due = scheduled->due, .kind = wire::TimerKind::start, .id = live.id});
+    remove_timer({.due = scheduled->due,
+                  .kind = wire::TimerKind::start,
+                  .id = live.id,
+                  .arrival = scheduled->arrival});
   }
   for (const auto& waiter : row.waiters) respond(waiter, as_result(outcome));
   leave_lock(live);

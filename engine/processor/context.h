@@ -70,6 +70,7 @@ class Context {
   const wire::CompressedPayload* compressed = nullptr;
   std::string_view uncompressed;
   std::optional<wire::FreeSlot> free_slot;  // for the invocation that the record begins
+  std::uint64_t delayed_starts = 0;         // that the record has scheduled so far
 
   bool uses(std::uint32_t feature) const { return partition.features >= feature; }
 

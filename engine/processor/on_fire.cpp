@@ -11,6 +11,14 @@
 namespace perdure::processor {
 namespace {
 
+tables::Timer timer_of(const wire::Fire& fire) {
+  return {.due = fire.due,
+          .kind = fire.kind,
+          .id = fire.id,
+          .completion_id = fire.completion_id,
+          .arrival = fire.kind == wire::TimerKind::start ? fire.arrival : 0};
+}
+
 void begin(Context& context, const tables::Timer& timer) {
   Live* live = context.live(timer.id);
   if (!live || !std::holds_alternative<tables::Scheduled>(live->row.status)) return;
@@ -33,16 +41,14 @@ void retry(Context& context, const tables::Timer& timer) {
 }  // namespace
 
 void reads(Gather& gather, const wire::Fire& fire) {
-  const std::string* timer = gather.row(tables::timer_key(
-      {.due = fire.due, .kind = fire.kind, .id = fire.id, .completion_id = fire.completion_id}));
+  const std::string* timer = gather.row(tables::timer_key(timer_of(fire)));
   if (fire.kind == wire::TimerKind::promise) return promise_expires(gather, fire.id, timer);
   if (fire.kind == wire::TimerKind::sleep) return gather.notified(fire.id);
   gather.looks_at_lock(fire.id);
 }
 
 void on(Context& context, const wire::Fire& fire) {
-  const tables::Timer timer{
-      .due = fire.due, .kind = fire.kind, .id = fire.id, .completion_id = fire.completion_id};
+  const tables::Timer timer = timer_of(fire);
   const std::string* row = context.store.get(tables::timer_key(timer));
   if (!row) return;
   if (fire.due > context.at) return context.changes.list.push_back(TimerAdded{.timer = timer});

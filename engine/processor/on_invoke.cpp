@@ -101,10 +101,15 @@ void begin(Context& context, const wire::Invoke& invoke) {
     record_entry_time(context, live);
   }
   context.changes.began = true;
+  const bool is_ordered = context.uses(wire::ordered_starts);
+  if (invoke.due && is_ordered) row.times.due = *invoke.due;
   if (!invoke.due || *invoke.due <= context.at) return context.admit(live);
-  row.status = tables::Scheduled{.due = *invoke.due};
+  const std::uint64_t arrival =
+      is_ordered ? tables::arrival_of(context.partition.applied, context.delayed_starts++) : 0;
+  row.status = tables::Scheduled{.due = *invoke.due, .arrival = arrival};
   row.times.scheduled = context.at;
-  context.add_timer({.due = *invoke.due, .kind = wire::TimerKind::start, .id = invoke.id});
+  context.add_timer(
+      {.due = *invoke.due, .kind = wire::TimerKind::start, .id = invoke.id, .arrival = arrival});
 }
 
 }  // namespace

@@ -129,7 +129,8 @@ Result<InvocationStatus> Reader::status(const wire::InvocationId& id, WallTime n
                             .service = std::move(alive.target.service),
                             .handler = std::move(alive.target.handler),
                             .deployment = alive.deployment,
-                            .protocol_version = alive.protocol_version};
+                            .protocol_version = alive.protocol_version,
+                            .due = tables::due_of(alive)};
   }
   TRY(ended_bytes, store_.read(tables::ended_key(id)));
   if (!ended_bytes) return InvocationStatus();
@@ -155,7 +156,8 @@ Result<InvocationStatus> Reader::status(const wire::InvocationId& id, WallTime n
                           .outcome = std::move(row.invocation.output),
                           .kept_until = row.kept_until,
                           .output_type = std::move(row.invocation.output_type),
-                          .stacktrace = std::move(row.invocation.stacktrace)};
+                          .stacktrace = std::move(row.invocation.stacktrace),
+                          .due = tables::due_of(row.invocation)};
 }
 
 // A payload is not pinned, because it is seldom read twice.

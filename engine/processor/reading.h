@@ -30,6 +30,7 @@ struct InvocationStatus {
   std::optional<WallTime> kept_until;                // when completed, and if it is kept
   std::optional<wire::OutputType> output_type = {};  // of a value, if it was recorded
   std::string stacktrace = {};                       // of a failure, if it has one
+  std::optional<WallTime> due = {};                  // if it was delayed
 };
 
 using Replay = wire::Replay;

@@ -88,7 +88,8 @@ Result<void> Timers::fire_due() {
       commands.push_back({.body = wire::Fire{.due = next->due,
                                              .kind = next->kind,
                                              .id = next->id,
-                                             .completion_id = next->completion_id}});
+                                             .completion_id = next->completion_id,
+                                             .arrival = next->arrival}});
     }
     TRY_VOID(proposer_.propose(std::move(commands)));
     for (const tables::Timer& timer : taken) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "engine/io/media_type.h"
 #include "engine/wire/time_text.h"
 
 namespace perdure::registry {
@@ -176,7 +177,7 @@ OrSchemaError<Declared> Discovery::understand(const Address& address, const Answ
                   "received a bad response from the SDK: No content type header was specified. " +
                       expected + " content type.");
   }
-  if (std::ranges::find(manifest_types, *type) == manifest_types.end()) {
+  if (std::ranges::find(manifest_types, io::media_type_of(*type)) == manifest_types.end()) {
     return refuse(500, "META0013",
                   "received a bad response from the SDK: Bad content type header: \"" + *type +
                       "\". " + expected);

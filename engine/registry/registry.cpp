@@ -223,10 +223,15 @@ OrSchemaError<Changed> Registry::add(Registration wanted) {
   auto uri = normalised_address(wanted.address.uri, wanted.is_lambda);
   if (!uri) return std::unexpected(uri.error());
   wanted.address.uri = *uri;
+  if (wanted.options.routing_headers.empty())
+    wanted.options.routing_headers = needs_.routing_headers;
 
   std::optional<Changed> existing;
   const auto looked = read([&](const wire::Schema& schema) {
-    const wire::Deployment* known = wanted.options.force ? nullptr : find_by_uri(schema, *uri);
+    const wire::Deployment* known =
+        wanted.options.force ? nullptr
+                             : find_by_uri(schema, *uri, wanted.address.additional_headers,
+                                           wanted.options.routing_headers);
     if (known != nullptr) existing = {.schema = schema, .deployment = known->id, .created = false};
   });
   if (!looked) return std::unexpected(looked.error());

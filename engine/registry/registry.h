@@ -56,6 +56,7 @@ class Registry {
     std::uint32_t protocol_offered = protocol_version_max;
     SchemaCopy* schema = nullptr;  // the shard's; if null, the registry keeps one of its own
     bool packs_revisions = false;  // see wire/packed_revisions.h
+    std::vector<std::string> routing_headers = {};  // for each registration's options
   };
   explicit Registry(Needs needs);
   Registry(const Registry& other);  // The copy makes its changes as another node would.

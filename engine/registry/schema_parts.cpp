@@ -12,7 +12,8 @@ namespace perdure::registry {
 namespace {
 
 constexpr std::uint32_t usual_parts_per_list = 128;
-// The Kafka clusters and subscriptions. Their order is not that of their names.
+// The Kafka clusters and subscriptions, whose order is not that of their names, and the settings
+// that never change.
 constexpr std::uint32_t kafka_part = 0;
 constexpr char root_tag = 1 << 3 | 2;  // field 1, with a length
 
@@ -81,7 +82,8 @@ std::map<std::uint32_t, wire::Schema> parts_to_write(const SchemaRoot& root,
   if (root.parts.empty() || !is_same_value(before.kafka_clusters, after.kafka_clusters) ||
       !is_same_value(before.subscriptions, after.subscriptions)) {
     parts[kafka_part] = {.kafka_clusters = after.kafka_clusters,
-                         .subscriptions = after.subscriptions};
+                         .subscriptions = after.subscriptions,
+                         .has_older_ids = after.has_older_ids};
   }
   for_each_list([&](std::uint32_t list, auto items_of, auto name) {
     const auto changed = changed_parts(root, list, items_of(before), items_of(after), name);
@@ -171,6 +173,7 @@ Result<void> SchemaDecoder::replace(wire::Schema& schema, const SchemaRoot& root
   if (const auto kafka = decoded.find(kafka_part); kafka != decoded.end()) {
     schema.kafka_clusters = std::move(kafka->second.kafka_clusters);
     schema.subscriptions = std::move(kafka->second.subscriptions);
+    schema.has_older_ids = kafka->second.has_older_ids;
   }
   for_each_list([&](std::uint32_t list, auto items_of, auto name) {
     const auto first = decoded.lower_bound(list * root.parts_per_list);

@@ -89,12 +89,31 @@ OrSchemaError<void> set_state_ttl(wire::Service& service, std::chrono::milliseco
   return {};
 }
 
+// `name` is in lower case.
+std::optional<std::string_view> header_in(const std::vector<wire::KeyValue>& headers,
+                                          std::string_view name) {
+  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c; };
+  for (const wire::KeyValue& header : headers) {
+    if (std::ranges::equal(header.key, name, {}, lower)) return header.value;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 const wire::Deployment* find_by_uri(const wire::Schema& schema, std::string_view uri) {
+  return find_by_uri(schema, uri, {}, {});
+}
+
+const wire::Deployment* find_by_uri(const wire::Schema& schema, std::string_view uri,
+                                    const std::vector<wire::KeyValue>& headers,
+                                    const std::vector<std::string>& routing_headers) {
   const wire::Deployment* newest = nullptr;
   for (const wire::Deployment& one : schema.deployments) {
-    if (one.uri != uri) continue;
+    const auto differs_in = [&](const std::string& name) {
+      return header_in(one.additional_headers, name) != header_in(headers, name);
+    };
+    if (one.uri != uri || std::ranges::any_of(routing_headers, differs_in)) continue;
     if (!newest || newest->created_at <= one.created_at) newest = &one;
   }
   return newest;
@@ -103,7 +122,8 @@ const wire::Deployment* find_by_uri(const wire::Schema& schema, std::string_view
 OrSchemaError<Changed> register_deployment(const wire::Schema& schema, Declared declared,
                                            const RegisterOptions& options, wire::DeploymentId fresh,
                                            WallTime now) {
-  const wire::Deployment* known = find_by_uri(schema, declared.uri);
+  const wire::Deployment* known =
+      find_by_uri(schema, declared.uri, declared.additional_headers, options.routing_headers);
   if (known && !options.force) {
     return Changed{.schema = schema, .deployment = known->id, .created = false};
   }

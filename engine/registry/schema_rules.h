@@ -43,6 +43,8 @@ struct RegisterOptions {
   // The share of new invocations that the deployment receives (wire/rollout.h). Absent: all, but
   // a canary that is overwritten keeps its share. Needs `release_6`.
   std::optional<std::uint32_t> traffic_share = {};
+  // Deployments at one URI are different if they differ in one of these additional headers.
+  std::vector<std::string> routing_headers = {};
 };
 
 struct Changed {
@@ -53,6 +55,10 @@ struct Changed {
 
 // The newest of them: others may have been moved there.
 const wire::Deployment* find_by_uri(const wire::Schema&, std::string_view uri);
+// The same among those that have the values of `headers` for the names in `routing_headers`.
+const wire::Deployment* find_by_uri(const wire::Schema&, std::string_view uri,
+                                    const std::vector<wire::KeyValue>& headers,
+                                    const std::vector<std::string>& routing_headers);
 
 // `fresh` is the id a new deployment gets.
 OrSchemaError<Changed> register_deployment(const wire::Schema&, Declared, const RegisterOptions&,

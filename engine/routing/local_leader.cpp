@@ -94,8 +94,10 @@ Result<Admitted> Partitions::submit_here(PartitionId id, const Submission& submi
   if (admitted.refused_at) return admitted;
   if (!submission.invocation) return admitted;  // nothing begins, so nothing is fresh or not
   if (!admitted.fresh) {
-    TRY(fresh, is_fresh(*partition, submission, submitted.duplicate));
+    TRY(status, partition->status(*submission.invocation));
+    TRY(fresh, is_fresh(status, submission, submitted.duplicate));
     admitted.fresh = fresh;
+    admitted.due = status.due;
   }
   const bool wait = submission.wait == Wait::answered ||
                     (submission.wait == Wait::answered_if_fresh && admitted.fresh);
@@ -114,10 +116,9 @@ Result<Admitted> Partitions::submit_here(PartitionId id, const Submission& submi
 
 // An earlier submission of the same bytes may have begun it: the seed they share tells, or,
 // when nothing is left of it, that there was one.
-Result<bool> Partitions::is_fresh(processor::Partition& partition, const Submission& submission,
-                                  bool duplicate) {
+Result<bool> Partitions::is_fresh(const processor::InvocationStatus& status,
+                                  const Submission& submission, bool duplicate) {
   TRY(record, wire::decode<wire::Record>(submission.record));
-  TRY(status, partition.status(*submission.invocation));
   if (status.state == processor::State::absent) return duplicate;
   return std::ranges::any_of(record.commands, [&](const wire::Command& command) {
     const auto* invoke = std::get_if<wire::Invoke>(&command.body);
@@ -206,7 +207,8 @@ void Partitions::serve() {
                     return wire::encode(AdmittedMessage{.fresh = admitted.fresh,
                                                         .answer = std::move(admitted.answer),
                                                         .refused_at = admitted.refused_at,
-                                                        .own_requests = load_.own_requests()});
+                                                        .own_requests = load_.own_requests(),
+                                                        .due = admitted.due});
                   });
   rpc_.serve_long(rpc::Verb::await,
                   [=, this](std::string_view bytes, const rpc::Asker& asker) -> Bytes {
@@ -230,7 +232,7 @@ void Partitions::serve() {
     TRY(question, wire::decode<PastQuestion>(bytes));
     TRY(found, past_here(question.id, deadline_of(question.within)));
     // The whole journal may be more than a frame holds.
-    if (question.from) found.journal = admin::prefix_of(found.journal, *question.from);
+    if (question.from) found.journal = admin::prefix_of(found.journal, *question.from, question.id);
     return wire::encode(found);
   });
 }

@@ -47,11 +47,13 @@ struct AdmittedMessage {
   std::optional<ingress::Answer> answer;
   std::optional<WallTime> refused_at;
   std::uint64_t own_requests = 0;  // of the leader's shard (shard_load.h)
+  std::optional<WallTime> due = {};
   static constexpr auto fields =
       wire::list(wire::field(1, "fresh", &AdmittedMessage::fresh),
                  wire::field(2, "answer", &AdmittedMessage::answer),
                  wire::field(3, "refused_at", &AdmittedMessage::refused_at),
-                 wire::field(4, "own_requests", &AdmittedMessage::own_requests));
+                 wire::field(4, "own_requests", &AdmittedMessage::own_requests),
+                 wire::field(5, "due", &AdmittedMessage::due));
 };
 
 }  // namespace perdure::routing

@@ -87,7 +87,8 @@ Result<Admitted> Partitions::submit(const Submission& submission, Instant deadli
   load_.reported(message.own_requests, world_.clock.steady());
   return Admitted{.fresh = message.fresh,
                   .answer = std::move(message.answer),
-                  .refused_at = message.refused_at};
+                  .refused_at = message.refused_at,
+                  .due = message.due};
 }
 
 // Reads on this shard if it leads the invocation's partition; else sends `request` to the leader.

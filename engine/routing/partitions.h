@@ -87,7 +87,8 @@ class Partitions final : public ingress::Partitions,
   Result<admin::Look> look_here(const wire::InvocationId&);
   Result<admin::Past> past_here(const wire::InvocationId&, Instant deadline);
   std::chrono::milliseconds within(Instant deadline) const;
-  Result<bool> is_fresh(processor::Partition&, const ingress::Submission&, bool duplicate);
+  Result<bool> is_fresh(const processor::InvocationStatus&, const ingress::Submission&,
+                        bool duplicate);
 
   io::World& world_;
   rpc::Rpc& rpc_;

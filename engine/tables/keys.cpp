@@ -7,6 +7,8 @@
 namespace perdure::tables {
 namespace {
 
+constexpr std::uint8_t ordered_start_mark = 0xFF;  // in place of a timer's kind
+
 constexpr std::uint32_t tail_chunk = UINT32_MAX;
 constexpr std::uint32_t scoped_mark = UINT32_MAX;
 constexpr std::int64_t bucket_ms = 3'600'000;
@@ -102,6 +104,14 @@ Key promise_key(const ObjectName& object, std::string_view name) {
 }
 Key outbox_key(std::uint64_t seq) { return of(Kind::outbox).be(seq); }
 Key timer_key(const Timer& timer) {
+  if (timer.arrival != 0) {
+    CHECK(timer.kind == wire::TimerKind::start);
+    return of(Kind::timer)
+        .be(millis(timer.due))
+        .be(ordered_start_mark)
+        .be(timer.arrival)
+        .id(timer.id);
+  }
   return of(Kind::timer)
       .be(millis(timer.due))
       .be(static_cast<std::uint8_t>(timer.kind))
@@ -143,6 +153,12 @@ KeyRange buckets_through(Kind kind, Bucket bucket) {
 wire::InvocationId id_in_live(std::string_view key) { return id_at(key, 1); }
 std::uint64_t seq_in_outbox(std::string_view key) { return get_be<std::uint64_t>(key.substr(1)); }
 Timer timer_in(std::string_view key) {
+  if (static_cast<std::uint8_t>(key[9]) == ordered_start_mark) {
+    return {.due = from_millis(get_be<std::uint64_t>(key.substr(1))),
+            .kind = wire::TimerKind::start,
+            .id = id_at(key, 18),
+            .arrival = get_be<std::uint64_t>(key.substr(10))};
+  }
   return {.due = from_millis(get_be<std::uint64_t>(key.substr(1))),
           .kind = static_cast<wire::TimerKind>(key[9]),
           .id = id_at(key, 10),

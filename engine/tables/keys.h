@@ -25,6 +25,7 @@
 //   1c-1d see scoped_keys.h
 //   20    outbox     seq u64                                     OutboxRow
 //   21    timer      due ms, timer kind u8, id, completion u32   empty, or PromiseTimerRow
+//                    due ms, FF, arrival u64, id                empty: a start in order
 //   22-25 see flow.h
 //   26-27 see schedules.h
 //   28-2b see live_index.h
@@ -44,11 +45,14 @@
 // row_kinds.h declares the kinds.
 #pragma once
 
+#include <algorithm>
 #include <array>
+#include <compare>
 #include <cstdint>
 #include <cstring>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include "engine/base/bytes.h"
 #include "engine/base/ids.h"
@@ -121,8 +125,20 @@ struct Timer {
   wire::TimerKind kind = wire::TimerKind::sleep;
   wire::InvocationId id;
   std::uint32_t completion_id = 0;
-  friend auto operator<=>(const Timer&, const Timer&) = default;  // the order of their keys
+  // From `ordered_starts` on, it orders the starts of one millisecond. 0: their ids do.
+  std::uint64_t arrival = 0;
+
+  friend bool operator==(const Timer&, const Timer&) = default;
+  friend std::strong_ordering operator<=>(const Timer& one, const Timer& other) {  // as their keys
+    return std::tie(one.due, one.arrival, one.kind, one.id, one.completion_id) <=>
+           std::tie(other.due, other.arrival, other.kind, other.id, other.completion_id);
+  }
 };
+// For the delayed start of that number, from 0, among those of a record.
+inline std::uint64_t arrival_of(Lsn record, std::uint64_t number) {
+  constexpr std::uint64_t numbers = 1 << 16;
+  return record.raw() * numbers + std::min(number, numbers - 1);
+}
 
 Key partition_row_key();
 Key source_key(PartitionId);

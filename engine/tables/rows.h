@@ -94,7 +94,9 @@ struct PartitionRow {
 
 struct Scheduled {
   WallTime due;
-  static constexpr auto fields = wire::list(wire::field(1, "due", &Scheduled::due));
+  std::uint64_t arrival = 0;  // as in its Timer
+  static constexpr auto fields = wire::list(wire::field(1, "due", &Scheduled::due),
+                                            wire::field(2, "arrival", &Scheduled::arrival));
 };
 struct Active {                 // queued or running: the lock row knows
   std::uint64_t queued_at = 0;  // its position in the lock row, if it ever waited there
@@ -163,10 +165,11 @@ struct JournalRow {
 // All times are of records.
 struct Times {
   WallTime created, modified, scheduled, queued, running;
+  WallTime due = {};  // of a delayed invocation, from `ordered_starts` on
   static constexpr auto fields = wire::list(
       wire::field(1, "created", &Times::created), wire::field(2, "modified", &Times::modified),
       wire::field(3, "scheduled", &Times::scheduled), wire::field(4, "queued", &Times::queued),
-      wire::field(5, "running", &Times::running));
+      wire::field(5, "running", &Times::running), wire::field(6, "due", &Times::due));
 };
 
 using Status = std::variant<std::monostate, Scheduled, Active, Suspended, Paused>;
@@ -262,6 +265,12 @@ struct EndedRow {
       wire::field(10, "random_seed", &EndedRow::random_seed),
       wire::field(11, "scoped_key", &EndedRow::scoped_key));
 };
+
+// When a delayed invocation was to start, if that is known.
+inline std::optional<WallTime> due_of(const InvocationRow& row) {
+  if (const auto* scheduled = std::get_if<Scheduled>(&row.status)) return scheduled->due;
+  return row.times.due == WallTime() ? std::nullopt : std::optional(row.times.due);
+}
 
 struct CompletedRow {
   InvocationRow invocation;  // as it was at its end; `output` is the outcome

@@ -275,9 +275,10 @@ struct Fire {
   TimerKind kind = TimerKind::start;  // as it is read when it was left out: the zero
   InvocationId id;
   std::uint32_t completion_id = 0;
+  std::uint64_t arrival = 0;  // as in tables::Timer
   static constexpr auto fields =
       list(field(1, "due", &Fire::due), field(2, "kind", &Fire::kind), field(3, "id", &Fire::id),
-           field(4, "completion_id", &Fire::completion_id));
+           field(4, "completion_id", &Fire::completion_id), field(5, "arrival", &Fire::arrival));
 };
 
 // Everything in the outbox up to here is committed where it went.

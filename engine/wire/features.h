@@ -56,5 +56,7 @@ inline constexpr std::uint32_t release_10 = 10;
 inline constexpr std::uint32_t abridged_gossip = 11;  // membership/failure_detector.h
 inline constexpr std::uint32_t schema_parts = 11;     // registry/schema_parts.h, packed_revisions.h
 inline constexpr std::uint32_t row_indexes = 11;      // tables/live_index.h, tables/scoped_keys.h
+inline constexpr std::uint32_t ordered_starts = 11;   // tables::Timer::arrival, tables::Times::due
+inline constexpr std::uint32_t older_ids = 11;  // Schema::has_older_ids, which only an import sets
 
 }  // namespace perdure::wire

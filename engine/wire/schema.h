@@ -153,12 +153,15 @@ struct Schema {
   std::vector<KafkaCluster> kafka_clusters = {};  // by name
   std::vector<Subscription> subscriptions = {};   // in the order of creation
   std::vector<PackedTexts> packed_texts = {};     // by digest
+  // The cluster was imported from one of Restate before 1.7, and goes on deriving ids as that did.
+  bool has_older_ids = false;
   static constexpr auto fields =
       list(field(1, "version", &Schema::version), field(2, "deployments", &Schema::deployments),
            field(3, "services", &Schema::services), field(4, "flow", &Schema::flow),
            field(5, "kafka_clusters", &Schema::kafka_clusters),
            field(6, "subscriptions", &Schema::subscriptions),
-           field(7, "packed_texts", &Schema::packed_texts));
+           field(7, "packed_texts", &Schema::packed_texts),
+           field(8, "has_older_ids", &Schema::has_older_ids));
 
   const Service* find_service(std::string_view name) const;
   const Deployment* find_deployment(DeploymentId) const;

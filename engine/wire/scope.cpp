@@ -49,6 +49,8 @@ InvocationId idempotent_id(const IdempotentCall& call) {
     partition_key = keyed_partition_key(call.scope);
   } else if (call.key) {
     partition_key = keyed_partition_key(*call.key);
+  } else if (call.has_older_id) {
+    partition_key = keyed_partition_key(call.idempotency_key);
   } else {
     partition_key = unkeyed_partition_key(call.service, idempotent_bucket(call.idempotency_key));
   }
@@ -62,12 +64,13 @@ InvocationId workflow_id(std::string_view service, std::string_view key, std::st
           .uuid = workflow_uuid(scoped_service(scope, service), key)};
 }
 
-InvocationId attached_id(const IdempotentRequestTarget& target) {
+InvocationId attached_id(const IdempotentRequestTarget& target, bool has_older_id) {
   return idempotent_id({.service = target.service_name,
                         .key = target.service_key,
                         .handler = target.handler_name,
                         .idempotency_key = target.idempotency_key,
-                        .scope = target.scope.value_or("")});
+                        .scope = target.scope.value_or(""),
+                        .has_older_id = has_older_id});
 }
 
 InvocationId attached_id(const WorkflowTarget& target) {

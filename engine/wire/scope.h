@@ -34,13 +34,15 @@ struct IdempotentCall {
   std::string_view handler;
   std::string_view idempotency_key;
   std::string_view scope = {};
+  // By Schema::has_older_ids: the idempotency key alone chooses the partition.
+  bool has_older_id = false;
 };
 InvocationId idempotent_id(const IdempotentCall& call);
 InvocationId workflow_id(std::string_view service, std::string_view key,
                          std::string_view scope = {});
 
 // The invocations that the targets of an AttachCommand name.
-InvocationId attached_id(const IdempotentRequestTarget& target);
+InvocationId attached_id(const IdempotentRequestTarget& target, bool has_older_id = false);
 InvocationId attached_id(const WorkflowTarget& target);
 
 }  // namespace perdure::wire

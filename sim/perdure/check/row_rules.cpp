@@ -323,7 +323,10 @@ std::string RowRules::of_timers(const Id& id, const tables::InvocationRow* alive
       expected.insert({.due = sleep.due, .id = id, .completion_id = sleep.completion_id});
     }
     if (const auto* scheduled = std::get_if<tables::Scheduled>(&alive->status)) {
-      expected.insert({.due = scheduled->due, .kind = wire::TimerKind::start, .id = id});
+      expected.insert({.due = scheduled->due,
+                       .kind = wire::TimerKind::start,
+                       .id = id,
+                       .arrival = scheduled->arrival});
     }
     if (alive->flow && alive->flow->stage == tables::FlowStage::backing_off) {
       expected.insert({.due = alive->flow->retry_at, .kind = wire::TimerKind::retry, .id = id});

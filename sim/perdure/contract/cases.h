@@ -10,6 +10,7 @@ namespace perdure::sim::contract {
 void check_retries(Session& session);
 void check_timeouts(Session& session);
 void check_timers(Session& session);
+void check_delayed_order(Session& session);
 void check_invocation_pauses(Session& session);
 void check_flow_pauses(Session& session);
 void check_deployments(Session& session);

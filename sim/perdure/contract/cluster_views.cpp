@@ -86,6 +86,7 @@ void check_cluster_views(Session& s) {
 
   s.admin_ok("GET /health");
   s.admin_ok("GET /openapi");
+  if (s.one_in(4)) s.admin_ok("POST /export");
   s.expect_members(shows_status, s.admin_ok("GET /version"),
                    {{"min_admin_api_version", 2}, {"max_admin_api_version", 4}});
   const Json health = s.admin_ok("GET /cluster-health");

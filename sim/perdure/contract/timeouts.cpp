@@ -16,6 +16,11 @@ constexpr Rule aborts = {"configuration.md#invocations",
                          "An attempt is aborted after the abort timeout, and then retried."};
 constexpr Rule wakes = {"concepts.md#how-a-call-runs", "A handler goes on when its wait ends."};
 
+constexpr Rule keeps_order = {"http_api.md#call-a-handler",
+                              "Sends to one object that are due at the same time run in order."};
+constexpr Rule repeats_time = {"http_api.md#call-a-handler",
+                               "A repeated send returns the first one's `executionTime`."};
+
 constexpr Ms retry_after_abort(50);
 
 struct DrawnTimeouts {
@@ -106,6 +111,45 @@ void check_timers(Session& s) {
   s.expect_time(wakes, s.now(), earliest + nap, latest + nap);
   attempt->complete("done");
   s.expect_attempt(is_started, "auto", earliest + later, latest + later);
+}
+
+void check_delayed_order(Session& s) {
+  s.deploy(Json::array(
+      {service_of(s.name, "VIRTUAL_OBJECT",
+                  {handler_of("work", "EXCLUSIVE"), handler_of("next", "EXCLUSIVE")})}));
+  s.send(s.name + "/sender/work");
+  const AttemptPtr sender = s.expect_attempt(is_started, "work");
+  const Ms delay = Ms(2000) + 2 * s.clock_skew();
+  const std::uint64_t due = wall_ms_in(s, delay);
+  const auto sends = static_cast<std::uint32_t>(2 + s.below(6));
+  for (std::uint32_t i = 1; i <= sends; ++i) {
+    sender->send(MessageType::one_way_call_command,
+                 wire::OneWayCallCommand{.service_name = s.name,
+                                         .handler_name = "next",
+                                         .parameter = std::to_string(i),
+                                         .invoke_time = due,
+                                         .key = "receiver",
+                                         .invocation_id_notification_idx = i});
+  }
+  sender->complete("");
+  for (std::uint32_t i = 1; i <= sends; ++i) {
+    const AttemptPtr attempt =
+        s.expect_attempt(keeps_order, "next", Instant(), s.now() + 2 * delay);
+    s.expect_equal(keeps_order, attempt->input.value.content, std::to_string(i));
+    attempt->complete("");
+  }
+
+  const auto send_once = [&s] {
+    return s
+        .ingress("POST /" + s.name + "/sender/work/send?delay=1s", "",
+                 {{"idempotency-key", "once"}})
+        .json.value("executionTime", Json());
+  };
+  const Json first = send_once();
+  s.expect_equal(repeats_time, send_once(), first);
+  const AttemptPtr started = s.expect_attempt(is_started, "work", Instant(), s.now() + delay);
+  s.expect_equal(repeats_time, send_once(), first);
+  started->complete("");
 }
 
 }  // namespace perdure::sim::contract

@@ -38,6 +38,7 @@ constexpr auto cases_under_faults = std::to_array<NamedCase>({{"Service", check_
 constexpr auto calm_cases = std::to_array<NamedCase>({{"Retries", check_retries, 4},
                                                       {"Timeouts", check_timeouts, 2},
                                                       {"Timers", check_timers},
+                                                      {"Order", check_delayed_order},
                                                       {"Pause", check_invocation_pauses},
                                                       {"Flow", check_flow_pauses, 2},
                                                       {"Split", check_deployments},

@@ -64,7 +64,7 @@ std::string taken(std::uint64_t from, const std::string& journal) {
     if (const auto* why = std::get_if<admin::Refused>(&made)) return std::to_string(why->status);
     return std::get<wire::Invoke>(made).inherited->journal;
   };
-  EXPECT_EQ(of(journal), of(admin::prefix_of(journal, from)));
+  EXPECT_EQ(of(journal), of(admin::prefix_of(journal, from, old_id)));
   return of(journal);
 }
 
@@ -94,13 +94,32 @@ TEST(restart, a_prefix_brings_the_completions_of_its_commands_from_behind) {
                                            completion(run_completion, 1)}));
   EXPECT_EQ(taken(3, journal),
             journal_of({input(), run(1), run(2), call(3), completion(run_completion, 2),
-                        completion(call_invocation_id_completion, 3), completion(run_completion, 1),
-                        completion(call_completion, 4)}));
-  // Signals only as far as the prefix goes.
+                        completion(call_invocation_id_completion, 3), signal(17),
+                        completion(run_completion, 1), completion(call_completion, 4)}));
   EXPECT_EQ(taken(6, journal),
             journal_of({input(), run(1), run(2), call(3), completion(run_completion, 2),
                         completion(call_invocation_id_completion, 3), signal(17),
                         completion(run_completion, 1), completion(call_completion, 4)}));
+}
+
+TEST(restart, a_prefix_brings_the_signals_that_it_has_caused) {
+  const std::string step = journal_of({input(), run(1), completion(run_completion, 1)});
+  const std::string later = journal_of({run(2), completion(run_completion, 2)});
+  EXPECT_EQ(taken(1, step + signal(17) + later + signal(18)), step + signal(17));
+  EXPECT_EQ(taken(1, step + signal(18) + later + signal(17)), step + signal(18) + signal(17));
+  EXPECT_EQ(taken(1, step + signal(wire::cancel_signal) + later + signal(17)), step);
+  EXPECT_EQ(taken(0, input() + signal(17)), input());
+}
+
+TEST(restart, a_prefix_brings_the_signal_of_an_awakeable_whose_id_it_shows) {
+  const auto step_with = [](const wire::InvocationId& owner) {
+    const std::string id = '"' + wire::AwakeableId{owner, 17}.text() + '"';
+    return input() + run(1) +
+           frame(run_completion, wire::Notification::of_completion(1, wire::Value{id}));
+  };
+  const std::string later = journal_of({run(2), signal(18), signal(17)});
+  EXPECT_EQ(taken(1, step_with(old_id) + later), step_with(old_id) + signal(17));
+  EXPECT_EQ(taken(1, step_with({}) + later), step_with({}));
 }
 
 TEST(restart, a_command_without_its_completion_is_not_taken_along) {

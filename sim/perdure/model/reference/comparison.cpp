@@ -116,7 +116,8 @@ class Comparison {
   }
 
   bool agrees_on(const Timer& timer) const {
-    const auto key = tables::timer_key({timer.due, timer.kind, timer.id, timer.completion_id});
+    const auto key =
+        tables::timer_key({timer.due, timer.kind, timer.id, timer.completion_id, timer.arrival});
     return state_.timers.contains(timer) == (row(key) != nullptr);
   }
 
@@ -268,7 +269,8 @@ void add_owner_of(std::string_view key, Effects& changed) {
     }
     case timer: {
       const tables::Timer stored = tables::timer_in(key);
-      changed.timers.insert({stored.due, stored.kind, stored.id, stored.completion_id});
+      changed.timers.insert(
+          {stored.due, stored.kind, stored.id, stored.completion_id, stored.arrival});
       break;
     }
     case outbox: changed.messages.insert(tables::seq_in_outbox(key)); break;

@@ -89,7 +89,10 @@ void Model::create(const wire::Invoke& request) {
   }
   if (request.due <= record_->at) return admit(invocation);
   invocation.status = Status::scheduled;
-  add_timer({.due = *request.due, .kind = wire::TimerKind::start, .id = request.id});
+  Timer start{.due = *request.due, .kind = wire::TimerKind::start, .id = request.id};
+  if (feature_level_ >= wire::ordered_starts)
+    start.arrival = last_arrival_ = std::max(last_arrival_ + 1, tables::arrival_of(lsn_, 0));
+  add_timer(start);
 }
 
 void Model::admit(Invocation& invocation) {

@@ -158,8 +158,8 @@ void Model::remove_timers(const Id& id, wire::TimerKind kind) {
 
 void Model::on(const wire::Fire& command) {
   if (command.due > record_->at) return;
-  const auto timer =
-      state_.timers.extract({command.due, command.kind, command.id, command.completion_id});
+  const auto timer = state_.timers.extract(
+      {command.due, command.kind, command.id, command.completion_id, command.arrival});
   if (timer.empty()) return;
   effects_.timers.insert(timer.key());
   if (command.kind == wire::TimerKind::promise) return expire_promise(timer.key(), timer.mapped());

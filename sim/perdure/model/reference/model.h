@@ -128,6 +128,7 @@ class Model {
   Epoch epoch_;
   std::uint32_t feature_level_ = 0;
   std::uint64_t leader_seq_ = 0, last_message_ = 0, last_ticket_ = 0, last_admission_ = 0;
+  std::uint64_t last_arrival_ = 0;  // of a delayed start
   std::map<PartitionId, std::uint64_t> source_seqs_;
   std::set<std::pair<WallTime, wire::Uuid>> requests_;
   std::set<std::tuple<WallTime, Id, std::uint64_t>> removed_requests_;  // with their seeds

@@ -104,6 +104,7 @@ struct Timer {
   wire::TimerKind kind = wire::TimerKind::sleep;
   Id id;
   std::uint32_t completion_id = 0;
+  std::uint64_t arrival = 0;
   friend auto operator<=>(const Timer&, const Timer&) = default;
 };
 
