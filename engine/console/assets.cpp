@@ -42,6 +42,16 @@ const Asset* find_asset(std::span<const Asset> assets, std::string_view path) {
   return found == assets.end() ? nullptr : &*found;
 }
 
+// The page names its files by relative paths, because a proxy may have removed a prefix.
+std::string page_at(std::string_view page_path, std::string html) {
+  std::string up = "\"./";
+  for (auto depth = std::ranges::count(page_path, '/'); depth > 0; --depth) up += "../";
+  constexpr std::string_view absolute = "\"/ui/";
+  for (std::size_t at = 0; (at = html.find(absolute, at)) != std::string::npos; at += up.size())
+    html.replace(at, absolute.size(), up);
+  return html;
+}
+
 }  // namespace
 
 bool is_asset_path(std::string_view path) {
@@ -76,7 +86,9 @@ void serve_asset(std::span<const Asset> assets, io::Exchange& exchange) {
                   {"cache-control", is_hashed ? "max-age=31536000, immutable" : "no-cache"},
                   {"etag", tag}}};
   const bool has_body = !is_unchanged && request.method == "GET";
-  exchange.respond(std::move(response), has_body ? std::string(asset->bytes) : std::string());
+  std::string body(has_body ? asset->bytes : std::string_view());
+  if (asset->path == "index.html") body = page_at(path.substr(ui_root.size()), std::move(body));
+  exchange.respond(std::move(response), std::move(body));
 }
 
 }  // namespace perdure::console

@@ -69,6 +69,19 @@ bool is_same_origin(std::string_view origin, const io::Request& request) {
   return origin_of(std::string(origin.substr(0, end + 3)) + request.authority) == origin;
 }
 
+// A proxy may replace Host by the address of this port. The origin of the page must then be a name
+// that the operator has listed. The page proves that it is not another port or subdomain: a browser
+// says so over HTTPS, and sends the console's header to another origin only after a preflight.
+bool is_own_page_behind_proxy(const BrowserRules& rules, const io::Request& request) {
+  const std::string* const site = io::find_header(request.headers, "sec-fetch-site");
+  if (site != nullptr ? *site != "same-origin" : !has_any_header(request, {"x-perdure-console"}))
+    return false;
+  const std::string* source = io::find_header(request.headers, "origin");
+  if (source == nullptr) source = io::find_header(request.headers, "referer");
+  const auto origin = origin_of(source != nullptr ? *source : "");
+  return origin && origin->contains("://") && is_known_host(rules, host_name_of(*origin));
+}
+
 Result<void> check_origin(const BrowserRules& rules, const io::Request& request) {
   const std::string* const site = io::find_header(request.headers, "sec-fetch-site");
   const bool is_cross_site = site != nullptr && *site != "same-origin" && *site != "none";
@@ -79,7 +92,8 @@ Result<void> check_origin(const BrowserRules& rules, const io::Request& request)
   if (rules.allows_origin(origin) || (!is_cross_site && is_same_origin(origin, request))) return {};
   return fail(Code::fenced, "this port does not serve web pages of the origin '" +
                                 origin.substr(0, 255) +
-                                "'; if that origin is yours, add it to --allowed-origins");
+                                "'; if that origin is yours, add it to --allowed-origins, or its "
+                                "host to --allowed-hosts if it is a proxy for this port");
 }
 
 }  // namespace
@@ -92,6 +106,7 @@ bool BrowserRules::allows_origin(std::string_view origin) const {
 
 Result<void> check_browser_request(const BrowserRules& rules, const io::Request& request,
                                    bool is_local) {
+  if (is_own_page_behind_proxy(rules, request)) return {};
   TRY_VOID(check_origin(rules, request));
   return check_host(rules, request, is_local);
 }

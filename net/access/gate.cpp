@@ -6,6 +6,7 @@
 
 #include "engine/base/number.h"
 #include "engine/console/assets.h"
+#include "engine/io/media_type.h"
 #include "engine/wire/json.h"
 #include "net/config/addresses.h"
 #include "net/secret.h"
@@ -178,6 +179,11 @@ class Gate::Admitted final : public io::Exchange {
 
 void Gate::serve(io::Exchange& exchange) {
   Admitted admitted(exchange);
+  // A client appends its path to a base URL that ends with a slash.
+  if (const std::string& target = exchange.request().target; target.starts_with("//")) {
+    admitted.changed = exchange.request();
+    admitted.changed->target.erase(0, std::min(target.find_first_not_of('/'), target.size()) - 1);
+  }
   answer(admitted);
   if (admitted.status >= 400 && exchange.version() == io::HttpVersion::http2) {
     discard_body(exchange, parts_.clock.steady() + discarded_body_timeout);
@@ -205,6 +211,8 @@ void Gate::answer(Admitted& admitted) {
       }
     }
   }
+  if (parts_.port == node::Port::node && io::has_encoded_body(request))
+    return refuse(admitted, {.status = 415, .why = std::string(io::encoded_body_refusal)});
   if (!is_open_to_all(parts_.port, request)) {
     std::optional<Refusal> refusal;
     if (parts_.tokens) refusal = check_token(admitted);
@@ -235,7 +243,7 @@ std::optional<Gate::Refusal> Gate::check_token(Admitted& exchange) {
   }
   if (parts_.port == node::Port::ingress) {
     // The ingress stores a request's headers and passes them to the handler.
-    exchange.changed = request;
+    if (!exchange.changed) exchange.changed = request;
     std::erase_if(exchange.changed->headers,
                   [](const io::Header& header) { return header.name == "authorization"; });
   } else {
@@ -283,7 +291,8 @@ void Gate::refuse(Admitted& exchange, const Refusal& refusal) {
   std::string body = R"({"restate_code":null)";
   if (parts_.port == node::Port::ingress) body = R"({"code":)" + std::to_string(refusal.status);
   if (parts_.port == node::Port::node) {
-    body = refusal.status == 400 ? R"({"code":"invalid")" : R"({"code":"fenced")";
+    body = refusal.status == 400 || refusal.status == 415 ? R"({"code":"invalid")"
+                                                          : R"({"code":"fenced")";
   }
   wire::append_json(body.append(R"(,"message":)"), refusal.why);
   io::Response response{.status = refusal.status,

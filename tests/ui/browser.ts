@@ -136,6 +136,8 @@ export function consoleTest(
         "--disable-background-networking",
         "--disable-component-update",
         "--disable-sync",
+        "--no-proxy-server",
+        "--host-resolver-rules=MAP *.example.com 127.0.0.1",
       ],
     });
     const context = await (

@@ -10,6 +10,7 @@ import { QueryClientProvider } from "@tanstack/react-query";
 import { createRoot } from "react-dom/client";
 import { BrowserRouter } from "react-router";
 import { queryClient } from "./api/http.ts";
+import { ROOT } from "./api/root.ts";
 import { App } from "./App.tsx";
 
 // The content security policy forbids style elements. Mantine would add them for its variables, which
@@ -30,7 +31,7 @@ createRoot(document.getElementById("root")!).render(
   <MantineProvider theme={theme} withCssVariables={false} withGlobalClasses={false} defaultColorScheme="auto">
     <QueryClientProvider client={queryClient}>
       {/* Without transitions, a second change of a filter always builds on the first. */}
-      <BrowserRouter basename="/ui" useTransitions={false}>
+      <BrowserRouter basename={`${ROOT}/ui`} useTransitions={false}>
         <App />
       </BrowserRouter>
     </QueryClientProvider>

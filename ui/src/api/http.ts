@@ -1,5 +1,6 @@
 // Requests to the admin port that serves the console.
 import { QueryClient } from "@tanstack/react-query";
+import { ROOT } from "./root.ts";
 
 export class ApiError extends Error {
   /** 0 if there was no response. */
@@ -22,7 +23,7 @@ export const queryClient = new QueryClient({
   },
 });
 
-const TOKEN = "perdure.token";
+const TOKEN = `perdure.token${ROOT}`;
 
 export const storedToken = (): string | null => sessionStorage.getItem(TOKEN) ?? localStorage.getItem(TOKEN);
 
@@ -46,12 +47,14 @@ export async function send(
   { json, body, headers, signal }: Options = {},
 ): Promise<Response> {
   const token = storedToken();
-  const request = new Request(path, {
+  const request = new Request(ROOT + path, {
     method,
     signal,
     cache: "no-store",
     body: json === undefined ? body : JSON.stringify(json),
     headers: {
+      // Behind a proxy, it shows the server that the request is not from another origin.
+      "x-perdure-console": "1",
       ...(token && { authorization: `Bearer ${token}` }),
       ...(json !== undefined && { "content-type": "application/json" }),
       ...headers,

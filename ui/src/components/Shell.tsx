@@ -30,6 +30,7 @@ import {
 import { type ReactNode, useEffect, useRef, useState } from "react";
 import { Link, NavLink, useLocation, useNavigate } from "react-router";
 import { useServices, useVersion } from "../api/registry.ts";
+import { ROOT } from "../api/root.ts";
 import { signOut, useSession } from "../api/session.ts";
 import { destinationOf } from "../model/links.ts";
 import { Toasts } from "./actions.tsx";
@@ -124,7 +125,7 @@ function Footer() {
           </div>
         )}
         {version.data && `Version ${version.data.version} · `}
-        <a href="/ui/licenses.txt">Licences</a>
+        <a href={`${ROOT}/ui/licenses.txt`}>Licences</a>
       </div>
       <Tooltip label={`Use the ${other} theme`}>
         <ActionIcon

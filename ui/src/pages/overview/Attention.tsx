@@ -1,4 +1,4 @@
-// What needs attention now: deadlocks, the cluster's problems, and handlers that fail.
+// What needs attention now: deadlocks, the cluster's problems, pauses, and handlers that fail.
 import {
   ChevronRight,
   CircleCheck,
@@ -11,6 +11,7 @@ import {
 } from "lucide-react";
 import { Link } from "react-router";
 import { type Count, countInvocations, listInvocations } from "../../api/invocations.ts";
+import { type AllLimits, subjectName, useLimits } from "../../api/limits.ts";
 import { useLive } from "../../api/live.ts";
 import { useCluster } from "../../api/monitoring.ts";
 import { findDeadlocks } from "../../api/waiting.ts";
@@ -81,7 +82,18 @@ function deadlockItem(cycle: Waiter[]): Item {
   };
 }
 
+function pauseItems({ cluster_limits: limits, paused_vqueues: queues }: AllLimits): Item[] {
+  const titles = limits
+    .filter((limit) => limit.paused)
+    .map((limit) => `${limit.deployment_id ? "Deployment" : "Service"} ${subjectName(limit)} is paused`);
+  const others = titles.splice(HANDLERS_PER_KIND_MAX).length;
+  if (others) titles.push(`${formatCount(others)} more paused`);
+  if (queues.length) titles.push(`${plural(queues.length, "queue")} paused`);
+  return titles.map((title) => ({ icon: CirclePause, tone: "orange", title, to: "/flow" }));
+}
+
 export function Attention() {
+  const limits = useLimits();
   const handlers = useLive(["attention"], failingHandlers, { every: 5000 });
   const deadlocks = useLive(["deadlocks"], findDeadlocks, { every: 5000 });
   const cluster = useCluster();
@@ -90,9 +102,10 @@ export function Attention() {
   const items: Item[] = [
     ...problems.map((title) => ({ icon: ServerCrash, tone: "red" as const, title, to: "/cluster" })),
     ...(deadlocks.data ?? []).map(deadlockItem),
+    ...(limits.data ? pauseItems(limits.data) : []),
     ...(handlers.data ?? []),
   ];
-  const isQuiet = items.length === 0 && deadlocks.isSuccess && cluster.isSuccess && handlers.isSuccess;
+  const isQuiet = items.length === 0 && [deadlocks, cluster, handlers, limits].every((query) => query.isSuccess);
   return (
     <Card title="Needs attention" flush>
       <ul className="attention">
@@ -111,12 +124,12 @@ export function Attention() {
           </li>
         ))}
       </ul>
-      {!handlers.error && <Problem error={deadlocks.error ?? cluster.error} />}
+      {!handlers.error && <Problem error={deadlocks.error ?? cluster.error ?? limits.error} />}
       <Loaded query={handlers}>
         {() =>
           isQuiet && (
             <Empty icon={CircleCheck} title="Nothing needs attention">
-              Deadlocks, failing handlers and problems of the cluster appear here.
+              Deadlocks, pauses, failing handlers and problems of the cluster appear here.
             </Empty>
           )
         }
