@@ -121,13 +121,13 @@ room(net/tools         ON engine/base engine/io engine/wire engine/rpc engine/wa
                           engine/membership engine/registry engine/cluster engine/replica engine/backup engine/ops
                           engine/admin engine/jobs USES json)
 room(net/migration     ON engine/base engine/io engine/wire engine/tables engine/processor engine/query engine/kafka engine/s3
-                          engine/registry engine/migration USES crypto json)
+                          engine/registry engine/migration USES crypto json fmt)
 room(net               ON build_info host net/tools engine/node engine/backup engine/console engine/query engine/http engine/rocks engine/s3 engine/wire engine/io engine/base
                           engine/serverless engine/telemetry engine/schedule engine/migration net/migration
                           net/loop net/disk net/sockets net/random
                        USES fmt spdlog cli11 tomlplusplus json ssl)
 room(net/allocator     ON net)
-room(net/kafka         ON net net/loop engine/io engine/base USES rdkafka)
+room(net/kafka         ON net net/loop engine/io engine/wire engine/base USES rdkafka)
 room(sdk/serve         ON sdk net net/loop net/sockets host engine/http engine/io engine/base)
 if(PERDURE_SIMULATOR)
 # The second layer of the simulator: Perdure's simulation.

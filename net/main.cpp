@@ -24,6 +24,7 @@
 #include "engine/node/rooms.h"
 #include "engine/node/shard.h"
 #include "net/access/access.h"
+#include "net/config/environment.h"
 #include "net/config/review.h"
 #include "net/crash.h"
 #include "net/disk/private_files.h"
@@ -369,8 +370,7 @@ int run(int argc, char** argv) {
   create_private_files();
   report_crashes();
   const std::vector<std::string> arguments(argv + 1, argv + argc);
-  std::vector<std::string> environment;
-  for (char** entry = environ; *entry; ++entry) environment.emplace_back(*entry);
+  const std::vector<std::string> environment = process_environment();
 
   Result<Command> command = parse_command(arguments, environment, build_info().text);
   if (!command) return refuse(command.error(), 64);

@@ -13,6 +13,7 @@
 #include "engine/base/check.h"
 #include "engine/base/percent.h"
 #include "engine/wire/ids.h"
+#include "net/tls/pem.h"
 
 namespace perdure::net {
 namespace {
@@ -67,11 +68,12 @@ RequestSigner::RequestSigner(Key key, std::string public_key)
     : key_(std::move(key)), public_key_(std::move(public_key)) {}
 
 Result<std::shared_ptr<const RequestSigner>> RequestSigner::load(const std::string& file) {
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> opened(std::fopen(file.c_str(), "r"),
-                                                               &std::fclose);
-  if (!opened) return fail(Code::failed, "cannot read the request signing key '" + file + "'");
-  const auto nobody_to_ask = [](char*, int, int, void*) { return -1; };
-  Key key(::PEM_read_PrivateKey(opened.get(), nullptr, nobody_to_ask, nullptr));
+  Result<PrivateKey> read = read_private_key(file);
+  if (!read && (read.error().code == Code::failed || read.error().detail.contains("encrypted"))) {
+    return fail(read.error().code,
+                "cannot read the request signing key '" + file + "': " + read.error().detail);
+  }
+  Key key(read ? read->release() : nullptr);
   std::array<unsigned char, public_bytes> bytes{};
   std::size_t size = bytes.size();
   const bool fits = key != nullptr && ::EVP_PKEY_get_id(key.get()) == EVP_PKEY_ED25519 &&

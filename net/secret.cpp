@@ -1,9 +1,11 @@
 #include "net/secret.h"
 
+#include <algorithm>
 #include <charconv>
-#include <fstream>
 
+#include "net/config/text_file.h"
 #include "net/peers/handshake.h"
+#include "net/peers/secret_forms.h"
 
 namespace perdure::net {
 namespace {
@@ -33,10 +35,13 @@ std::int64_t milliseconds_of(WallTime time) {
 }  // namespace
 
 Result<std::string> read_secret(const std::string& path) {
-  std::ifstream file(path);
-  std::string line;
-  if (!file || !std::getline(file, line))
-    return fail(Code::failed, "cannot read a secret from '" + path + "'");
+  const Result<std::string> bytes = read_small_file(path);
+  if (!bytes || bytes->empty()) {
+    return fail(Code::failed, "cannot read a secret from '" + path +
+                                  "': " + (bytes ? "it is empty" : bytes.error().detail));
+  }
+  std::string line = bytes->substr(std::min(bytes->find_first_not_of(" \t\r\n"), bytes->size()));
+  line.resize(std::min(line.find('\n'), line.size()));
   const std::size_t first = line.find_first_not_of(" \t\r");
   const std::size_t last = line.find_last_not_of(" \t\r");
   line = first == std::string::npos ? "" : line.substr(first, last - first + 1);
@@ -71,7 +76,10 @@ Result<void> admit(std::string_view secret, const io::Request& request, std::str
         "the proof of the secret has expired; check that the clocks of both machines agree");
   }
   const std::string_view theirs(end + 1, shown->data() + shown->size());
-  if (!same_bytes(theirs, sum(secret, request, body, at))) {
+  const auto fits = [&](const std::string& form) {
+    return same_bytes(theirs, sum(form, request, body, at));
+  };
+  if (std::ranges::none_of(forms_of_secret(secret), fits)) {
     return fail(Code::fenced,
                 "the proof of the secret does not match the request; check that --secret-file has "
                 "the cluster's secret");

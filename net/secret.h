@@ -22,8 +22,8 @@ namespace perdure::net {
 inline constexpr std::string_view proof_header = "perdure-proof";
 inline constexpr Duration proof_age_max = std::chrono::minutes(1);
 
-// The file's first line, without blanks at its ends.  Errors: failed, invalid (shorter
-// than 16 bytes).
+// Returns the file's first line that is not blank, trimmed but not decoded (peers/secret_forms.h).
+// Errors: failed, invalid (shorter than 16 bytes).
 Result<std::string> read_secret(const std::string& path);
 
 io::Header proof_of(std::string_view secret, const io::Request& request, std::string_view body,

@@ -172,7 +172,7 @@ set(arguments_of_cluster --seconds 22 --seed 1)
 set(arguments_of_service_limit --seed 1)
 set(arguments_of_log_servers --seconds 10 --seed 1)
 set(cluster_scripts separate_nodes cluster cluster_verbs moved_server one_list operator_verbs log_verbs log_servers tls
-                    access monitoring schedules scrub leaving service_limit waiters shards)
+                    access monitoring schedules scrub leaving service_limit waiters shards saved_files names)
 if(NOT PERDURE_SANITIZE)  # These measure or limit the server's memory, which a sanitizer multiplies.
   list(APPEND cluster_scripts host_limits overload)
   list(APPEND cluster_scripts sick_nodes)  # It preloads a library, which a sanitizer does not allow.
@@ -183,6 +183,7 @@ foreach(script ${cluster_scripts})
                    $<TARGET_FILE:perdure> ${arguments_of_${script}})
   set_tests_properties(cluster/${script} PROPERTIES ${real_processes} TIMEOUT 300)
 endforeach()
+set_tests_properties(cluster/names PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(cluster/shards PROPERTIES ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/compat)
 add_test(NAME cluster/cluster_of_five
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/cluster/cluster.py

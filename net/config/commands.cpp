@@ -9,8 +9,10 @@
 #include "engine/wire/json.h"
 #include "engine/wire/values.h"
 #include "net/access/access.h"
+#include "net/config/environment.h"
 #include "net/config/restate.h"
 #include "net/config/review.h"
+#include "net/config/text_file.h"
 #include "net/proxy_settings.h"
 #include "net/request_signer.h"
 #include "net/secret.h"
@@ -98,11 +100,20 @@ Result<std::string> config_translate(std::string path, std::span<const std::stri
     if (path.empty() && entry.starts_with(variable)) path = entry.substr(variable.size());
   }
   std::vector<TomlEntry> file;
+  std::vector<std::string> variables;
   if (!path.empty()) {
-    TRY(entries, read_toml_file(path));
-    file = std::move(entries);
+    const Result<std::string> written = read_text_file(path);
+    if (written && is_env_file(path, *written)) {
+      const auto entries = parse_env_file(*written);
+      if (!entries) return fail(Code::invalid, "'" + path + "': " + entries.error().detail);
+      for (const EnvEntry& each : *entries) variables.push_back(each.entry);
+    } else {
+      TRY(entries, parse_toml_file(path, written));
+      file = std::move(entries);
+    }
   }
-  const std::string text = translate_restate(file, environment);
+  variables.insert(variables.end(), environment.begin(), environment.end());
+  const std::string text = translate_restate(file, variables);
   return text.empty() ? "# No settings of Restate were found.\n" : text;
 }
 

@@ -25,6 +25,7 @@ std::string options_as_markdown() {
       "| flag | `--data-dir /srv/perdure` |\n"
       "| environment | `PERDURE_DATA_DIR=/srv/perdure` |\n"
       "| file | `data-dir = \"/srv/perdure\"` |\n\n"
+      "The file may also be a `.env` file with `PERDURE_*` variables only.\n"
       "A flag overrides the environment, which overrides the file. The server refuses to start\n"
       "if it is given an unknown setting.\n\n"
       "`perdure config check` validates the settings without starting a server, and\n"

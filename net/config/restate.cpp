@@ -18,6 +18,7 @@ enum class Conversion {
   port,
   host,
   log_filter,
+  sibling,
   region,
   zone,
   bucket_endpoint,
@@ -32,8 +33,9 @@ struct Counterpart {
 
 // A later row overrides an earlier one for the same setting of ours.
 constexpr Counterpart counterparts[] = {
-    {"base-dir", "data-dir", Conversion::same,
-     "Perdure cannot open Restate's data; choose an empty directory"},
+    {"base-dir", "data-dir", Conversion::sibling,
+     "Perdure cannot open Restate's data, so this is a new directory beside it"},
+    {"admin.deployment-routing-headers", "deployment-routing-headers"},
     {"cluster-name", "cluster-name"},
     {"node-name", "node-name"},
     {"roles", "roles"},
@@ -170,6 +172,10 @@ std::optional<std::string> converted(const Counterpart& row, const std::string& 
   const std::size_t dot = text.find('.');
   switch (row.conversion) {
     case Conversion::same: return text;
+    case Conversion::sibling:
+      return text.find_first_not_of("./") == std::string::npos
+                 ? text + "/perdure-data"
+                 : text.substr(0, text.find_last_not_of('/') + 1) + "-perdure";
     case Conversion::port: return ":" + text;  // Restate listens on all interfaces
     case Conversion::host:
       return tcp_address(text.contains(':') ? "[" + text + "]" : text, before).value_or(text);

@@ -5,7 +5,9 @@
 #include <vector>
 
 #include "engine/wire/values.h"
+#include "net/config/environment.h"
 #include "net/config/restate.h"
+#include "net/config/text_file.h"
 #include "net/config/toml_file.h"
 #include "net/memory/setting.h"
 
@@ -101,14 +103,39 @@ std::string unknown_key(const std::string& path, const std::string& key,
   return "unknown setting '" + key + "' (closest match: " + nearest(name, option_names()) + ")";
 }
 
+// The file is no environment: libraries would not see its other variables.
+Result<GivenValues> from_env_file(const std::string& path, const std::string& text) {
+  const std::string place = "configuration file '" + path + "': ";
+  const auto entries = parse_env_file(text);
+  if (!entries) return fail(Code::invalid, place + entries.error().detail);
+  GivenValues values;
+  for (const auto& [number, entry] : *entries) {
+    const std::string line = "line " + std::to_string(number) + ": ";
+    if (!entry.starts_with(variable_prefix) || entry.starts_with("PERDURE_CONFIG=")) {
+      return fail(Code::invalid,
+                  place + line + entry.substr(0, entry.find('=')) +
+                      (entry.starts_with("RESTATE_")
+                           ? " is Restate's; run 'perdure config translate' to convert the file"
+                           : " has no effect in this file; set it in the environment"));
+    }
+    const Result<GivenValues> given = from_environment(std::span(&entry, 1));
+    if (!given) return fail(Code::invalid, place + line + given.error().detail);
+    for (const auto& [name, value] : *given)
+      values[name] = {.origin = path + ": " + line + value.origin, .text = value.text};
+  }
+  return values;
+}
+
 Result<GivenValues> from_file(const std::string& path) {
+  const Result<std::string> text = read_text_file(path);
+  if (text && is_env_file(path, *text)) return from_env_file(path, *text);
   const auto refuse = [&path](const std::string& why) {
     return fail(Code::invalid, "configuration file '" + path + "': " + why);
   };
   const auto wrong_type = [&refuse](const std::string& key) {
     return refuse("'" + key + "' must be a string, a number, a boolean or an array of these");
   };
-  TRY(entries, read_toml_file(path));
+  TRY(entries, parse_toml_file(path, text));
   join_replication(entries);
   GivenValues values;
   for (const TomlEntry& entry : entries) {

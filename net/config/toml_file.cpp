@@ -58,8 +58,11 @@ std::string syntax_hint(const std::string& text, std::size_t number) {
 }  // namespace
 
 Result<std::vector<TomlEntry>> read_toml_file(const std::string& path) {
+  return parse_toml_file(path, read_text_file(path));
+}
+
+Result<std::vector<TomlEntry>> parse_toml_file(const std::string& path, Result<std::string> text) {
   const std::string place = "configuration file '" + path + "': ";
-  Result<std::string> text = read_text_file(path);
   if (!text) return fail(Code::invalid, place + "cannot read it: " + text.error().detail);
   if (!text->contains('\n')) std::ranges::replace(*text, '\r', '\n');
   const toml::parse_result parsed = toml::parse(*text);

@@ -19,5 +19,7 @@ struct TomlEntry {
 // Accepts UTF-8 and, with a byte order mark, UTF-16. The file may have at most 1 MiB. Error:
 // invalid.
 Result<std::vector<TomlEntry>> read_toml_file(const std::string& path);
+// The same with what read_text_file() has returned, because a pipe can be read only once.
+Result<std::vector<TomlEntry>> parse_toml_file(const std::string& path, Result<std::string> text);
 
 }  // namespace perdure::net

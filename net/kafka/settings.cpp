@@ -1,5 +1,7 @@
 #include "net/kafka/settings.h"
 
+#include "net/kafka/brokers.h"
+
 #include <librdkafka/rdkafka.h>
 
 #include <algorithm>
@@ -111,11 +113,12 @@ void FreeConfiguration::operator()(rd_kafka_conf_s* configuration) const {
   ::rd_kafka_conf_destroy(configuration);
 }
 
-Result<Configuration> configure(const io::KafkaProperties& properties, ClientRole role,
+Result<Configuration> configure(const io::KafkaProperties& given, ClientRole role,
                                 std::size_t prefetch_bytes) {
+  for (const auto& [name, value] : given) TRY_VOID(check_allowed(name, value));
+  TRY(properties, with_plain_brokers(given));
   std::vector<Property> values = defaults(properties, prefetch_bytes);
   for (const auto& [name, value] : properties) {
-    TRY_VOID(check_allowed(name, value));
     if (role == ClientRole::member || !is_for_members_only(name)) values.emplace_back(name, value);
   }
   if (in_upper_case(value_or_empty(properties, "security.protocol")).starts_with("SASL")) {

@@ -10,6 +10,7 @@
 
 #include "engine/base/text_file.h"
 #include "engine/wire/values.h"
+#include "net/config/environment.h"
 #include "net/loop/fd.h"
 #include "net/objects/url.h"
 
@@ -238,8 +239,7 @@ Result<s3::CredentialSource> instance_role(const AwsConfig& config) {
 
 AwsVariables aws_variables() {
   AwsVariables variables;
-  for (char** entry = environ; *entry != nullptr; ++entry) {
-    const std::string_view text = *entry;
+  for (const std::string_view text : process_environment()) {
     const std::size_t equals = text.find('=');
     if (equals != std::string_view::npos &&
         (text.starts_with("AWS_") || text.starts_with("HOME="))) {

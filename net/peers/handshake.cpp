@@ -1,5 +1,7 @@
 #include "net/peers/handshake.h"
 
+#include "net/peers/secret_forms.h"
+
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
@@ -90,10 +92,11 @@ Result<Proof> prove(const host::Introduction& mine, const Hello& hello, const Ch
     return fail(Code::invalid, "this is node " + std::to_string(theirs.node) + ", not " +
                                    std::to_string(mine.wanted.node.raw()));
   }
-  if (!same_bytes(theirs.proof, proof_of("acceptor", hello, theirs, secret))) {
-    return fail(Code::invalid, std::string(another_secret));
+  for (const std::string& form : forms_of_secret(secret)) {
+    if (same_bytes(theirs.proof, proof_of("acceptor", hello, theirs, form)))
+      return Proof{.proof = proof_of("dialer", hello, theirs, form)};
   }
-  return Proof{.proof = proof_of("dialer", hello, theirs, secret)};
+  return fail(Code::invalid, std::string(another_secret));
 }
 
 Result<void> verify(const Hello& hello, const Challenge& mine, const Proof& theirs,

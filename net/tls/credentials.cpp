@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "engine/base/check.h"
+#include "net/tls/pem.h"
 
 namespace perdure::net {
 namespace {
@@ -14,8 +15,10 @@ Result<void> readable(const char* option, const std::string& file) {
   return fail(Code::failed, std::string(option) + ": cannot read '" + file + "'");
 }
 
-std::unexpected<Error> unfit(const char* option, const std::string& file) {
-  return fail(Code::invalid, std::string(option) + ": cannot load '" + file + "': " + tls_error());
+Result<void> loaded(const char* option, const std::string& file, const Result<void>& result) {
+  if (result) return {};
+  return fail(Code::invalid,
+              std::string(option) + ": cannot load '" + file + "': " + result.error().detail);
 }
 
 }  // namespace
@@ -53,20 +56,9 @@ Result<std::shared_ptr<const Credentials>> Credentials::load(const TlsFiles& fil
   ::SSL_CTX_set_mode(raw, SSL_MODE_NO_AUTO_CHAIN);  // what is in the file, and no more
   ::SSL_CTX_set_read_ahead(raw, 1);                 // one recv for many small records
 
-  // A key under a passphrase is refused: there is nobody to ask.
-  ::SSL_CTX_set_default_passwd_cb(raw, [](char*, int, int, void*) { return -1; });
-
-  ::ERR_clear_error();
-  if (::SSL_CTX_use_certificate_chain_file(raw, files.cert.c_str()) != 1) {
-    return unfit("--tls-cert", files.cert);
-  }
-  if (::SSL_CTX_use_PrivateKey_file(raw, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
-      ::SSL_CTX_check_private_key(raw) != 1) {
-    return unfit("--tls-key", files.key);
-  }
-  if (::SSL_CTX_load_verify_locations(raw, files.ca.c_str(), nullptr) != 1) {
-    return unfit("--tls-ca", files.ca);
-  }
+  TRY_VOID(loaded("--tls-cert", files.cert, use_certificate_chain(raw, files.cert)));
+  TRY_VOID(loaded("--tls-key", files.key, use_private_key(raw, files.key)));
+  TRY_VOID(loaded("--tls-ca", files.ca, trust_certificates(raw, files.ca, /*names_them=*/false)));
   return std::shared_ptr<const Credentials>(new Credentials(std::move(context)));
 }
 

@@ -9,6 +9,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/check.h"
 #include "net/tls/node_streams.h"
+#include "net/tls/pem.h"
 #include "net/tls/stream.h"
 
 namespace perdure::net {
@@ -58,11 +59,11 @@ void ServerCertificate::Free::operator()(ssl_ctx_st* context) const { ::SSL_CTX_
 
 Result<std::shared_ptr<const ServerCertificate>> ServerCertificate::load(const TlsFiles& files,
                                                                          const std::string& port) {
-  const auto refuse = [&port](const char* setting, const std::string& file) {
-    const std::string why = tls_error();
-    return fail(Code::invalid,
-                "--" + port + "-tls-" + setting + ": cannot load '" + file + "': " +
-                    (::access(file.c_str(), R_OK) == 0 ? why : "it is missing or not readable"));
+  const auto check = [&port](const char* setting, const std::string& file,
+                             const Result<void>& result) -> Result<void> {
+    if (result) return {};
+    return fail(Code::invalid, "--" + port + "-tls-" + setting + ": cannot load '" + file +
+                                   "': " + result.error().detail);
   };
   auto loaded = std::make_shared<ServerCertificate>();
   loaded->context_.reset(::SSL_CTX_new(::TLS_server_method()));
@@ -81,23 +82,14 @@ Result<std::shared_ptr<const ServerCertificate>> ServerCertificate::load(const T
   ::SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN | SSL_MODE_RELEASE_BUFFERS);
   ::SSL_CTX_set_read_ahead(context, 1);
   ::SSL_CTX_set_alpn_select_cb(context, select_protocol, nullptr);
-  ::SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return -1; });
 
-  ::ERR_clear_error();
-  if (::SSL_CTX_use_certificate_chain_file(context, files.cert.c_str()) != 1) {
-    return refuse("cert", files.cert);
-  }
-  if (::SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
-      ::SSL_CTX_check_private_key(context) != 1) {
-    return refuse("key", files.key);
-  }
+  TRY_VOID(check("cert", files.cert, use_certificate_chain(context, files.cert)));
+  TRY_VOID(check("key", files.key, use_private_key(context, files.key)));
   if (!files.ca.empty()) {
-    if (::SSL_CTX_load_verify_locations(context, files.ca.c_str(), nullptr) != 1) {
-      return refuse("client-ca", files.ca);
-    }
+    TRY_VOID(
+        check("client-ca", files.ca, trust_certificates(context, files.ca, /*names_them=*/true)));
     // An intermediate certificate in the CA file is a trust anchor too.
     ::X509_VERIFY_PARAM_set_flags(::SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
-    ::SSL_CTX_set_client_CA_list(context, ::SSL_load_client_CA_file(files.ca.c_str()));
     ::SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   }
   return loaded;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "net/tls/pem.h"
 #include "net/tls/stream.h"
 
 namespace perdure::net {
@@ -47,9 +48,7 @@ Trust::Trust() : context_(::SSL_CTX_new(::TLS_client_method())) {
 
 bool Trust::load_only(const std::string& ca_file) {
   ::SSL_CTX_set_cert_store(context_.get(), ::X509_STORE_new());
-  const bool loaded = ::SSL_CTX_load_verify_file(context_.get(), ca_file.c_str()) == 1;
-  ::ERR_clear_error();
-  return loaded;
+  return trust_certificates(context_.get(), ca_file, /*names_them=*/false).has_value();
 }
 
 Result<void> SecureStreams::trust_only(std::string_view authority, const std::string& ca_file) {

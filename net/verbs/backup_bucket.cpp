@@ -13,6 +13,7 @@
 #include "engine/backup/histories.h"
 #include "engine/backup/verify.h"
 #include "engine/wire/time_text.h"
+#include "net/config/environment.h"
 #include "net/objects/open.h"
 #include "net/verbs/backup.h"
 #include "net/verbs/help.h"
@@ -132,8 +133,7 @@ Result<int> verify_points(const BucketArguments& arguments, backup::Repository& 
 }
 
 int run_on_bucket(BucketArguments arguments, bool verifies) {
-  const char* const inherited = std::getenv("PERDURE_SNAPSHOT_DESTINATION");
-  if (arguments.url.empty() && inherited != nullptr) arguments.url = inherited;
+  if (arguments.url.empty()) arguments.url = environment_value("PERDURE_SNAPSHOT_DESTINATION");
   if (arguments.url.empty()) {
     return complain("name the bucket, such as s3://backups/orders or file:///var/backups", 64);
   }

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "net/config/environment.h"
 #include "net/config/sources.h"
 #include "net/verbs/help.h"
 #include "net/verbs/talk.h"
@@ -33,8 +34,7 @@ std::string address_to_check(const std::string& listen_address) {
 }
 
 int check_health(const HealthCheck& check) {
-  std::vector<std::string> environment;
-  for (char** entry = environ; *entry != nullptr; ++entry) environment.emplace_back(*entry);
+  const std::vector<std::string> environment = process_environment();
   const Result<Serve> server = resolve_settings(check.flags, environment);
   if (!server) return complain(server.error().detail, 64);
   const auto credentials = Credentials::load(server->settings.tls);

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "engine/wire/json.h"
+#include "net/config/environment.h"
 #include "net/secret.h"
 
 namespace perdure::net {
@@ -53,8 +54,7 @@ std::expected<Answer, int> ask(Question question) {
 }
 
 std::expected<Answer, int> ask_probe(Question question) {
-  const char* const variable = std::getenv("PERDURE_SECRET_FILE");
-  if (question.secret_file.empty() && variable != nullptr) question.secret_file = variable;
+  if (question.secret_file.empty()) question.secret_file = environment_value("PERDURE_SECRET_FILE");
   if (!question.secret_file.empty()) {
     const Result<std::string> secret = read_secret(question.secret_file);
     if (!secret) return std::unexpected(complain(secret.error().detail, file_trouble));
@@ -66,8 +66,7 @@ std::expected<Answer, int> ask_probe(Question question) {
   for (const auto& [file, name] : {std::pair(&question.tls.cert, "PERDURE_TLS_CERT"),
                                    std::pair(&question.tls.key, "PERDURE_TLS_KEY"),
                                    std::pair(&question.tls.ca, "PERDURE_TLS_CA")}) {
-    const char* const path = std::getenv(name);
-    if (file->empty() && path != nullptr) *file = path;
+    if (file->empty()) *file = environment_value(name);
   }
   const Result<std::shared_ptr<const Credentials>> credentials = Credentials::load(question.tls);
   if (!credentials) {
