@@ -120,7 +120,9 @@ void InvocationWriter::put_unfinished() {
     store.put(tables::timer_key({sleep.due, wire::TimerKind::sleep, item_.id, sleep.completion_id}),
               {});
   if (const auto* scheduled = std::get_if<tables::Scheduled>(&item_.row.status))
-    store.put(tables::timer_key({scheduled->due, wire::TimerKind::start, item_.id}), {});
+    store.put(tables::timer_key(
+                  {scheduled->due, wire::TimerKind::start, item_.id, 0, scheduled->arrival}),
+              {});
   store.put(tables::journal_tail_key(item_.id), std::move(tail_));
   store.put(tables::live_key(item_.id), wire::encode(item_.row));
 }

@@ -10,7 +10,8 @@ namespace {
 
 class Summarizer {
  public:
-  explicit Summarizer(const Invocation& invocation) : invocation_(invocation) {}
+  Summarizer(const Invocation& invocation, bool has_older_ids)
+      : invocation_(invocation), has_older_ids_(has_older_ids) {}
 
   Result<JournalSummary> run() {
     for (const Entry& entry : invocation_.entries) {
@@ -77,8 +78,10 @@ class Summarizer {
       summary_.awaited_invocations.emplace_back(*callee, waiter(call_completion));
     } else if (entry.type == attach_invocation_command) {
       TRY(attach, wire::decode<wire::AttachCommand>(entry.payload));
+      const auto* const request = std::get_if<wire::IdempotentRequestTarget>(&attach.target);
       summary_.awaited_invocations.emplace_back(
-          processor::target_of(attach).value_or(wire::InvocationId()),
+          request != nullptr ? wire::attached_id(*request, has_older_ids_)
+                             : processor::target_of(attach).value_or(wire::InvocationId()),
           waiter(attach_invocation_completion));
     } else if (entry.type == get_promise_command) {
       TRY(promise, wire::decode<wire::PromiseCommand>(entry.payload));
@@ -91,18 +94,21 @@ class Summarizer {
   }
 
   const Invocation& invocation_;
+  const bool has_older_ids_;
   JournalSummary summary_;
   std::map<std::uint32_t, std::string> callees_;  // by completion id
 };
 
 }  // namespace
 
-Result<JournalSummary> summarize(const Invocation& invocation) {
+Result<JournalSummary> summarize(const Invocation& invocation, bool has_older_ids) {
   const std::vector<Entry>& entries = invocation.entries;
+  if (entries.empty() && !invocation.completed)
+    return fail(Code::corrupt, "the API hides its input, which Restate 1.8 shows");
   if (entries.empty() || entries.front().type != wire::MessageType::input_command ||
       entries.size() < invocation.row.journal.entries)
     return fail(Code::corrupt, "the API does not show its whole journal");
-  return Summarizer(invocation).run();
+  return Summarizer(invocation, has_older_ids).run();
 }
 
 }  // namespace perdure::migration

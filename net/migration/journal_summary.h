@@ -20,6 +20,6 @@ struct JournalSummary {
 };
 
 // Error: corrupt, with the reason why the journal cannot be continued.
-Result<JournalSummary> summarize(const Invocation& invocation);
+Result<JournalSummary> summarize(const Invocation& invocation, bool has_older_ids);
 
 }  // namespace perdure::migration

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "engine/base/number.h"
+#include "engine/processor/context.h"
 #include "net/migration/restate_values.h"
 
 namespace perdure::migration {
@@ -14,11 +15,19 @@ using nlohmann::json;
 constexpr std::string_view copy_prefix = "\x01", unfinished_prefix = "\x02";
 constexpr PartitionId copy_partition{0};
 
+// Restate 1.6 keeps an input in this form until the invocation's first step.
+struct OldInput {
+  std::vector<wire::KeyValue> headers;
+  std::string value;
+  static constexpr auto fields = wire::list(wire::field(1, "headers", &OldInput::headers),
+                                            wire::field(14, "value", &OldInput::value));
+};
+
 std::uint64_t milliseconds_of(WallTime time) {
   return static_cast<std::uint64_t>(time.time_since_epoch().count());
 }
 
-// The table does not say whether a handler is shared, so its deployment must.
+// The table does not say whether a handler is shared. For one that has started, its lock decides.
 wire::HandlerType handler_type_of(const wire::Schema& schema, const tables::InvocationRow& row) {
   const wire::Target& target = row.target;
   std::optional<wire::HandlerType> type;
@@ -73,7 +82,7 @@ void read_status(const json& from, CopiedInvocation& copied) {
   const std::string status = from.at("status");
   copied.is_admitted = status != "scheduled" && status != "inboxed";
   if (status == "scheduled") {
-    row.status = tables::Scheduled{time_in(from, "scheduled_start_at")};
+    row.status = tables::Scheduled{row.times.due};
   } else if (status == "inboxed" || status == "invoked") {
     row.status = tables::Active();
   } else if (status == "suspended") {
@@ -100,9 +109,9 @@ CopiedInvocation invocation_in(const json& from, const wire::Schema& schema) {
   row.born = restate_generation;
   row.retention = {duration_in(from, "completion_retention").value_or(none),
                    duration_in(from, "journal_retention").value_or(none)};
-  row.times = {time_in(from, "created_at"), time_in(from, "modified_at"),
+  row.times = {time_in(from, "created_at"),   time_in(from, "modified_at"),
                time_in(from, "scheduled_at"), time_in(from, "inboxed_at"),
-               time_in(from, "running_at")};
+               time_in(from, "running_at"),   time_in(from, "scheduled_start_at")};
   if (has(from, "journal_size")) row.journal.entries = from.at("journal_size");
   if (has(from, "pinned_deployment_id")) {
     row.deployment = deployment_in(from, "pinned_deployment_id");
@@ -124,33 +133,59 @@ bool is_at_least_1(std::string_view version, unsigned minor) {
          std::pair(1U, minor);
 }
 
-Result<void> RestateCopy::fill(const ServerClient& admin, const wire::Schema& schema,
-                               bool has_unique_seeds, const Sink& sink) {
-  TRY_VOID(admin.each_row("SELECT * FROM sys_invocation_status", [&](const json& row) {
+std::optional<wire::InvocationId> id_by_key(const tables::InvocationRow& row, bool has_older_ids) {
+  const wire::Target& target = row.target;
+  if (!row.idempotency_key || row.restarted_from || processor::is_workflow_run(target))
+    return std::nullopt;
+  wire::IdempotentCall call{.service = target.service,
+                            .handler = target.handler,
+                            .idempotency_key = *row.idempotency_key,
+                            .scope = target.scope,
+                            .has_older_id = has_older_ids};
+  if (processor::has_state(target)) call.key = target.key;
+  return wire::idempotent_id(call);
+}
+
+// Timers move invocations from a queue to its lock meanwhile. So the queues are read before the
+// statuses, and the locks after them: whatever waits has its place, and whatever runs has its lock.
+Result<RestateCopy::Found> RestateCopy::fill(const ServerClient& admin, const wire::Schema& schema,
+                                             RestateTraits traits) {
+  Found found;
+  TRY_VOID(admin.scan({"SELECT id, sequence_number FROM sys_inbox", "id"},
+                      std::bind_front(&RestateCopy::add_order, this)));
+  TRY_VOID(admin.scan(
+      {"SELECT entry_id AS id, entry_kind, run_at, sequence_number FROM sys_vqueues", "entry_id",
+       "stage = 'inbox'"},
+      [&](const json& row) -> Result<void> {
+        if (row.at("entry_kind") == "invocation") return add_order(row);
+        found.omissions[row.at("id")] =
+            "this change of state waits for its object, and the API hides its contents; repeat it";
+        return {};
+      }));
+  TRY_VOID(admin.scan({"SELECT * FROM sys_invocation_status", "id"}, [&](const json& row) {
     CopiedInvocation copied = invocation_in(row, schema);
-    copied.has_unique_seed |= has_unique_seeds;
-    if (!copied.item.completed)
-      scratch_.store(copy_partition)
-          .put(tables::Key().append(unfinished_prefix).id(copied.item.id), {});
+    const Invocation& item = copied.item;
+    copied.has_unique_seed |= traits.has_unique_seeds;
+    if (!found.has_older_ids && item.row.target.service_type == wire::ServiceType::service)
+      found.has_older_ids = id_by_key(item.row, true) == item.id && item.row.target.scope.empty();
+    if (!item.completed)
+      scratch_.store(copy_partition).put(tables::Key().append(unfinished_prefix).id(item.id), {});
     return add("", copied);
   }));
-  TRY_VOID(admin.each_row("SELECT id, sequence_number FROM sys_inbox",
-                          std::bind_front(&RestateCopy::add_order, this)));
+  const auto add_holder = std::bind_front(&RestateCopy::add_holder, this);
+  TRY_VOID(admin.scan({"SELECT acquired_by AS id FROM sys_locks", "acquired_by"}, add_holder));
+  if (!traits.has_only_queues) {
+    TRY_VOID(admin.scan(
+        {"SELECT invocation_id AS id FROM sys_keyed_service_status", "invocation_id"}, add_holder));
+  }
   TRY_VOID(
-      admin.each_row("SELECT entry_id AS id, entry_kind, run_at, sequence_number FROM sys_vqueues "
-                     "WHERE stage = 'inbox'",
-                     [&](const json& row) {
-                       if (row.at("entry_kind") == "invocation") return add_order(row);
-                       return sink(Omission{row.at("id"),
-                                            "this change of state waits for its object, and the "
-                                            "API hides its contents; repeat it"});
-                     }));
-  TRY_VOID(admin.each_row("SELECT id, index, entry_type, raw, appended_at FROM sys_journal",
-                          std::bind_front(&RestateCopy::add_entry, this)));
-  TRY_VOID(admin.each_row(
-      "SELECT * FROM sys_journal_events WHERE event_type IN ('TransientError', 'Paused')",
-      std::bind_front(&RestateCopy::add_event, this)));
-  return scratch_.flush();
+      admin.scan({"SELECT id, index, entry_type, raw, appended_at FROM sys_journal", "id, index"},
+                 std::bind_front(&RestateCopy::add_entry, this)));
+  TRY_VOID(admin.scan({"SELECT * FROM sys_journal_events", "id, appended_at",
+                       "event_type IN ('TransientError', 'Paused')"},
+                      std::bind_front(&RestateCopy::add_event, this)));
+  TRY_VOID(scratch_.flush());
+  return found;
 }
 
 Result<void> RestateCopy::add(std::string_view suffix, const CopiedInvocation& part) {
@@ -160,16 +195,32 @@ Result<void> RestateCopy::add(std::string_view suffix, const CopiedInvocation& p
 }
 
 Result<void> RestateCopy::add_order(const json& row) {
-  const tables::Key order = tables::Key()
-                                .be(milliseconds_of(time_in(row, "run_at")))
-                                .be(row.at("sequence_number").get<std::uint64_t>());
-  return add("o", {.item = {.id = id_in(row, "id")}, .order = order.str()});
+  const auto sequence = row.at("sequence_number").get<std::uint64_t>();
+  const tables::Key order = tables::Key().be(milliseconds_of(time_in(row, "run_at"))).be(sequence);
+  return add("o",
+             {.item = {.id = id_in(row, "id")}, .order = order.str(), .sequence = sequence + 1});
+}
+
+// A change of state may hold a lock too.
+Result<void> RestateCopy::add_holder(const json& row) {
+  if (!text_in(row, "id").starts_with("inv_")) return {};
+  return add("l", {.item = {.id = id_in(row, "id")}, .holds_lock = true});
 }
 
 Result<void> RestateCopy::add_entry(const json& row) {
-  const std::optional<wire::MessageType> type = entry_type_named(row.at("entry_type"));
+  const bool is_old_input = row.at("entry_type") == "Input";
+  const std::optional<wire::MessageType> type =
+      is_old_input ? wire::MessageType::input_command : entry_type_named(row.at("entry_type"));
   CopiedInvocation part{.item = {.id = id_in(row, "id")}, .has_unreadable_entry = !type};
-  if (type) part.item.entries.push_back({*type, time_in(row, "appended_at"), bytes_in(row, "raw")});
+  const auto at =
+      has(row, "appended_at") ? std::optional(time_in(row, "appended_at")) : std::nullopt;
+  std::string payload = type ? bytes_in(row, "raw") : "";
+  if (is_old_input) {
+    OldInput old = or_malformed(wire::decode<OldInput>(payload));
+    payload = wire::encode(
+        wire::InputCommand{.headers = std::move(old.headers), .value = {std::move(old.value)}});
+  }
+  if (type) part.item.entries.push_back({*type, at, std::move(payload)});
   return add(tables::Key().append("j").be(row.at("index").get<std::uint32_t>()), part);
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -23,13 +24,22 @@ struct CopiedInvocation {
   bool has_unique_seed = false;
   bool has_unreadable_entry = false;
   std::string order;  // in its queue
+  bool holds_lock = false;
+  std::uint64_t sequence = 0;  // in its queue, from 1
   static constexpr auto fields =
       wire::list(wire::field(1, "item", &CopiedInvocation::item),
                  wire::field(2, "has_status", &CopiedInvocation::has_status),
                  wire::field(3, "is_admitted", &CopiedInvocation::is_admitted),
                  wire::field(4, "has_unique_seed", &CopiedInvocation::has_unique_seed),
                  wire::field(5, "has_unreadable_entry", &CopiedInvocation::has_unreadable_entry),
-                 wire::field(6, "order", &CopiedInvocation::order));
+                 wire::field(6, "order", &CopiedInvocation::order),
+                 wire::field(7, "holds_lock", &CopiedInvocation::holds_lock),
+                 wire::field(8, "sequence", &CopiedInvocation::sequence));
+};
+
+struct RestateTraits {
+  bool has_unique_seeds = false;
+  bool has_only_queues = false;  // From 1.8 on, virtual queues have replaced the inbox.
 };
 
 class RestateCopy {
@@ -39,9 +49,12 @@ class RestateCopy {
   // Precondition: `scratch` has one partition.
   explicit RestateCopy(ScratchTables& scratch) : scratch_(scratch) {}
 
-  // `sink` gets omissions. Throws as restate_values.h says.
-  Result<void> fill(const ServerClient& admin, const wire::Schema& schema, bool has_unique_seeds,
-                    const Sink& sink);
+  struct Found {
+    bool has_older_ids = false;
+    std::map<std::string, std::string> omissions;  // the reason, by id
+  };
+  // Throws as restate_values.h says.
+  Result<Found> fill(const ServerClient& admin, const wire::Schema& schema, RestateTraits traits);
 
   Result<CopiedInvocation> find(const wire::InvocationId& id);
   Result<void> each(const Visit& visit);  // by id
@@ -54,9 +67,13 @@ class RestateCopy {
   Result<void> add_entry(const nlohmann::json& row);
   Result<void> add_event(const nlohmann::json& row);
   Result<void> add_order(const nlohmann::json& row);
+  Result<void> add_holder(const nlohmann::json& row);
 
   ScratchTables& scratch_;
 };
+
+// The id that the idempotency key of an invocation leads to. Absent if it has none that counts.
+std::optional<wire::InvocationId> id_by_key(const tables::InvocationRow& row, bool has_older_ids);
 
 // Whether a version such as "1.8.1" is 1.`minor` or later.
 bool is_at_least_1(std::string_view version, unsigned minor);

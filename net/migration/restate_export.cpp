@@ -1,13 +1,13 @@
 #include "net/migration/restate_export.h"
 
-#include <array>
+#include <map>
 #include <nlohmann/json.hpp>
-#include <set>
 
-#include "engine/base/bytes.h"
 #include "engine/io/clock.h"
+#include "engine/migration/importer.h"
 #include "engine/s3/round_trip.h"
 #include "net/migration/restate_items.h"
+#include "net/migration/restate_rest.h"
 #include "net/migration/restate_schema.h"
 #include "net/migration/restate_seeds.h"
 #include "net/migration/restate_values.h"
@@ -17,61 +17,61 @@ namespace {
 
 using nlohmann::json;
 
-struct Fingerprint {
-  const char* change;
-  const char* query;
-};
-constexpr auto fingerprints = std::to_array<Fingerprint>({
-    {"an invocation began or ended",
-     "SELECT id, created_at FROM sys_invocation_status WHERE status <> 'completed'"},
-    {"an invocation completed", "SELECT max(completed_at) FROM sys_invocation_status"},
-    {"a journal grew",
-     "SELECT id, index FROM sys_journal WHERE index > 0 AND entry_type <> 'Notification: Sleep' "
-     "AND id IN (SELECT id FROM sys_invocation_status WHERE status <> 'completed')"},
-    {"the state of an object changed", state_query},
-    {"a promise changed", promise_query},
-});
-using Digests = std::array<std::uint64_t, fingerprints.size()>;
+constexpr std::chrono::hours downtime_assumed{1};
 
-Result<Digests> digests_of(const ServerClient& admin) {
-  Digests digests{};
-  for (std::size_t i = 0; i < digests.size(); ++i) {
-    TRY_VOID(admin.each_row(fingerprints[i].query, [&](const json& row) {
-      digests[i] += hash64(row.dump());  // The rows come in any order.
-      return Result<void>();
-    }));
+Result<RestateSchema> schema_without_own_pauses(const RestateSource& source) {
+  TRY(registered, read_restate_schema(source.admin));
+  if (source.pauses != nullptr) {
+    std::erase_if(registered.schema.flow.paused_queues,
+                  [&](const std::string& id) { return source.pauses->ids.contains(id); });
   }
-  return digests;
+  return std::move(registered);
 }
 
-// An attempt at a stopped service is in flight for a moment too, so one must be seen twice.
-Result<void> check_nothing_runs(const ServerClient& admin) {
-  const std::string query = "SELECT id, last_start_at FROM sys_invocation_state WHERE in_flight";
-  std::set<std::string> attempts;
-  const auto add = [&attempts](const json& row) -> Result<void> {
-    if (attempts.insert(row.dump()).second) return {};
-    return fail(Code::conflict, id_in(row, "id").text() + " is running");
+Result<void> warn_of_risks(const RestateSource& source, const wire::Schema& schema, bool has_queues,
+                           RestateCopy& copy) {
+  const WallTime soon = source.admin.world.clock.wall() + downtime_assumed;
+  std::map<std::string, std::uint64_t> killable;
+  std::uint64_t delayed = 0;
+  TRY_VOID(copy.each_unfinished([&](const CopiedInvocation& copied) {
+    const tables::InvocationRow& row = copied.item.row;
+    const auto* const scheduled = std::get_if<tables::Scheduled>(&row.status);
+    if (scheduled != nullptr && scheduled->due < soon) ++delayed;
+    const wire::Service* const service = schema.find_service(row.target.service);
+    const wire::Handler* const handler =
+        service != nullptr ? wire::find_handler(*service, row.target.handler) : nullptr;
+    if (handler != nullptr &&
+        wire::effective(*service, *handler).retry_on_max_attempts == wire::OnMaxAttempts::kill)
+      ++killable[service->name + "/" + handler->name];
+    return Result<void>();
+  }));
+  for (const auto& [handler, count] : killable) {
+    source.warn(s3::printable(handler) + " has " + std::to_string(count) +
+                " unfinished invocations that are killed at their maximum of attempts; export with "
+                "--pause, and keep the service running until Restate has stopped");
+  }
+  if (!has_queues && delayed > 0) {
+    source.warn(std::to_string(delayed) +
+                " delayed calls are due within an hour, and this Restate cannot hold them. The "
+                "export refuses if one starts while it reads; upgrade to Restate 1.8 first");
+  }
+  return {};
+}
+
+// Passes on only what an import accepts. State needs no trial.
+Sink with_trial_import(Importer& trial, const Sink& sink) {
+  return [&trial, &sink](Item item) -> Result<void> {
+    if (!std::holds_alternative<State>(item)) {
+      Result<void> taken = trial.add(item);
+      if (!taken && taken.error().code == Code::invalid)
+        taken.error().detail.insert(0, "the export could not be imported: ");
+      TRY_VOID(taken);
+    }
+    return sink(std::move(item));
   };
-  TRY_VOID(admin.each_row(query, add));
-  if (attempts.empty()) return {};
-  TRY_VOID(admin.world.fibers.sleep_until(admin.world.fibers.now() + std::chrono::seconds(1)));
-  return admin.each_row(query, add);
 }
 
-Result<void> check_unchanged(const ServerClient& admin, const Digests& before,
-                             const wire::Schema& schema) {
-  TRY_VOID(check_nothing_runs(admin));
-  TRY(after, digests_of(admin));
-  for (std::size_t i = 0; i < after.size(); ++i) {
-    if (before[i] != after[i])
-      return fail(Code::conflict, std::string(fingerprints[i].change) + " during the export");
-  }
-  TRY(again, read_restate_schema(admin));
-  if (wire::encode(again.schema) == wire::encode(schema)) return {};
-  return fail(Code::conflict, "a deployment, a rule or a subscription changed during the export");
-}
-
-Result<void> export_or_throw(const RestateSource& source, const Sink& sink) {
+Result<void> export_or_throw(const RestateSource& source, const Sink& untried) {
   const ServerClient& admin = source.admin;
   TRY(about, admin.get_json("/version"));
   if (const std::string version = text_in(about, "version"); !is_at_least_1(version, 7))
@@ -81,17 +81,38 @@ Result<void> export_or_throw(const RestateSource& source, const Sink& sink) {
   if (seed_of_id({}) == 0)
     return fail(Code::invalid,
                 "this machine's OpenSSL lacks SipHash, which Restate's random seeds need");
+  const json features = about.value("features", json::object());
+  const RestateTraits traits{.has_unique_seeds = features.value("unique_random_seeds", false),
+                             .has_only_queues = is_at_least_1(text_in(about, "version"), 8)};
+  const bool has_queues = traits.has_only_queues || features.value("vqueues", false);
+  if (source.pauses != nullptr && source.pauses->record)
+    TRY_VOID(pause_restate(admin, has_queues, *source.pauses));
   if (!source.is_dry_run) TRY_VOID(check_nothing_runs(admin));
-  TRY(before, digests_of(admin));
-  TRY(registered, read_restate_schema(admin));
-  TRY_VOID(sink(Cluster{admin.world.clock.wall(), restate_generation, registered.schema}));
-  for (const Omission& omission : registered.omissions) TRY_VOID(sink(omission));
-  ScratchTables scratch(admin.world);
+  RestWatch watch(admin);
+  TRY_VOID(watch.begin());
+  TRY(registered, schema_without_own_pauses(source));
+  ScratchTables scratch(admin.world), trial_tables(admin.world);
   TRY_VOID(scratch.open(1));
-  TRY_VOID(RestateCopy(scratch).fill(admin, registered.schema,
-                                     about["features"]["unique_random_seeds"] == true, sink));
-  TRY_VOID(export_copied(source, scratch, sink));
-  TRY_VOID(check_unchanged(admin, before, registered.schema));
+  TRY_VOID(trial_tables.open(1, /*first=*/1));
+  RestateCopy copy(scratch);
+  TRY(found, copy.fill(admin, registered.schema, traits));
+  if (source.warn) TRY_VOID(warn_of_risks(source, registered.schema, has_queues, copy));
+
+  Importer trial(trial_tables, /*payload_bytes_min=*/0);
+  const Sink sink = with_trial_import(trial, untried);
+  Cluster cluster{admin.world.clock.wall(), restate_generation, registered.schema};
+  cluster.schema.has_older_ids = found.has_older_ids;
+  TRY_VOID(sink(std::move(cluster)));
+  for (const Omission& omission : registered.omissions) TRY_VOID(sink(omission));
+  for (const auto& [id, why] : found.omissions) TRY_VOID(sink(Omission{id, why}));
+  // A source that moves contradicts itself, and that is the cause to report.
+  Result<void> exported = export_copied(source, scratch, found.has_older_ids, sink);
+  if (!exported && exported.error().code != Code::invalid) return exported;
+  TRY_VOID(watch.check_unchanged());
+  TRY_VOID(exported);
+  TRY(again, schema_without_own_pauses(source));
+  if (wire::encode(again.schema) != wire::encode(registered.schema))
+    return fail(Code::conflict, "a deployment, a rule or a subscription changed during the export");
   return sink(End());
 }
 

@@ -1,14 +1,15 @@
-// Exports a Restate cluster through its HTTP APIs, which it only reads.
+// Exports a Restate cluster through its HTTP APIs.
 //
-//     fingerprints ─► schema ─► restate_copy.h ─► restate_items.h ─► the same fingerprints?
-//
-// Timers cannot be stopped, and what they do follows from the journals, so the fingerprints leave
-// it out. They also leave out the expiry of results.
+//     restate_pause.h ─► schema ─► restate_copy.h ─► restate_items.h ─► trial import and sink
+//                       └──────────── restate_rest.h: has anything changed? ────────────┘
 #pragma once
 
+#include <functional>
 #include <optional>
+#include <string>
 
 #include "engine/migration/items.h"
+#include "net/migration/restate_pause.h"
 #include "net/migration/server_client.h"
 
 namespace perdure::migration {
@@ -16,7 +17,9 @@ namespace perdure::migration {
 struct RestateSource {
   ServerClient admin;
   std::optional<ServerClient> ingress;  // for the results whose journals are gone
-  bool is_dry_run = false;  // It then reads everything, even if the source is not at rest.
+  bool is_dry_run = false;      // It then reads everything, even if the source is not at rest.
+  OwnPauses* pauses = nullptr;  // The export shows these as not paused.
+  std::function<void(const std::string&)> warn = {};  // of what a move would put at risk
 };
 
 // Uses the tables of the clients' World. Parks. Errors: conflict, if the source is not at rest;

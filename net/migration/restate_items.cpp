@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "engine/io/clock.h"
 #include "engine/processor/context.h"
 #include "engine/processor/future.h"
 #include "engine/registry/manifest.h"
 #include "net/migration/journal_summary.h"
+#include "net/migration/restate_results.h"
 #include "net/migration/restate_seeds.h"
 #include "net/migration/restate_values.h"
 
@@ -16,11 +18,11 @@ namespace {
 
 using nlohmann::json;
 
-// The scratch tables also sort promises, the users of locks, and lanes, under the keys of those
-// kinds.
+// The scratch tables also sort state, promises, the users of locks, and lanes, under the keys of
+// those kinds.
 constexpr PartitionId sorted{0};
 
-Result<JournalSummary> summary_of(const CopiedInvocation& copied) {
+Result<JournalSummary> summary_of(const CopiedInvocation& copied, bool has_older_ids) {
   const tables::InvocationRow& row = copied.item.row;
   if (row.deployment && (row.protocol_version < registry::protocol_version_min ||
                          row.protocol_version > registry::protocol_version_max))
@@ -28,7 +30,7 @@ Result<JournalSummary> summary_of(const CopiedInvocation& copied) {
                                    ", and Perdure speaks 5 to 7");
   if (copied.has_unreadable_entry)
     return fail(Code::corrupt, "its journal has an entry of an old or unknown format");
-  return summarize(copied.item);
+  return summarize(copied.item, has_older_ids);
 }
 
 // Restate copies entries with their times.
@@ -54,13 +56,20 @@ Object object_in_row(const json& row) {
 
 class RestateItems {
  public:
-  RestateItems(const RestateSource& source, ScratchTables& scratch, const Sink& sink)
-      : source_(source), scratch_(scratch), copy_(scratch), sink_(sink) {}
+  RestateItems(const RestateSource& source, ScratchTables& scratch, bool has_older_ids,
+               const Sink& sink)
+      : source_(source),
+        scratch_(scratch),
+        copy_(scratch),
+        has_older_ids_(has_older_ids),
+        sink_(sink) {}
 
   Result<void> run() {
-    TRY_VOID(source_.admin.each_row(state_query, std::bind_front(&RestateItems::send_state, this)));
-    TRY_VOID(
-        source_.admin.each_row(promise_query, std::bind_front(&RestateItems::add_promise, this)));
+    TRY_VOID(source_.admin.scan(state_scan(), std::bind_front(&RestateItems::add_state, this)));
+    TRY_VOID(scratch_.each_row(tables::Kind::state, [this](std::string_view, std::string& row) {
+      return sink_(wire::decode<State>(row).value());
+    }));
+    TRY_VOID(source_.admin.scan(promise_scan(), std::bind_front(&RestateItems::add_promise, this)));
     TRY_VOID(copy_.each_unfinished(std::bind_front(&RestateItems::add_waiters, this)));
     TRY_VOID(copy_.each(std::bind_front(&RestateItems::convert, this)));
     TRY_VOID(scratch_.each_row(tables::waiting_kind, [this](std::string_view, std::string& id) {
@@ -82,12 +91,16 @@ class RestateItems {
     return scratch_.relieve();
   }
 
-  Result<void> send_state(const json& row) {
+  Result<void> add_state(const json& row) {
     const Object object = object_in_row(row);
-    if (has(row, "key")) return sink_(State{object, row.at("key"), bytes_in(row, "value")});
-    return sink_(
-        Omission{object.service + "/" + object.key,
-                 "one state entry is left out, because the API hides a name that is not UTF-8"});
+    if (has(row, "key")) {
+      const State state{object, row.at("key"), bytes_in(row, "value")};
+      return put(tables::state_key(object.name(), state.name), wire::encode(state));
+    }
+    if (!with_hidden_state_.insert(wire::encode(object)).second) return {};
+    return sink_(Omission{
+        object.service + "/" + object.key,
+        "its state entries whose names are not UTF-8 are left out, because the API hides those"});
   }
 
   Result<void> add_promise(const json& row) {
@@ -100,7 +113,7 @@ class RestateItems {
   }
 
   Result<void> add_waiters(const CopiedInvocation& copied) {
-    const Result<JournalSummary> summary = summary_of(copied);
+    const Result<JournalSummary> summary = summary_of(copied, has_older_ids_);
     if (!summary) return {};  // convert() reports it.
     for (const auto& [awaited, waiter] : summary->awaited_invocations)
       TRY_VOID(copy_.add_waiter(awaited, waiter));
@@ -119,7 +132,7 @@ class RestateItems {
 
   Result<void> convert(CopiedInvocation& copied) {
     Invocation& item = copied.item;
-    Result<JournalSummary> summary = summary_of(copied);
+    Result<JournalSummary> summary = summary_of(copied, has_older_ids_);
     if (!copied.has_status || item.completed || !summary) {
       const char* const why = copied.has_status && !item.completed
                                   ? " is left out"
@@ -169,52 +182,33 @@ class RestateItems {
   }
 
   Result<void> check_idempotency_key(const Invocation& item) {
-    const wire::Target& target = item.row.target;
-    if (!item.row.idempotency_key || item.row.restarted_from || processor::is_workflow_run(target))
-      return {};
-    wire::IdempotentCall call{.service = target.service,
-                              .handler = target.handler,
-                              .idempotency_key = *item.row.idempotency_key,
-                              .scope = target.scope};
-    if (processor::has_state(target)) call.key = target.key;
-    if (wire::idempotent_id(call) == item.id) return {};
+    if (id_by_key(item.row, has_older_ids_).value_or(item.id) == item.id) return {};
     return omit(item.id,
-                "its idempotency key will not find it, because this Restate cluster derives ids in "
-                "an older way");
+                "its idempotency key will not find it, because its id is not derived from that");
   }
 
   Result<void> set_result(Invocation& item, wire::Outcome in_journal) {
-    wire::Outcome& output = item.row.output;
-    if (const auto* failure = std::get_if<wire::Failure>(&output)) {
-      // Only the journal has a failure's metadata, but a kill may have come after its Output.
-      const auto* const own = std::get_if<wire::Failure>(&in_journal);
-      if (own != nullptr && own->code == failure->code && own->message == failure->message)
-        output = *own;
-      return {};
+    TRY(loss, set_kept_result(source_.ingress ? &*source_.ingress : nullptr, item,
+                              std::move(in_journal), now_));
+    return loss.empty() ? Result<void>() : omit(item.id, loss);
+  }
+
+  // Undoes the export's own pause. A redeployment may have removed the handler or changed its type.
+  void correct_started(CopiedInvocation& copied) const {
+    tables::InvocationRow& row = copied.item.row;
+    if (std::holds_alternative<tables::Paused>(row.status) && source_.pauses != nullptr &&
+        source_.pauses->ids.contains(copied.item.id.text()))
+      row.status = tables::Active();
+    if (row.target.service_type == wire::ServiceType::virtual_object) {
+      row.target.handler_type =
+          copied.holds_lock ? wire::HandlerType::exclusive : wire::HandlerType::shared;
     }
-    output = std::move(in_journal);
-    if (output.index() != 0) return {};
-    Result<std::string> value =
-        source_.ingress ? source_.ingress->get("/restate/invocation/" + item.id.text() + "/output")
-                        : fail(Code::invalid, "there is no --ingress");
-    if (value) {
-      output = wire::Value{std::move(*value)};
-      return {};
-    }
-    if (value.error().code == Code::failed)
-      return fail(Code::failed, value.error().detail +
-                                    "; only the ingress has a result whose journal is gone, so "
-                                    "give --ingress URL, or --ingress none");
-    // Without any result, a repeated request would run the handler again.
-    output = wire::Failure{.code = 410,
-                           .message = "the invocation succeeded, but its result was not exported"};
-    return omit(item.id, "its result becomes the error 410: its journal is gone, and " +
-                             value.error().detail);
   }
 
   Result<void> set_waits(CopiedInvocation& copied, JournalSummary& summary) {
     const wire::InvocationId& id = copied.item.id;
     tables::InvocationRow& row = copied.item.row;
+    if (copied.is_admitted) correct_started(copied);
     row.output = std::move(summary.output);
     row.open_calls = std::move(summary.open_calls);
     row.open_sleeps = std::move(summary.open_sleeps);
@@ -223,9 +217,17 @@ class RestateItems {
     if (suspended != nullptr &&
         processor::settle(suspended->awaiting, row.journal) != processor::Settled::open)
       row.status = tables::Active();
-    if (const auto* scheduled = std::get_if<tables::Scheduled>(&row.status)) {
+    if (auto* const scheduled = std::get_if<tables::Scheduled>(&row.status)) {
+      scheduled->arrival = copied.sequence;
       if (copied.order.empty() || scheduled->due > now_) return {};
       row.status = tables::Active();
+    }
+    // Its timer has fired since the queues were read.
+    if (copied.order.empty()) {
+      copied.order = tables::Key()
+                         .be(UINT64_MAX)
+                         .be(static_cast<std::uint64_t>(row.times.due.time_since_epoch().count()))
+                         .str();
     }
     const std::string order =
         (copied.is_admitted ? "0" : "1") + tables::Key().text(copied.order).id(id).str();
@@ -273,14 +275,17 @@ class RestateItems {
   const RestateSource& source_;
   ScratchTables& scratch_;
   RestateCopy copy_;
+  const bool has_older_ids_;
   const Sink& sink_;
+  std::set<std::string> with_hidden_state_;  // encoded objects
   const WallTime now_ = source_.admin.world.clock.wall();
 };
 
 }  // namespace
 
-Result<void> export_copied(const RestateSource& source, ScratchTables& scratch, const Sink& sink) {
-  return RestateItems(source, scratch, sink).run();
+Result<void> export_copied(const RestateSource& source, ScratchTables& scratch, bool has_older_ids,
+                           const Sink& sink) {
+  return RestateItems(source, scratch, has_older_ids, sink).run();
 }
 
 }  // namespace perdure::migration

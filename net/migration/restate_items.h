@@ -6,11 +6,16 @@
 
 namespace perdure::migration {
 
-inline constexpr const char* state_query =
-    "SELECT scope, service_name, service_key, key, value FROM state";
-inline constexpr const char* promise_query = "SELECT * FROM sys_promise";
+inline TableScan state_scan() {
+  return {"SELECT scope, service_name, service_key, key, value FROM state",
+          "scope, service_name, service_key, key"};
+}
+inline TableScan promise_scan() {
+  return {"SELECT * FROM sys_promise", "scope, service_name, service_key, key"};
+}
 
 // Passes on all items between Cluster and End. Parks, and throws as restate_values.h says.
-Result<void> export_copied(const RestateSource& source, ScratchTables& scratch, const Sink& sink);
+Result<void> export_copied(const RestateSource& source, ScratchTables& scratch, bool has_older_ids,
+                           const Sink& sink);
 
 }  // namespace perdure::migration

@@ -196,7 +196,8 @@ class SchemaReader {
   }
 
   Result<void> read_rules() {
-    TRY_VOID(admin_.each_row("SELECT * FROM sys_rules ORDER BY pattern", [this](const json& row) {
+    TRY(rules, admin_.all_rows("SELECT * FROM sys_rules ORDER BY pattern"));
+    for (const json& row : rules) {
       wire::LimitRule rule{.pattern = row.at("pattern"),
                            .is_disabled = row.at("disabled"),
                            .description = text_in(row, "description"),
@@ -205,13 +206,11 @@ class SchemaReader {
       if (has(row, "concurrency"))
         rule.limits.concurrency = row.at("concurrency").get<std::uint32_t>();
       schema_.flow.rules.push_back(std::move(rule));
-      return Result<void>();
-    }));
-    return admin_.each_row("SELECT id FROM sys_vqueue_meta WHERE queue_is_paused ORDER BY id",
-                           [this](const json& row) {
-                             schema_.flow.paused_queues.push_back(row.at("id"));
-                             return Result<void>();
-                           });
+    }
+    TRY(queues,
+        admin_.all_rows("SELECT id FROM sys_vqueue_meta WHERE queue_is_paused ORDER BY id"));
+    for (const json& row : queues) schema_.flow.paused_queues.push_back(row.at("id"));
+    return {};
   }
 
   std::vector<wire::KeyValue> usable_properties(const std::string& id,

@@ -1,5 +1,7 @@
 #include "net/migration/server_client.h"
 
+#include <fmt/format.h>
+
 #include <nlohmann/json.hpp>
 
 #include "engine/io/http.h"
@@ -14,11 +16,53 @@ constexpr Duration connect_timeout = std::chrono::seconds(10);
 constexpr Duration silence_max =
     std::chrono::minutes(10);  // A query may scan long for its first row.
 
+constexpr int tries_max = 6;
+constexpr Duration first_retry_pause = std::chrono::milliseconds(250);  // doubles
+constexpr int page_bits_max = 16;
+constexpr Duration page_pause = std::chrono::milliseconds(60);  // for each division so far
+constexpr std::size_t refusal_bytes_max = 64 << 10;
+
+std::unexpected<Error> request_error(const ServerClient& server, const std::string& path, Code code,
+                                     const std::string& what) {
+  return fail(code, server.endpoint.text() + path + ": " + s3::printable(what, {server.token}));
+}
+
+std::unexpected<Error> refusal_error(const ServerClient& server, const std::string& path,
+                                     const ServerClient::Response& response) {
+  const int status = response.status;
+  const bool needs_token = status == 401 || status == 403;
+  // Restate answers 500 to a wrong query too.
+  const bool may_pass = (status == 429 || (status >= 500 && status != 501)) &&
+                        !response.body.contains("Error during planning");
+  return request_error(server, path,
+                       status == 404 ? Code::not_found
+                       : may_pass    ? Code::retry_later
+                                     : Code::invalid,
+                       "status " + std::to_string(status) +
+                           (needs_token ? " (set RESTATE_AUTH_TOKEN): " : ": ") + response.body);
+}
+
+bool may_pass(const Error& error) {
+  return error.code == Code::failed || error.code == Code::retry_later;
+}
+
+template <class Try>
+auto with_retries(const ServerClient& server, Try once) -> decltype(once()) {
+  Duration pause = first_retry_pause;
+  for (int tries = 1;; ++tries, pause *= 2) {
+    auto result = once();
+    if (result || !server.retries || !may_pass(result.error()) || tries == tries_max) return result;
+    TRY_VOID(server.world.fibers.sleep_until(server.world.fibers.now() + pause));
+  }
+}
+
+// If `status` is null, any status but 200 is an error.
 Result<void> stream(const ServerClient& server, const char* method, const std::string& path,
-                    const std::string& body, const ServerClient::Receive& receive) {
+                    const std::string& body, const ServerClient::Receive& receive,
+                    int* status = nullptr) {
   const auto within = [&server](Duration time) { return server.world.fibers.now() + time; };
   const auto error = [&](Code code, const std::string& what) {
-    return fail(code, server.endpoint.text() + path + ": " + s3::printable(what, {server.token}));
+    return request_error(server, path, code, what);
   };
   io::Request request{.method = method,
                       .target = server.endpoint.path + path,
@@ -36,12 +80,11 @@ Result<void> stream(const ServerClient& server, const char* method, const std::s
   (*call)->finish();
   const Result<io::Response> head = (*call)->response(within(silence_max));
   if (!head) return error(Code::failed, head.error().detail);
-  if (head->status != 200) {
-    const bool needs_token = head->status == 401 || head->status == 403;
-    return error(head->status == 404 ? Code::not_found : Code::invalid,
-                 "status " + std::to_string(head->status) +
-                     (needs_token ? " (set RESTATE_AUTH_TOKEN): " : ": ") +
-                     (*call)->read(within(connect_timeout)).value_or(""));
+  if (status != nullptr) {
+    *status = head->status;
+  } else if (head->status != 200) {
+    const std::string why = (*call)->read(within(connect_timeout)).value_or("");
+    return refusal_error(server, path, {head->status, why.substr(0, refusal_bytes_max)});
   }
   while (true) {
     const Result<std::string> piece = (*call)->read(within(silence_max));
@@ -99,13 +142,38 @@ class RowSplitter {
   bool is_in_string_ = false, is_escaped_ = false;
 };
 
+// The rows whose hash begins with these `bits` bits. Restate's nodes send each other up to 128 rows
+// in one message of at most 32 MiB, and apply the condition before that.
+std::string page_query(const TableScan& table, unsigned prefix, int bits) {
+  std::string condition = table.condition;
+  if (bits > 0) {
+    const unsigned first = prefix << (page_bits_max - bits);
+    const unsigned last = first + (1U << (page_bits_max - bits)) - 1;
+    condition += fmt::format("{}md5(concat({})) BETWEEN '{:04x}' AND '{:04x}g'",
+                             condition.empty() ? "" : " AND ", table.identity, first, last);
+  }
+  return condition.empty() ? table.select : table.select + " WHERE " + condition;
+}
+
 }  // namespace
 
+Result<ServerClient::Response> ServerClient::ask(
+    const char* method, const std::string& path,
+    const std::function<bool(const Response&)>& is_final) const {
+  return with_retries(*this, [&]() -> Result<Response> {
+    Response response;
+    const auto add = [&response](std::string_view piece) {
+      return check_size(response.body += piece);
+    };
+    TRY_VOID(stream(*this, method, path, "", add, &response.status));
+    if (is_final ? is_final(response) : response.status < 429) return response;
+    return refusal_error(*this, path, response);
+  });
+}
+
 Result<std::string> ServerClient::get(const std::string& path) const {
-  std::string body;
-  TRY_VOID(stream(*this, "GET", path, "",
-                  [&body](std::string_view piece) { return check_size(body += piece); }));
-  return body;
+  TRY(response, ask("GET", path, [](const Response& each) { return each.status == 200; }));
+  return std::move(response.body);
 }
 
 Result<nlohmann::json> ServerClient::get_json(const std::string& path) const {
@@ -131,6 +199,34 @@ Result<void> ServerClient::each_row(const std::string& sql, const VisitRow& visi
   TRY_VOID(stream(*this, "POST", "/query", nlohmann::json{{"query", sql}}.dump(),
                   [&](std::string_view piece) { return splitter.add(piece, visit); }));
   return splitter.finish();
+}
+
+Result<std::vector<nlohmann::json>> ServerClient::all_rows(const std::string& sql) const {
+  return with_retries(*this, [&]() -> Result<std::vector<nlohmann::json>> {
+    std::vector<nlohmann::json> rows;
+    TRY_VOID(each_row(sql, [&rows](const nlohmann::json& row) {
+      rows.push_back(row);
+      return Result<void>();
+    }));
+    return rows;
+  });
+}
+
+// A failure does not say whether the rows were too large or a node was away, so both are assumed.
+Result<void> ServerClient::scan(const TableScan& table, const VisitRow& visit,
+                                const std::function<void(bool)>& page_ended) const {
+  std::vector<std::pair<unsigned, int>> pages = {{0, 0}};
+  while (!pages.empty()) {
+    const auto [prefix, bits] = pages.back();
+    pages.pop_back();
+    Result<void> read = each_row(page_query(table, prefix, bits), visit);
+    if (page_ended) page_ended(read.has_value());
+    if (read) continue;
+    if (!retries || !may_pass(read.error()) || bits == page_bits_max) return read;
+    TRY_VOID(world.fibers.sleep_until(world.fibers.now() + bits * page_pause));
+    pages.insert(pages.end(), {{2 * prefix + 1, bits + 1}, {2 * prefix, bits + 1}});
+  }
+  return {};
 }
 
 }  // namespace perdure::migration

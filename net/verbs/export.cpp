@@ -1,5 +1,6 @@
 // perdure export
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <CLI/CLI.hpp>
 #include <cstdio>
@@ -78,7 +79,22 @@ Result<void> write_export(Process& process, const ExportArguments& arguments,
   return done;
 }
 
+int exit_code_of(const Error& error) {
+  const bool is_unreachable = error.code == Code::failed || error.code == Code::timed_out ||
+                              error.code == Code::retry_later;
+  return is_unreachable ? unreachable : refused;
+}
+
+int undo_and_report(Process& process, const ExportSource& source) {
+  const Result<std::string> done = undo_pause(process, source);
+  if (!done) return complain(done.error().detail, exit_code_of(done.error()));
+  std::puts(done->c_str());
+  return 0;
+}
+
 int export_and_report(Process& process, const ExportArguments& arguments) {
+  if (!arguments.source.undone_pause_file.empty())
+    return undo_and_report(process, arguments.source);
   io::Fibers& fibers = process.worlds().front().fibers;
   ExportReport report;
   io::Group progress(fibers);
@@ -88,6 +104,11 @@ int export_and_report(Process& process, const ExportArguments& arguments) {
   });
   const Result<void> done = write_export(process, arguments, report);
   progress.stop();
+  const std::string& pause_file = arguments.source.pause_file;
+  const std::string still_paused =
+      ::access(pause_file.c_str(), F_OK) == 0
+          ? ". What '" + pause_file + "' lists stays paused until --undo-pause"
+          : "";
   const bool has_moved = !done && done.error().code == Code::conflict;
   if (has_moved && arguments.source.is_dry_run) {
     std::printf(
@@ -96,13 +117,12 @@ int export_and_report(Process& process, const ExportArguments& arguments) {
         done.error().detail.c_str());
   } else if (has_moved) {
     return complain("the source is not at rest: " + done.error().detail +
-                        "; stop its clients, and then its services or its handlers",
+                        "; stop its clients, and pause it: Restate with --pause, and Perdure with "
+                        "'perdure cluster pause'" +
+                        still_paused,
                     refused);
   } else if (!done) {
-    return complain(done.error().detail,
-                    done.error().code == Code::failed || done.error().code == Code::timed_out
-                        ? unreachable
-                        : refused);
+    return complain(done.error().detail + still_paused, exit_code_of(done.error()));
   }
   const std::string outcome =
       arguments.source.is_dry_run ? "nothing was written" : "exported to " + arguments.to;
@@ -135,7 +155,10 @@ int run_export(ExportArguments arguments) {
   constexpr int wrong_usage = 64;
   if (const Result<void> fits = check_export_source(arguments.source); !fits)
     return complain(fits.error().detail, wrong_usage);
-  if (!arguments.source.is_dry_run) {
+  if (!arguments.source.undone_pause_file.empty()) {
+    if (!arguments.to.empty() || arguments.source.is_dry_run || !arguments.source.ingress.empty())
+      return complain("--undo-pause exports nothing; give it only --from", wrong_usage);
+  } else if (!arguments.source.is_dry_run) {
     if (arguments.to.empty())
       return complain("give --to with a folder or a bucket, or --dry-run", wrong_usage);
     const Result<std::string> url = canonical_export_url(arguments.to);
@@ -163,10 +186,10 @@ void add_export(CLI::App& app, const Chosen& chosen) {
       app.add_subcommand("export", "Write the contents of a Restate or Perdure cluster to files.");
   set_help(command,
            "'perdure serve --import-from' creates a cluster from them. A server must be at rest, "
-           "and is never changed. "
+           "and only --pause and --undo-pause change it. "
            "RESTATE_AUTH_TOKEN gives its bearer token. TMPDIR needs space for a copy of the data.",
            {"perdure export --from http://restate:9070 --dry-run",
-            "perdure export --from http://restate:9070 --to orders-export",
+            "perdure export --from http://restate:9070 --to orders-export --pause paused.txt",
             "perdure export --from s3://backups/orders --to s3://backups/orders-export"});
   const auto arguments = std::make_shared<ExportArguments>();
   ExportSource& source = arguments->source;
@@ -179,7 +202,17 @@ void add_export(CLI::App& app, const Chosen& chosen) {
   command->add_option("--to", arguments->to, "The folder or bucket for the export.")
       ->type_name("DIR");
   command->add_flag("--dry-run", source.is_dry_run,
-                    "Write nothing, and list what cannot be carried over.");
+                    "Write nothing, and list what cannot be carried over or is at risk.");
+  command
+      ->add_option("--pause", source.pause_file,
+                   "First bring Restate to rest, and list in this file what that pauses. The "
+                   "export has none of these pauses.")
+      ->type_name("FILE");
+  command
+      ->add_option(
+          "--undo-pause", source.undone_pause_file,
+          "Instead of exporting, resume what --pause has listed in this file, and delete it.")
+      ->type_name("FILE");
   command
       ->add_option("--point", source.point, "The restore point of a backup. Default: the latest.")
       ->type_name("POINT");

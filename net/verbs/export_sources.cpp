@@ -1,7 +1,7 @@
 #include "net/verbs/export_sources.h"
 
 #include <algorithm>
-#include <cstdlib>
+#include <cstdio>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
@@ -12,7 +12,9 @@
 #include "engine/s3/round_trip.h"
 #include "engine/serverless/encoding.h"
 #include "engine/wire/values.h"
+#include "net/config/environment.h"
 #include "net/migration/restate_export.h"
+#include "net/verbs/pause_file.h"
 #include "net/verbs/recover.h"
 
 namespace perdure::net {
@@ -52,33 +54,66 @@ Result<void> read_perdure_server(const migration::ServerClient& admin, const Lin
   return !read || kind == "end" ? read : fail(Code::failed, "the server's response is truncated");
 }
 
-Result<void> read_server(io::World& world, const ExportSource& source, const LineSink& lines,
-                         const migration::Sink& items) {
+struct SourceServer {
+  migration::ServerClient admin;
+  nlohmann::json about;
+  bool is_perdure = false;
+};
+
+Result<SourceServer> find_server(io::World& world, const ExportSource& source) {
   TRY(endpoint, server_endpoint(source.from.front(), "--from"));
-  const char* const token = std::getenv("RESTATE_AUTH_TOKEN");
-  const migration::ServerClient admin{world, endpoint,
-                                      std::string(wire::bare_value(token != nullptr ? token : ""))};
-  const Result<nlohmann::json> about = admin.get_json("/version");
+  migration::ServerClient admin{world, endpoint, environment_value("RESTATE_AUTH_TOKEN")};
+  admin.retries = admin.ask("GET", "/health", [](const auto&) { return true; }).has_value();
+  Result<nlohmann::json> about = admin.get_json("/version");
   if (!about)
     return fail(about.error().code,
                 about.error().detail + "; --from takes the admin API, usually on port 9070");
   // Only Perdure has this route.
   const Result<std::string> session = admin.get("/console/session");
   if (!session && session.error().code == Code::failed) return std::unexpected(session.error());
-  if (session && session->starts_with(R"({"tokens":)")) {
+  return SourceServer{.admin = admin,
+                      .about = *std::move(about),
+                      .is_perdure = session && session->starts_with(R"({"tokens":)")};
+}
+
+// An earlier export may have paused some already.
+Result<migration::OwnPauses> own_pauses(const std::string& path) {
+  if (path.empty()) return migration::OwnPauses();
+  Result<std::set<std::string>> earlier = read_pause_file(path);
+  if (!earlier && earlier.error().code != Code::not_found) return std::unexpected(earlier.error());
+  TRY_VOID(append_to_pause_file(path, {}));
+  return migration::OwnPauses{.ids = std::move(earlier).value_or(std::set<std::string>()),
+                              .record = std::bind_front(append_to_pause_file, path)};
+}
+
+Result<void> read_server(io::World& world, const ExportSource& source, const LineSink& lines,
+                         const migration::Sink& items) {
+  TRY(server, find_server(world, source));
+  const migration::ServerClient& admin = server.admin;
+  if (server.is_perdure) {
     if (!source.ingress.empty())
       return fail(Code::invalid, "--ingress applies only to Restate, and this is a Perdure server");
+    if (!source.pause_file.empty())
+      return fail(Code::invalid,
+                  "--pause applies only to Restate; run 'perdure cluster pause' for this server");
     return read_perdure_server(admin, lines);
   }
 
-  migration::RestateSource restate{.admin = admin, .is_dry_run = source.is_dry_run};
-  const std::string url =
-      source.ingress.empty() ? serverless::text_member(*about, "ingress_endpoint") : source.ingress;
+  TRY(pauses, own_pauses(source.pause_file));
+  migration::RestateSource restate{
+      .admin = admin, .is_dry_run = source.is_dry_run, .pauses = &pauses};
+  if (source.is_dry_run) {
+    restate.warn = [](const std::string& risk) { std::printf("at risk: %s\n", risk.c_str()); };
+  }
+  const std::string url = source.ingress.empty()
+                              ? serverless::text_member(server.about, "ingress_endpoint")
+                              : source.ingress;
   if (url.contains("http") || (!source.ingress.empty() && wire::keyword_of(url) != "none")) {
     TRY(ingress, server_endpoint(url, "--ingress"));
-    const bool is_trusted = !source.ingress.empty() || (ingress.host() == endpoint.host() &&
-                                                        ingress.scheme == endpoint.scheme);
-    restate.ingress.emplace(migration::ServerClient{world, ingress, is_trusted ? admin.token : ""});
+    const bool is_trusted = !source.ingress.empty() || (ingress.host() == admin.endpoint.host() &&
+                                                        ingress.scheme == admin.endpoint.scheme);
+    restate.ingress.emplace(
+        migration::ServerClient{world, ingress, is_trusted ? admin.token : "", /*retries=*/true});
   }
   return migration::export_restate(restate, items);
 }
@@ -127,6 +162,11 @@ Result<void> check_export_source(const ExportSource& source) {
   if (source.from.size() > 1 && !std::ranges::all_of(source.from, is_data_directory))
     return fail(Code::invalid,
                 "--from can be repeated only with the data directories of one cluster");
+  const bool pauses = !source.pause_file.empty(), undoes = !source.undone_pause_file.empty();
+  if ((pauses || undoes) && !is_server(first))
+    return fail(Code::invalid, "--pause and --undo-pause need a server's admin URL in --from");
+  if (pauses && (source.is_dry_run || undoes))
+    return fail(Code::invalid, "--pause changes the source; leave out --dry-run and --undo-pause");
   if (!source.point.empty() && (is_server(first) || is_data_directory(first)))
     return fail(Code::invalid, "--point needs a backup's URL in --from");
   if (!source.ingress.empty() && !is_server(first))
@@ -148,6 +188,20 @@ Result<void> read_export_source(Process& process, const ExportSource& source,
   if (is_data_directory(source.from.front())) return read_directories(process, source, items);
   TRY_VOID(restore_backup(process, source));
   return migration::export_restored(world, items);
+}
+
+Result<std::string> undo_pause(Process& process, const ExportSource& source) {
+  const std::string& path = source.undone_pause_file;
+  TRY(ids, read_pause_file(path));
+  TRY(server, find_server(process.worlds().front(), source));
+  if (server.is_perdure)
+    return "nothing to undo: an import has none of these pauses; run 'perdure cluster resume' to "
+           "start its work";
+  TRY_VOID(migration::resume_restate(server.admin, ids));
+  std::error_code failed;
+  std::filesystem::remove(path, failed);
+  return "resumed " + std::to_string(ids.size()) + " queues and invocations" +
+         (failed ? "; delete '" + path + "' before the next export" : "");
 }
 
 }  // namespace perdure::net

@@ -15,6 +15,8 @@ struct ExportSource {
   std::vector<std::string> from;
   std::string point, ingress;
   bool is_dry_run = false;
+  std::string pause_file = {};         // of --pause
+  std::string undone_pause_file = {};  // of --undo-pause
 };
 
 // Error: invalid, if the arguments do not fit together.
@@ -24,5 +26,8 @@ Result<void> check_export_source(const ExportSource& source);
 // Parks. Error: conflict, if the source is not at rest.
 using LineSink = std::function<Result<void>(std::string_view line)>;
 Result<void> read_export_source(Process& process, const ExportSource& source, const LineSink& sink);
+
+// Does what --undo-pause says, and returns a line for the operator. Parks.
+Result<std::string> undo_pause(Process& process, const ExportSource& source);
 
 }  // namespace perdure::net

@@ -5,6 +5,7 @@
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -16,7 +17,7 @@ from client import MockCluster, Producer
 from exports import exported, of_kind
 from harness import QUICK_GROUP, add_cluster
 from restate_replay import record
-from restate_server import RestateServer
+from restate_server import RestateServer, two_nodes
 
 RESTATE = os.path.abspath(sys.argv[3])
 HAS_SCOPES = " 1.7." not in subprocess.check_output([RESTATE, "--version"], text=True)
@@ -119,7 +120,7 @@ def subscription(binary, folder):
 def the_guide(binary, folder):
     """Runs the guide's commands as they are printed, on the default ports, and does what its text says in between."""
     guide = (TESTS.parent / "docs/user/move_from_restate.md").read_text()
-    translate, dry_run, export, serve, query, resume = re.findall(r"```sh\n(.*?)```", guide, re.S)
+    translate, dry_run, export, go_back, serve, query, resume = re.findall(r"```sh\n(.*?)```", guide, re.S)
     shell = {"cwd": folder, "text": True,
              "env": os.environ | {"PATH": f"{pathlib.Path(binary).resolve().parent}:/usr/bin"}}
     pathlib.Path(folder, "restate.toml").write_text('cluster-name = "orders"\nbind-ip = "127.0.0.1"\n')
@@ -128,15 +129,22 @@ def the_guide(binary, folder):
         return subprocess.check_output(["sh", "-ec", commands], stderr=subprocess.DEVNULL, **shell)
 
     with Services("typescript", folder) as services:
-        bank, restate = BusyBank(services, HAS_SCOPES), RestateServer(RESTATE, folder)
+        bank, restate = BusyBank(services, HAS_SCOPES), RestateServer(RESTATE, folder, CLUSTER_NAME="orders")
         restate.ports = {"ingress": 8080, "admin": 9070, "node": 5122}
         restate.arguments = ["--config-file", f"{folder}/restate.toml"]
-        with restate:
+        with two_nodes(RESTATE, folder, restate):
             bank.open(restate, timers_in=20)
             typed(translate)
             yield "the guide: the dry run finds nothing", "omissions: 0" in typed(dry_run)
+            for attempt in ("first", "second"):
+                for number in range(30):
+                    delay = f"?delay={100 * number}ms" if HAS_SCOPES else ""
+                    bank.order(restate, f"{attempt}{number}", f"/Bank/transfer/send{delay}")
+                shutil.rmtree(f"{folder}/export", ignore_errors=True)
+                typed(export)
+                if attempt == "first":
+                    yield "the guide: going back resumes", typed(go_back).startswith("resumed")
             services.stop()
-            typed(export)
         server = subprocess.Popen(["sh", "-c", serve + "wait"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
                                   start_new_session=True, **shell)
         try:

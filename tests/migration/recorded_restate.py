@@ -1,6 +1,7 @@
 """Exports from recorded responses of Restate 1.8.1, and from changed ones: recorded_restate.py SERVER BACKUP_BANK"""
 import collections
 import json
+import re
 import shutil
 import sys
 
@@ -14,12 +15,17 @@ INVOCATIONS = json.loads(RESPONSES[STATUS][1])["rows"]
 IDS = {row.get("idempotency_key"): row["id"] for row in INVOCATIONS}
 
 
-def export(site, words="", change=lambda response: response, from_time=1, flags=()):
+def export(site, words="", change=lambda response: response, from_time=1, flags=(), until_time=99):
     """Changes the responses to the requests that contain `words`. Returns the exit code and all output."""
     times = collections.Counter()
 
     def respond(asked):
+        asked, page = re.fullmatch(r"(.*?)(?: (?:WHERE|AND) md5.* BETWEEN '(\w+)' AND '\w+')?", asked).groups()
+        if page and int(page, 16) != 0:
+            return 200, '{"rows":[]}'  # The first page has all rows.
         times[asked] += 1
+        if times[asked] > until_time:
+            return RESPONSES[asked]
         return change(RESPONSES[asked]) if words in asked and times[asked] >= from_time else RESPONSES[asked]
 
     shutil.rmtree(site.folder / "export", ignore_errors=True)
@@ -73,10 +79,25 @@ def omissions(binary, folder):
                 (STATUS, invocation("done0", idempotency_key="other"), f"{IDS['done0']}: its idempotency key"),
                 ("/output", lambda _: (400, "private"), f"{IDS['bare']}: its result becomes the error 410"),
                 ("FROM state", rows(lambda each: [row | {"key": None} for row in each]),
-                 "Account/ann: one state entry")):
+                 "Account/ann: its state entries")):
             code, out = export(site, words, change, flags=["--dry-run"])
             yield f"the dry run lists: {expected}", code == 0 and expected in out
         yield "a dry run writes nothing", not (site.folder / "export").exists()
+
+
+def passing_trouble(binary, folder):
+    with Site(binary, folder) as site:
+        export(site)
+        whole = items_of(site.folder / "export")[1:]
+        for what, change in (("503", lambda _: (503, "no leader")), ("500", lambda _: (500, "Datafusion error"))):
+            for words in (STATUS, "FROM state", "/output", "/services", "/version", "sys_rules"):
+                code, out = export(site, words, change, until_time=1)
+                yield f"one {what} for {words} changes nothing: {out}", \
+                    code == 0 and items_of(site.folder / "export")[1:] == whole
+        code, out = export(site, "FROM state", lambda response: (200, response[1][:-30]), until_time=2)
+        yield f"nor does a response that breaks off: {out}", code == 0 and items_of(site.folder / "export")[1:] == whole
+        code, out = export(site, "max(completed_at)", rows(lambda _: []), from_time=2)
+        yield f"nor the purge of the last results: {out}", code == 0
 
 
 def refusals(binary, folder):
@@ -84,15 +105,14 @@ def refusals(binary, folder):
     with Site(binary, folder) as site:
         for words, change, from_time, expected in (
                 ("id, created_at", fewer, 2, "not at rest: an invocation began or ended"),
-                ("max(completed_at)", fewer, 2, "not at rest: an invocation completed"),
+                ("max(completed_at)", rows(lambda _: [{"at": "2999-01-01T00:00:00Z"}]), 2, "not at rest: an invocation completed"),
                 ("index > 0", fewer, 2, "not at rest: a journal grew"),
                 ("FROM state", fewer, 3, "not at rest: the state of an object changed"),
                 ("sys_promise", fewer, 3, "not at rest: a promise changed"),
                 ("sys_rules", fewer, 2, "not at rest: a deployment, a rule or a subscription changed"),
                 ("in_flight", rows(lambda _: [{"id": IDS["paused"]}]), 2, f"{IDS['paused']} is running"),
-                (STATUS, lambda response: (200, response[1][:5000]), 1, "incomplete"),
                 (STATUS, lambda response: (200, response[1][:-1] + ',"error":"node lost"}'), 1, "node lost"),
-                (STATUS, lambda _: (500, "no leader"), 1, "status 500: no leader"),
+                ("/deployments", lambda _: (200, '{"deployments": []}'), 1, "could not be imported: the deployment of"),
                 (STATUS, invocation("paused", status="dozing"), 1, "unknown status"),
                 (STATUS, invocation("paused", created_at=7), 1, "cannot understand"),
                 ("/version", lambda _: (200, '{"version": "1.6.2"}'), 1, "Restate 1.7 or later")):
@@ -102,4 +122,4 @@ def refusals(binary, folder):
 
 
 if __name__ == "__main__":
-    sys.exit(run(whole_export, omissions, refusals))
+    sys.exit(run(whole_export, omissions, passing_trouble, refusals))

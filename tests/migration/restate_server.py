@@ -1,4 +1,5 @@
 """Restate's own server as a process. It starts only in a network namespace that has nothing but loopback."""
+import contextlib
 import os
 import socket
 import subprocess
@@ -8,8 +9,9 @@ from processes import Node
 
 
 class RestateServer(Node):
-    def __init__(self, binary, folder):
-        super().__init__(binary, folder, 0)
+    def __init__(self, binary, folder, number=0, **settings):
+        super().__init__(binary, folder, number)
+        self.settings = settings
 
     def __enter__(self):
         if [name for _, name in socket.if_nameindex()] != ["lo"]:
@@ -18,7 +20,7 @@ class RestateServer(Node):
         settings = {"BASE_DIR": self.folder, "DEFAULT_NUM_PARTITIONS": "4", "LISTEN_MODE": "tcp",
                     "BIND_ADDRESS": address["node"], "ADVERTISED_ADDRESS": self.url("node"),
                     "INGRESS__BIND_ADDRESS": address["ingress"], "ADMIN__BIND_ADDRESS": address["admin"],
-                    "DISABLE_TELEMETRY": "true", "LOG_FILTER": "warn"}
+                    "DISABLE_TELEMETRY": "true", "LOG_FILTER": "warn"} | self.settings
         self.process = subprocess.Popen([self.binary, *self.arguments], stdout=self._log, stderr=self._log,
                                         env=os.environ | {f"RESTATE_{name}": value for name, value in settings.items()})
         insist(self, "admin", "POST", "/query", {"query": "select count(*) from state"})
@@ -26,3 +28,12 @@ class RestateServer(Node):
 
     def __exit__(self, *_):
         self.kill()
+
+
+@contextlib.contextmanager
+def two_nodes(binary, folder, first=None):
+    """Yields a cluster of two. The second node has no partitions, so its queries cross the network."""
+    with first or RestateServer(binary, folder) as one, \
+            RestateServer(binary, folder, 100, **one.settings, NODE_NAME="second", AUTO_PROVISION="false",
+                          ROLES='["admin", "http-ingress"]', METADATA_CLIENT__ADDRESSES=f'["{one.url("node")}"]') as two:
+        yield one, two

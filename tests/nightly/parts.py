@@ -348,15 +348,20 @@ def journals(run: Run) -> str:
 
 
 def migration(run: Run) -> str:
-    """Move a bank with unfinished work from Restate's own servers, and follow the guide, once."""
-    versions = (RESTATE_VERSION, "1.7.12")
+    """Move from Restate's own servers: by the guide, from old and busy ones, and with generated services."""
     run.require("typescript", ROOT / "tests/e2e/install")
     run.require("python", ROOT / "tests/sdks/build", "python")
-    for version in versions:
-        run.require(version, *WITHOUT_NETWORK, "env", f"PYTHONPATH={ROOT}/tests/backup:{ROOT}/tests/kafka",
-                    sys.executable, ROOT / "tests/migration/from_restate.py", run.build / "perdure",
-                    run.build / "tests/backup_bank", restate_server(run, version))
-    return "from Restate " + " and ".join(versions)
+    servers = {version: restate_server(run, version) for version in ("1.6.2", "1.7.12", RESTATE_VERSION)}
+
+    def require(name: str, script: str, *restates: Path) -> None:
+        run.require(name, *WITHOUT_NETWORK, "env", f"PYTHONPATH={ROOT}/tests/backup:{ROOT}/tests/kafka", sys.executable,
+                    ROOT / "tests/migration" / script, run.build / "perdure", run.build / "tests/backup_bank", *restates)
+
+    for version in ("1.7.12", RESTATE_VERSION):
+        require(version, "from_restate.py", servers[version])
+    require("old and busy", "old_and_busy.py", *servers.values())
+    require("generated", "compare_after_move.py", servers[RESTATE_VERSION])
+    return "from Restate " + ", ".join(servers)
 
 
 PARTS = [
@@ -368,7 +373,7 @@ PARTS = [
     Part("traces", "1m", "release", ("perdure",), traces, packages=("golang-go", "npm")),
     Part("metrics", "1m", "release", ("perdure",), metrics),
     Part("sdks", "1m", "release", ("perdure",), sdks, packages=("maven", "openjdk-17-jdk-headless", "cargo-web")),
-    Part("console", "5m", "release", ("perdure", "perdure-sim"), console, packages=("chromium",)),
+    Part("console", "5m", "release", ("perdure", "perdure-sim"), console, packages=("chromium", "nginx-light")),
     Part("mutants", "2h", "release", ("perdure-sim",), mutants),
     Part("sample", "1h", "release", ("perdure-sim",), sample),
     Part("limits", "5m", "release", ("perdure",), limits),
@@ -385,7 +390,7 @@ PARTS = [
     Part("services", "20m", "release", ("perdure-sim",), services, packages=SDK_PACKAGES),
     Part("journals", "5m", "release", ("perdure", "perdure-sim"), journals,
          packages=(*SDK_PACKAGES, "cargo-web", "iproute2")),
-    Part("migration", "3m", "release", ("perdure", "backup_bank"), migration, packages=("python3-venv", "iproute2")),
+    Part("migration", "5m", "release", ("perdure", "backup_bank"), migration, packages=("python3-venv", "iproute2")),
     Part("seeds", "1h", "release", ("perdure-sim",), seeds),
     Part("scenarios", "1h", "release", ("perdure-sim",), scenarios),
     Part("probes", "15m", "release", ("perdure-sim",), probes),
