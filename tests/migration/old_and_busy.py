@@ -94,11 +94,11 @@ def due_during_export(version):
             with RestateServer(RESTATES[version], folder) as restate:
                 services.register(restate)
                 services.stop()
-                began, keys = time.time(), range(200)
+                began, keys = time.time(), range(400)
                 for key in keys:
                     for number in range(3):
-                        send(restate, f"/Box/{key}/run", ["append", number], delay="15s")
-                time.sleep(max(began + 15.5 - time.time(), 0))
+                        send(restate, f"/Box/{key}/run", ["append", number], delay=f"{15_000 + 10 * key}ms")
+                time.sleep(max(began + 15 - time.time(), 0))
                 exported(site, restate.url("admin"), "export")
             services.start()
             node = imported(site)
