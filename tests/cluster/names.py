@@ -117,12 +117,14 @@ def by_name(binary, folder):
 
         register("silent", "127.0.2.1")
         RECORDS["silent"] = None
-        wait_until(lambda: post(node, "ingress", "/silent/call/send") and IGNORED.wait(0.5), 100, "its name is asked for")
+        wait_until(lambda: post(node, "ingress", "/silent/call/send") and IGNORED.wait(0.5), 100,
+                   "its name is asked for")
         for _ in range(50):
             post(node, "ingress", "/silent/call/send")
         yield "a name whose server is silent holds up no other", register("healthy", "127.0.3.1") == 201
 
-        wait_until(lambda: threading.Event().wait(1) or (call_busily() and CALLS["127.0.1.4"]), 100, "a new address is used")
+        wait_until(lambda: threading.Event().wait(1) or (call_busily() and CALLS["127.0.1.4"]), 100,
+                   "a new address is used")
         yield "the server stops while a lookup waits", node.stop() == 0
     finally:
         node.kill()

@@ -4,12 +4,13 @@ import { readFileSync } from "node:fs";
 import * as http2 from "node:http2";
 import * as restate from "@restatedev/restate-sdk";
 
-type Operation = [string, ...any[]];
+type Operation = [string, ...never[]];
+type Factories = Record<string, (...parts: unknown[]) => never>;
 type Described = { name: string; type: string; options: object; handlers: Record<string, { shared?: boolean; serde?: "binary" | "empty" }> };
 
 async function perform(ctx: restate.WorkflowContext, [kind, ...given]: Operation): Promise<unknown> {
   const json = restate.serde.json;
-  const target = () => ({ ...given[0], parameter: given[1], inputSerde: json, outputSerde: json });
+  const target = () => ({ ...(given[0] as { service: string; method: string }), parameter: given[1], inputSerde: json, outputSerde: json });
   switch (kind) {
     case "run":
       return await ctx.run("run", () => (console.log(`step ${given[0]} run -`), given[0]));
@@ -54,15 +55,16 @@ async function interpret(ctx: restate.WorkflowContext, program: Operation[] = []
 }
 
 function define({ name, type, options, handlers }: Described) {
-  const { object, workflow, handler } = restate.handlers as any;
-  const kinds = type === "object" ? [object.exclusive, object.shared] : [type === "workflow" ? workflow.workflow : handler];
+  const { object, workflow, handler } = restate.handlers;
+  const { exclusive, shared, other } = { ...object, other: type === "workflow" ? workflow.workflow : handler } as unknown as Factories;
+  const kinds = type === "object" ? [exclusive, shared] : [other];
   const made = Object.entries(handlers).map(([each, { shared, serde, ...own }]) => [
     each,
     serde
       ? kinds[0]({ ...own, input: restate.serde[serde], output: restate.serde[serde] }, async (_: unknown, bytes: unknown) => bytes)
       : kinds[shared ? 1 : 0](own, (ctx: restate.WorkflowContext, program: Operation[]) => interpret(ctx, program)),
   ]);
-  return (restate as any)[type]({ name, options, handlers: Object.fromEntries(made) });
+  return (restate as unknown as Factories)[type]({ name, options, handlers: Object.fromEntries(made) });
 }
 
 const services = JSON.parse(readFileSync(process.argv[3], "utf8")).map(define);

@@ -22,7 +22,7 @@ async function serve(t: TestContext, settings: Record<string, string> = {}) {
   const desk = restate.service({
     name: "Desk",
     handlers: {
-      headers: async (ctx: restate.Context, _: unknown) => Object.fromEntries(ctx.request().headers),
+      headers: async (ctx: restate.Context) => Object.fromEntries(ctx.request().headers),
       spread: async (ctx: restate.Context) => {
         for (let i = 0; i < 30; i++) ctx.objectSendClient(list, "k").add(i, restate.rpc.sendOpts({ delay: 3000 }));
       },

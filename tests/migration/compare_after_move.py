@@ -17,8 +17,10 @@ from restate_server import RestateServer
 RESTATE = os.path.abspath(sys.argv[3])
 HOUR = 3_600_000
 OPTIONS = {"journalRetention": (0, HOUR), "idempotencyRetention": (HOUR, 48 * HOUR), "inactivityTimeout": (100, 60_000),
-           "abortTimeout": (HOUR,), "retryPolicy": ({"maxAttempts": 3, "onMaxAttempts": "kill"}, {"initialInterval": 70})}
-BODIES = ((None, ""), ("application/json", "[]"), ("text/plain", "[]"), ("application/octet-stream", "[]"), (None, "[]"))
+           "abortTimeout": (HOUR,),
+           "retryPolicy": ({"maxAttempts": 3, "onMaxAttempts": "kill"}, {"initialInterval": 70})}
+BODIES = ((None, ""), ("application/json", "[]"), ("text/plain", "[]"), ("application/octet-stream", "[]"),
+          (None, "[]"))
 UNFINISHED = "select id from sys_invocation_status where status != 'completed'"
 
 
@@ -40,8 +42,8 @@ class Generated:
         if kind != "workflow":
             handlers["hidden"] = {"ingressPrivate": True}
             handlers["other"] = self.options(kind) | {"shared": kind == "object"}
-            handlers["raw"] = {"serde": self.random.choice(("binary", "empty")),
-                               **self.random.choice(({}, {"accept": "text/plain"}, {"accept": "text/*"}, {"accept": "*/*"}))}
+            accepts = ({}, {"accept": "text/plain"}, {"accept": "text/*"}, {"accept": "*/*"})
+            handlers["raw"] = {"serde": self.random.choice(("binary", "empty")), **self.random.choice(accepts)}
         return described(name, kind, **handlers) | {"options": self.options(kind)}
 
     def name(self):
@@ -50,7 +52,8 @@ class Generated:
 
     def target(self, hidden):
         service = self.random.choice(self.services)
-        handler = self.random.choice([each for each in service["handlers"] if each != "raw" and (hidden or each != "hidden")])
+        left_out = ("raw",) if hidden else ("raw", "hidden")
+        handler = self.random.choice([each for each in service["handlers"] if each not in left_out])
         key = {} if service["type"] == "service" else {"key": self.name()}
         return {"service": service["name"], "method": handler, **key}, bool(key) and handler != "other"
 
@@ -86,7 +89,8 @@ def probe(node, path, content_type, body):
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.ports["ingress"], timeout=PATIENT)) as link:
         link.request("POST", path, body, {"content-type": content_type} if content_type else {})
         response = link.getresponse()
-        return response.status, response.getheader("content-type"), response.read().decode() if response.status == 200 else ""
+        text = response.read().decode() if response.status == 200 else ""
+        return response.status, response.getheader("content-type"), text
 
 
 def observe(node, generated, services, ids):
@@ -101,7 +105,8 @@ def observe(node, generated, services, ids):
         status, body = outcome(node, invocation)
         own = [without_random(each) if isinstance(each, list) else each for each in body] if status == 200 else body
         seen[f"the outcome of {path} {program}"] = status, own
-        seen[f"a repetition of {path}"] = insist(node, "ingress", "POST", path, program, headers) | {"executionTime": ""}
+        repeated = insist(node, "ingress", "POST", path, program, headers)
+        seen[f"a repetition of {path}"] = repeated | {"executionTime": ""}
     seen["the state"] = sql(node, "select service_name, service_key, key, value from state order by 1, 2, 3")
     for service in generated.services:
         for handler in service["handlers"]:

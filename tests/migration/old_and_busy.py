@@ -67,7 +67,8 @@ def upgraded(binary, folder):
             node.stop()
             node.start(PATIENT)
             yield f"{version}: the ids outlast a registration and a restart", send(node, "/Pay/run", key="once") == paid
-            yield f"{version}: that restart says that it imports nothing", "migration.import.skipped" in node.log_end(200)
+            yield f"{version}: that restart says that it imports nothing", \
+                "migration.import.skipped" in node.log_end(200)
 
 
 def large_values(binary, folder):

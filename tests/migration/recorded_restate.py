@@ -105,7 +105,8 @@ def refusals(binary, folder):
     with Site(binary, folder) as site:
         for words, change, from_time, expected in (
                 ("id, created_at", fewer, 2, "not at rest: an invocation began or ended"),
-                ("max(completed_at)", rows(lambda _: [{"at": "2999-01-01T00:00:00Z"}]), 2, "not at rest: an invocation completed"),
+                ("max(completed_at)", rows(lambda _: [{"at": "2999-01-01T00:00:00Z"}]), 2,
+                 "not at rest: an invocation completed"),
                 ("index > 0", fewer, 2, "not at rest: a journal grew"),
                 ("FROM state", fewer, 3, "not at rest: the state of an object changed"),
                 ("sys_promise", fewer, 3, "not at rest: a promise changed"),

@@ -35,5 +35,6 @@ def two_nodes(binary, folder, first=None):
     """Yields a cluster of two. The second node has no partitions, so its queries cross the network."""
     with first or RestateServer(binary, folder) as one, \
             RestateServer(binary, folder, 100, **one.settings, NODE_NAME="second", AUTO_PROVISION="false",
-                          ROLES='["admin", "http-ingress"]', METADATA_CLIENT__ADDRESSES=f'["{one.url("node")}"]') as two:
+                          ROLES='["admin", "http-ingress"]',
+                          METADATA_CLIENT__ADDRESSES=f'["{one.url("node")}"]') as two:
         yield one, two

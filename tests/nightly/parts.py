@@ -354,8 +354,9 @@ def migration(run: Run) -> str:
     servers = {version: restate_server(run, version) for version in ("1.6.2", "1.7.12", RESTATE_VERSION)}
 
     def require(name: str, script: str, *restates: Path) -> None:
-        run.require(name, *WITHOUT_NETWORK, "env", f"PYTHONPATH={ROOT}/tests/backup:{ROOT}/tests/kafka", sys.executable,
-                    ROOT / "tests/migration" / script, run.build / "perdure", run.build / "tests/backup_bank", *restates)
+        run.require(name, *WITHOUT_NETWORK, "env", f"PYTHONPATH={ROOT}/tests/backup:{ROOT}/tests/kafka",
+                    sys.executable, ROOT / "tests/migration" / script, run.build / "perdure",
+                    run.build / "tests/backup_bank", *restates)
 
     for version in ("1.7.12", RESTATE_VERSION):
         require(version, "from_restate.py", servers[version])
