@@ -152,6 +152,7 @@ std::unique_ptr<io::HttpCall> H2Client::open(io::Request request) {
   stream.held = true;
   add(std::move(made));
   ++open_;
+  ++without_response_;
   // Idle time is not silence, unless an earlier call is still without any response.
   if (streams() == 1 && !unanswered_) last_heard_ = context_.fibers.now();
   unanswered_ = true;
@@ -241,6 +242,7 @@ void H2Client::head_ends(H2Stream& stream) {
   }
   served_ = true;
   if (streams_allowed() > 0) waiting_since_ = io::never;
+  if (!stream.head_over && static_cast<CallStream&>(stream).counted) --without_response_;
   stream.head_over = true;
   stream.in.wake();
 }
@@ -255,6 +257,7 @@ void H2Client::stream_ends(H2Stream& stream, const Error* why) {
     has_last_call_failed_ = true;
   }
   --open_;
+  if (!call.head_over) --without_response_;
   pool_.room_came();
   if (open_ == 0 && (is_retired_ || !has_stream_id())) say_goodbye();
 }

@@ -42,6 +42,7 @@ class H2Client final : public H2Connection, public ClientConnection {
   void distrust_if_silent(Instant since) override;
   Condition condition() const override;
   std::size_t open_calls() const override { return open_; }
+  std::size_t calls_without_response() const override { return without_response_; }
   void retire() override;
 
  private:
@@ -80,6 +81,7 @@ class H2Client final : public H2Connection, public ClientConnection {
   Instant ping_sent_ = io::never;      // never: none is out
   Instant waiting_since_;              // for any response; never: no call was opened since the last
   Instant blocked_since_ = io::never;  // by the connection's flow control
+  std::size_t without_response_ = 0;   // of the open calls
   bool has_last_call_failed_ = false;
   bool is_retired_ = false;
 };

@@ -63,6 +63,7 @@ class ClientConnection {
   };
   virtual Condition condition() const { return Condition::good; }
   virtual std::size_t open_calls() const { return has_room() ? 0 : 1; }
+  virtual std::size_t calls_without_response() const { return 0; }
   // It takes no new call, and closes when the open ones have ended.
   virtual void retire() { say_goodbye(); }
 };
@@ -112,6 +113,7 @@ class Pool {
   bool spreads() const;
   bool may_renew() const;
   bool is_old(const Member& member) const;
+  bool turn_goes_on() const;
   Member* choose();
   void note_call(Member& member);
   void review();
@@ -141,9 +143,9 @@ class Pool {
   std::size_t refused_beyond_ = 0;                   // 0: no stream was refused
   Instant refusal_forgotten_;
 
-  Member* current_ = nullptr;  // It takes the next `turn_left_` calls.
-  std::uint64_t turn_left_ = 0;
-  std::uint64_t turn_calls_ = 1;
+  Member* current_ = nullptr;     // whose turn it is
+  std::uint64_t turn_taken_ = 0;  // its calls in this turn
+  std::uint64_t turn_calls_ = 1;  // of a short turn
   std::uint64_t calls_ = 0, calls_at_connect_ = 0, calls_at_measurement_ = 0;
   Instant measured_at_, next_review_, next_spare_connect_;
 };

@@ -20,6 +20,9 @@ using Condition = ClientConnection::Condition;
 
 // At a high rate, a connection takes the calls of this long in a row, so that they share writes.
 constexpr Duration connection_turn = std::chrono::milliseconds(10);
+// From that many calls in a turn on, a server that keeps up with them gets several turns in a row.
+constexpr std::uint64_t long_turn_calls_min = 10;
+constexpr std::uint64_t turns_in_a_row_max = 10;
 constexpr Duration rate_period = std::chrono::milliseconds(100);
 constexpr Duration review_period = std::chrono::milliseconds(100);
 // If all connections fail, each still lasts this long.
@@ -53,9 +56,16 @@ bool Pool::is_old(const Member& member) const {
          (spreads() && member.calls * 10 >= std::uint64_t{client_.limits.calls_per_connection} * 9);
 }
 
+bool Pool::turn_goes_on() const {
+  const ClientConnection& connection = *current_->connection;
+  if (!connection.has_room() || connection.condition() != Condition::good) return false;
+  if (turn_taken_ < turn_calls_) return true;
+  return turn_calls_ >= long_turn_calls_min && turn_taken_ < turns_in_a_row_max * turn_calls_ &&
+         connection.calls_without_response() < turn_calls_;
+}
+
 Pool::Member* Pool::choose() {
-  if (current_ != nullptr && turn_left_ > 0 && context_.fibers.now() < next_review_ &&
-      current_->connection->has_room() && current_->connection->condition() == Condition::good)
+  if (current_ != nullptr && context_.fibers.now() < next_review_ && turn_goes_on())
     return current_;
   if (spreads() || context_.fibers.now() >= next_review_) review();
   if (!spreads()) return with_room();
@@ -68,7 +78,7 @@ Pool::Member* Pool::choose() {
     if (member->connection == nullptr || !member->connection->has_room()) continue;
     if (current_ == nullptr || rank(member.get()) < rank(current_)) current_ = member.get();
   }
-  turn_left_ = turn_calls_;
+  turn_taken_ = 0;
   return current_;
 }
 
@@ -76,7 +86,7 @@ void Pool::note_call(Member& member) {
   member.last_call = ++calls_;
   ++member.calls;
   if (!spreads()) return;
-  --turn_left_;
+  ++turn_taken_;
   if (member.calls >= client_.limits.calls_per_connection && may_renew()) retire(member);
 }
 

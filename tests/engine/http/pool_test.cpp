@@ -3,6 +3,7 @@
 
 #include <array>
 #include <functional>
+#include <map>
 #include <set>
 #include <vector>
 
@@ -340,6 +341,36 @@ TEST(Pool, NoConnectionOfADeploymentCarriesMoreThanAThousandCalls) {
     for (int i = 0; i < 25; ++i)
       EXPECT_EQ(outcomes(house, deployment_at(server), 100).count("200"), 100U);
     EXPECT_EQ(server.connections, 3);
+    server.stop();
+  }));
+}
+
+TEST(Pool, AtAHighRateCallsShareAConnectionOnlyWhileItsServerKeepsUp) {
+  House house;
+  EXPECT_TRUE(house.run(echo(house), [&] {
+    std::map<io::Stream*, int> calls;
+    bool keeps_up = true;
+    Listening server(house, [&](io::Stream& stream) {
+      scripted(house, no_settings(), [&](std::uint32_t id) {
+        ++calls[&stream];
+        return keeps_up ? ok(id) : std::string();
+      })(stream);
+    });
+    const auto call_for = [&](int ticks) {
+      for (int i = 0; i < ticks; ++i) {
+        const Instant next = house.in(10ms);
+        EXPECT_EQ(outcomes(house, deployment_at(server), 20).count("200"), 20U);
+        ASSERT_TRUE(house.loop.fibers.sleep_until(next));
+      }
+    };
+    call_for(100);
+    calls.clear();
+    call_for(8);
+    EXPECT_LE(calls.size(), 2U);
+    calls.clear();
+    keeps_up = false;
+    EXPECT_EQ(outcomes(house, deployment_at(server), 160).count("200"), 0U);
+    EXPECT_GE(calls.size(), 7U);
     server.stop();
   }));
 }
