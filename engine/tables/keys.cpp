@@ -104,19 +104,14 @@ Key promise_key(const ObjectName& object, std::string_view name) {
 }
 Key outbox_key(std::uint64_t seq) { return of(Kind::outbox).be(seq); }
 Key timer_key(const Timer& timer) {
-  if (timer.arrival != 0) {
+  Key key = of(Kind::timer).be(millis(timer.due));
+  if (timer.arrival == 0) {
+    key.be(static_cast<std::uint8_t>(timer.kind)).id(timer.id).be(timer.completion_id);
+  } else {
     CHECK(timer.kind == wire::TimerKind::start);
-    return of(Kind::timer)
-        .be(millis(timer.due))
-        .be(ordered_start_mark)
-        .be(timer.arrival)
-        .id(timer.id);
+    key.be(ordered_start_mark).be(timer.arrival).id(timer.id);
   }
-  return of(Kind::timer)
-      .be(millis(timer.due))
-      .be(static_cast<std::uint8_t>(timer.kind))
-      .id(timer.id)
-      .be(timer.completion_id);
+  return key;
 }
 Key completed_key(Bucket bucket, const wire::InvocationId& id) {
   return of(Kind::completed).be(bucket).id(id);
@@ -153,13 +148,14 @@ KeyRange buckets_through(Kind kind, Bucket bucket) {
 wire::InvocationId id_in_live(std::string_view key) { return id_at(key, 1); }
 std::uint64_t seq_in_outbox(std::string_view key) { return get_be<std::uint64_t>(key.substr(1)); }
 Timer timer_in(std::string_view key) {
+  const WallTime due = from_millis(get_be<std::uint64_t>(key.substr(1)));
   if (static_cast<std::uint8_t>(key[9]) == ordered_start_mark) {
-    return {.due = from_millis(get_be<std::uint64_t>(key.substr(1))),
+    return {.due = due,
             .kind = wire::TimerKind::start,
             .id = id_at(key, 18),
             .arrival = get_be<std::uint64_t>(key.substr(10))};
   }
-  return {.due = from_millis(get_be<std::uint64_t>(key.substr(1))),
+  return {.due = due,
           .kind = static_cast<wire::TimerKind>(key[9]),
           .id = id_at(key, 10),
           .completion_id = get_be<std::uint32_t>(key.substr(34))};
