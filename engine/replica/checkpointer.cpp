@@ -5,6 +5,7 @@
 #include "engine/base/probe.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
+#include "engine/replica/quiet_watch.h"
 
 namespace perdure::replica {
 namespace {
@@ -75,11 +76,19 @@ void Checkpointer::remove(PartitionId partition) {
 // It may be cancelled in the turn in which it is woken for another reason.  Then it must not mark
 // partitions as running: their fibers would not start any more, and remove() would wait for them.
 void Checkpointer::run() {
+  QuietWatch watch(options_);
   while (!fibers_.cancelled()) {
     start_due();
+    const std::vector<tables::Dirt> all = dirt();
+    bool has_asked = false;
+    for (const PartitionId quiet : watch.look(all, world_.clock.steady())) {
+      PROBE("replica.quiet_checkpoint");
+      has_asked |= asked_.insert(quiet).second;
+    }
     // A scan holds rows in memory after their checkpoint, and nothing reports its end.
-    const bool refuses_work = !tables::admits_new_work(options_, dirt());
-    const Result<void> waited = refuses_work ? Result<void>() : looked_.wait(next_age());
+    const bool refuses_work = !tables::admits_new_work(options_, all);
+    const Result<void> waited =
+        refuses_work || has_asked ? Result<void>() : looked_.wait(next_age());
     if (!waited && waited.error().code == Code::cancelled) return;
     // What gathers within a moment is looked at once; and what is due may have to rest.
     if (!world_.fibers.sleep_until(world_.clock.steady() + pause_)) return;
@@ -214,6 +223,8 @@ Instant Checkpointer::next_age() const {
     if (dirt.running) continue;
     next = std::min(next, dirt.dirty_bytes > 0 ? dirt.dirty_since + options_.age_max
                                                : idle_snapshot_due(subject));
+    if (dirt.dirty_bytes > 0)
+      next = std::min(next, world_.clock.steady() + QuietWatch::look_period);
   }
   return next;
 }

@@ -104,6 +104,28 @@ TEST_F(CheckpointerTest, AFullDiskTakesACleanPartitionAtOnce) {
   }));
 }
 
+struct PatientCheckpointer : CheckpointerTest {
+  PatientCheckpointer() { options = {.log_bytes_max = 64 << 10, .age_max = std::chrono::hours(1)}; }
+};
+
+TEST_F(PatientCheckpointer, TakesAPartitionThatFallsQuietAfterABurst) {
+  ASSERT_TRUE(partition.run([this] {
+    const auto begun_after = [this](Duration span) {
+      EXPECT_TRUE(loop->fibers.sleep_until(loop->in(span)));
+      return trace.events["node.checkpoint.started"];
+    };
+    checkpointer->start();
+    EXPECT_EQ(begun_after(std::chrono::seconds(20)), 0U);  // It is quiet, but has little log.
+    for (std::uint64_t i = 1; i <= 20; ++i) {
+      const std::string input(200, 'x');
+      ASSERT_TRUE(partition.submit(0, PartitionNode::invoke(tests::id_at(0, i), "Hang", input)));
+      EXPECT_EQ(begun_after(std::chrono::milliseconds(500)), 0U);
+    }
+    EXPECT_EQ(begun_after(std::chrono::seconds(3)), 1U);
+    EXPECT_EQ(begun_after(std::chrono::seconds(20)), 1U);
+  }));
+}
+
 struct CheckpointerWithoutMemory : CheckpointerTest {
   CheckpointerWithoutMemory() { options.shared_bytes_max = 1; }
 };
