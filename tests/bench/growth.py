@@ -41,7 +41,7 @@ QUERIES = (
     NEWEST.format("status != 'completed'", "modified_at"),
     NEWEST.format("status = 'paused'", "created_at"),
     "SELECT min(id) FROM (SELECT id, target_service_key, created_at FROM sys_invocation WHERE status = 'pending' "
-    "ORDER BY created_at LIMIT 1000) GROUP BY target_service_key ORDER BY min(created_at) LIMIT 20",
+    "ORDER BY created_at LIMIT 400) GROUP BY target_service_key ORDER BY min(created_at) LIMIT 20",
     "SELECT count(1) FROM (SELECT * FROM sys_invocation LIMIT 50000) WHERE status != 'completed'",
     "SELECT target_service_name, target_handler_name, status, count(1), min(created_at), "
     "first_value(id ORDER BY created_at) FROM sys_invocation GROUP BY 1, 2, 3",

@@ -9,7 +9,7 @@ import { lockHolder, ofObject } from "./state.ts";
 
 const INVOCATIONS_FOLLOWED_MAX = 40;
 const QUEUES_EXAMINED_MAX = 20;
-const QUEUED_EXAMINED_MAX = 1000;
+const QUEUED_EXAMINED_MAX = 400;
 /** From this `sys_inbox.sequence_number` on, an invocation is in a queue that a limit holds back. */
 const FIRST_HELD_NUMBER = 1_000_000_000;
 export const QUEUE_POSITION_MAX = 1000;
