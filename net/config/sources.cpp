@@ -120,8 +120,9 @@ Result<GivenValues> from_env_file(const std::string& path, const std::string& te
     }
     const Result<GivenValues> given = from_environment(std::span(&entry, 1));
     if (!given) return fail(Code::invalid, place + line + given.error().detail);
+    const std::string origin = (path + ": ").append(line);
     for (const auto& [name, value] : *given)
-      values[name] = {.origin = path + ": " + line + value.origin, .text = value.text};
+      values[name] = {.origin = origin + value.origin, .text = value.text};
   }
   return values;
 }

@@ -1,5 +1,7 @@
 #include "net/migration/restate_pause.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <span>
@@ -31,9 +33,10 @@ Result<void> change_each(const ServerClient& admin, std::span<const std::string>
       while (done && !ids.empty()) {
         const std::string& id = ids.front();
         ids = ids.subspan(1);
-        const auto changed = is_queue_id(id)
-                                 ? admin.ask("POST", "/vqueues/" + id + "/" + verb, is_final)
-                                 : admin.ask("PATCH", "/invocations/" + id + "/" + verb, is_final);
+        const auto changed =
+            is_queue_id(id)
+                ? admin.ask("POST", fmt::format("/vqueues/{}/{}", id, verb), is_final)
+                : admin.ask("PATCH", fmt::format("/invocations/{}/{}", id, verb), is_final);
         if (!changed) done = std::unexpected(changed.error());
       }
     });
