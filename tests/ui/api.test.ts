@@ -4,6 +4,7 @@ import { after, before, test } from "node:test";
 import { loadCallTree } from "../../ui/src/api/callTree.ts";
 import { countInvocations, countPinned, getInvocations, listInvocations, searchInvocations, total } from "../../ui/src/api/invocations.ts";
 import { loadEntry, loadEvents, loadSteps } from "../../ui/src/api/journal.ts";
+import { ROOT } from "../../ui/src/api/root.ts";
 import { selectExact } from "../../ui/src/api/sql.ts";
 import { changeEntry, listEntries, listKeys, listKeysInScope } from "../../ui/src/api/state.ts";
 import { findDeadlocks, loadWaitGraph } from "../../ui/src/api/waiting.ts";
@@ -25,7 +26,7 @@ Object.assign(globalThis, {
   localStorage: storage,
   Request: class extends Request {
     constructor(path: string, options: RequestInit) {
-      super(shop.adminUrl + path, options);
+      super(shop.adminUrl + path.slice(ROOT.length), options);
     }
   },
 });
