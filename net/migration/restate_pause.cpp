@@ -93,12 +93,12 @@ Result<void> pause_restate(const ServerClient& admin, bool has_queues, OwnPauses
     TRY(running, ids_of(admin, has_queues ? "SELECT entry_id AS id FROM sys_vqueues "
                                             "WHERE stage = 'running' AND entry_kind = 'invocation'"
                                           : "SELECT id FROM sys_invocation_status "
-                                            "WHERE status IN ('invoked', 'suspended')"));
+                                            "WHERE status = 'invoked'"));
     quiet_passes = queues.empty() && running.empty() ? quiet_passes + 1 : 0;
     const Duration waited = began ? fibers.now() - *began : Duration();
     if (quiet_passes == 0 && waited > rest_wait_max) {
       return fail(Code::conflict, (queues.empty() ? running : queues).front() +
-                                      " is one more that has work after two minutes of pausing");
+                                      " still has work after two minutes of pausing");
     }
     if (!running.empty() && waited < step_wait_max)
       TRY_VOID(leave_out_running_steps(admin, running));

@@ -1,8 +1,8 @@
 // Brings a Restate cluster to rest while its services keep running, and undoes that.
 //
 // Every queue that has work is paused, which holds delayed calls and timers without using an
-// attempt. Running invocations are paused between two steps. Restate 1.7 has no such queues, so its
-// suspended invocations are paused instead, and its delayed calls cannot be held.
+// attempt. Running invocations are paused between two steps. Restate 1.7 has no such queues, and
+// ignores the pause of a suspended invocation, so its timers and delayed calls cannot be held.
 //
 // All calls park, and throw as restate_values.h says.
 #pragma once

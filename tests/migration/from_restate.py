@@ -126,7 +126,12 @@ def the_guide(binary, folder):
     pathlib.Path(folder, "restate.toml").write_text('cluster-name = "orders"\nbind-ip = "127.0.0.1"\n')
 
     def typed(commands):
-        return subprocess.check_output(["sh", "-ec", commands], stderr=subprocess.DEVNULL, **shell)
+        done = subprocess.run(["sh", "-ec", commands], capture_output=True, check=False, **shell)
+        if done.returncode != 0:
+            if not HAS_SCOPES and "during the export" in done.stderr:  # 1.7 cannot hold its timers.
+                return typed(commands)
+            raise RuntimeError(f"{commands}{done.stderr}")
+        return done.stdout
 
     with Services("typescript", folder) as services:
         bank, restate = BusyBank(services, HAS_SCOPES), RestateServer(RESTATE, folder, CLUSTER_NAME="orders")

@@ -27,6 +27,9 @@ const theme = createTheme({
   components: { Modal: { defaultProps: overlay }, Drawer: { defaultProps: overlay } },
 });
 
+// The browser would resolve the icon's relative path again at each navigation.
+for (const icon of document.querySelectorAll<HTMLLinkElement>("link[rel=icon]")) icon.setAttribute("href", icon.href);
+
 createRoot(document.getElementById("root")!).render(
   <MantineProvider theme={theme} withCssVariables={false} withGlobalClasses={false} defaultColorScheme="auto">
     <QueryClientProvider client={queryClient}>
