@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <span>
 
@@ -14,6 +15,7 @@ namespace {
 using nlohmann::json;
 
 constexpr Duration step_wait_max = std::chrono::minutes(1);
+constexpr Duration waiting_after = std::chrono::seconds(1);
 constexpr Duration rest_wait_max = std::chrono::minutes(2);
 constexpr Duration rest_poll = std::chrono::milliseconds(100);
 constexpr std::size_t changes_at_once = 16;
@@ -64,23 +66,51 @@ Result<void> pause_each(const ServerClient& admin, const std::vector<std::string
   return change_each(admin, ids, "pause");
 }
 
-// A pause cuts an attempt off, so a step that is running would run again.
-Result<void> leave_out_running_steps(const ServerClient& admin, std::vector<std::string>& ids) {
-  TRY(in_steps,
-      ids_of(admin,
-             "SELECT id FROM sys_journal WHERE entry_type IN ('Command: Run', 'Notification: Run') "
-             "AND id IN (SELECT id FROM sys_invocation_state WHERE in_flight) GROUP BY id "
-             "HAVING sum(CASE entry_type WHEN 'Command: Run' THEN 1 ELSE -1 END) > 0"));
-  std::erase_if(ids,
-                [&](const std::string& id) { return std::ranges::binary_search(in_steps, id); });
-  return {};
-}
+// A pause cuts an attempt off, so a step that is running would run again. One may also begin
+// between the query and the pause, which is unlikely only for an invocation that has been waiting.
+class WaitingInvocations {
+ public:
+  Result<std::vector<std::string>> among(const ServerClient& admin,
+                                         const std::vector<std::string>& running) {
+    TRY(rows, admin.all_rows(
+                  "SELECT id, count(*) AS entries, sum(CASE entry_type WHEN 'Command: Run' THEN 1 "
+                  "WHEN 'Notification: Run' THEN -1 ELSE 0 END) AS open_steps FROM sys_journal "
+                  "WHERE id IN (SELECT id FROM sys_invocation_state WHERE in_flight) GROUP BY id"));
+    const Instant now = admin.world.fibers.now();
+    std::map<std::string, Progress> latest;
+    for (const std::string& id : running) latest[id] = {.since = now};
+    for (const json& row : rows) {
+      const auto found = latest.find(row.at("id"));
+      if (found == latest.end()) continue;
+      found->second.entries = row.at("entries");
+      if (row.at("open_steps") > 0) latest.erase(found);
+    }
+    std::vector<std::string> waiting;
+    for (auto& [id, progress] : latest) {
+      const auto before = seen_.find(id);
+      if (before != seen_.end() && before->second.entries == progress.entries)
+        progress.since = before->second.since;
+      if (now - progress.since >= waiting_after) waiting.push_back(id);
+    }
+    seen_.swap(latest);
+    return waiting;
+  }
+
+ private:
+  struct Progress {
+    std::uint64_t entries = 0;  // 0: it has no attempt
+    Instant since;
+  };
+
+  std::map<std::string, Progress> seen_;
+};
 
 }  // namespace
 
 Result<void> pause_restate(const ServerClient& admin, bool has_queues, OwnPauses& pauses) {
   io::Fibers& fibers = admin.world.fibers;
   std::optional<Instant> began;  // after the first pass, which grows with the cluster
+  WaitingInvocations waiting_invocations;
   for (int quiet_passes = 0; quiet_passes < 2;) {
     std::vector<std::string> queues;
     if (has_queues) {
@@ -100,8 +130,10 @@ Result<void> pause_restate(const ServerClient& admin, bool has_queues, OwnPauses
       return fail(Code::conflict, (queues.empty() ? running : queues).front() +
                                       " still has work after two minutes of pausing");
     }
-    if (!running.empty() && waited < step_wait_max)
-      TRY_VOID(leave_out_running_steps(admin, running));
+    if (!running.empty() && waited < step_wait_max) {
+      TRY(waiting, waiting_invocations.among(admin, running));
+      running = std::move(waiting);
+    }
     TRY_VOID(pause_each(admin, running, pauses));
     if (!began) began = fibers.now();
     TRY_VOID(fibers.sleep_until(fibers.now() + rest_poll));
