@@ -53,7 +53,7 @@ void append(std::string& frames, const wire::FrameView& frame) {
   wire::put_frame(frames, frame.header.type, frame.payload, frame.header.flags);
 }
 
-// Whether the command may pass the id of an awakeable to somebody else.
+// Whether the command can expose an awakeable's id outside its invocation.
 bool may_hand_out(wire::MessageType type) {
   using enum wire::MessageType;
   return type == run_command || type == call_command || type == one_way_call_command ||

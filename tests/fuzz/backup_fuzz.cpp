@@ -1,4 +1,4 @@
-// Reads a backup that a stranger wrote. The input is a list of objects, each a key, a newline and a
+// Reads an untrusted backup. The input is a list of objects, each a key, a newline and a
 // body, with "\n--\n" between them. They get checksums that hold, so that the decoders are reached.
 //
 // Whatever it is, reading the catalog, verifying its points and decoding what they name ends, with

@@ -1,4 +1,4 @@
-// Imports an export that a stranger wrote. The input is its only part, which gets a manifest that
+// Imports an untrusted export. The input is its only part, which gets a manifest that
 // fits. An input that starts with a blank is the manifest instead.
 //
 // The import ends with tables or with an error. If it accepts an export, exporting those tables
