@@ -222,6 +222,7 @@ void check_spread(DefectStage& stage, io::World& world) {
   const auto check = [&] {
     std::uint32_t all = 0;
     for (const auto& [name, calls] : stage.served) all += calls;
+    if (all == 0) stage.report("load-spread", "no replica got a call");
     for (std::size_t i = 0; i < stage.replicas.size(); ++i) {
       const std::uint32_t calls = stage.served[replica_name(i)];
       if (4 * stage.replicas.size() * calls >= all) continue;
