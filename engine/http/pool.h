@@ -147,7 +147,7 @@ class Pool {
   std::uint64_t turn_taken_ = 0;  // its calls in this turn
   std::uint64_t turn_calls_ = 1;  // of a short turn
   std::uint64_t calls_ = 0, calls_at_connect_ = 0, calls_at_measurement_ = 0;
-  Instant measured_at_, next_review_, next_spare_connect_;
+  Instant last_call_at_, measured_at_, next_review_, next_spare_connect_;
 };
 
 }  // namespace perdure::http

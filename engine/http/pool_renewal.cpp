@@ -23,6 +23,8 @@ constexpr Duration connection_turn = std::chrono::milliseconds(10);
 // From that many calls in a turn on, a server that keeps up with them gets several turns in a row.
 constexpr std::uint64_t long_turn_calls_min = 10;
 constexpr std::uint64_t turns_in_a_row_max = 10;
+// Calls that start together are answered together if they share a connection, and then share syncs.
+constexpr std::uint64_t burst_turns_max = 4, burst_calls_max = 32;
 constexpr Duration rate_period = std::chrono::milliseconds(100);
 constexpr Duration review_period = std::chrono::milliseconds(100);
 // If all connections fail, each still lasts this long.
@@ -60,6 +62,9 @@ bool Pool::turn_goes_on() const {
   const ClientConnection& connection = *current_->connection;
   if (!connection.has_room() || connection.condition() != Condition::good) return false;
   if (turn_taken_ < turn_calls_) return true;
+  if (turn_calls_ > 1 && last_call_at_ == context_.fibers.now() &&
+      turn_taken_ < std::min(burst_turns_max * turn_calls_, burst_calls_max))
+    return true;
   return turn_calls_ >= long_turn_calls_min && turn_taken_ < turns_in_a_row_max * turn_calls_ &&
          connection.calls_without_response() < turn_calls_;
 }
@@ -87,6 +92,7 @@ void Pool::note_call(Member& member) {
   ++member.calls;
   if (!spreads()) return;
   ++turn_taken_;
+  last_call_at_ = context_.fibers.now();
   if (member.calls >= client_.limits.calls_per_connection && may_renew()) retire(member);
 }
 

@@ -369,8 +369,34 @@ TEST(Pool, AtAHighRateCallsShareAConnectionOnlyWhileItsServerKeepsUp) {
     EXPECT_LE(calls.size(), 2U);
     calls.clear();
     keeps_up = false;
-    EXPECT_EQ(outcomes(house, deployment_at(server), 160).count("200"), 0U);
+    EXPECT_EQ(outcomes(house, deployment_at(server), 256).count("200"), 0U);
     EXPECT_GE(calls.size(), 7U);
+    server.stop();
+  }));
+}
+
+TEST(Pool, AtAHighRateCallsThatStartTogetherShareAConnection) {
+  House house;
+  EXPECT_TRUE(house.run(echo(house), [&] {
+    std::map<io::Stream*, int> calls;
+    Listening server(house, [&](io::Stream& stream) {
+      scripted(house, no_settings(), [&](std::uint32_t id) {
+        ++calls[&stream];
+        return ok(id);
+      })(stream);
+    });
+    const auto connections_for = [&](int count, Duration period, int ticks) {
+      for (int i = 0; i < ticks; ++i) {
+        calls.clear();
+        const Instant next = house.in(period);
+        EXPECT_EQ(outcomes(house, deployment_at(server), count).count("200"),
+                  static_cast<std::size_t>(count));
+        EXPECT_TRUE(house.loop.fibers.sleep_until(next));
+      }
+      return calls.size();
+    };
+    EXPECT_LE(connections_for(24, 40ms, 25), 2U);
+    EXPECT_GE(connections_for(8, 200ms, 5), 7U);
     server.stop();
   }));
 }
