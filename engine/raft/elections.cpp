@@ -25,6 +25,8 @@ void Raft::State::tick(Instant at) {
     ticked = true;
     put_off_election();
     if (is_sole_voter()) return campaign(false);  // nobody else could be asked
+    // After a restart of all members, no leader exists. If one does, the others refuse a pre-vote.
+    if (ballot.term > Term(0)) hasten_election(options.self);
   }
   if (role == Role::leader) return lead_on();
   if (now < election_due()) return;
