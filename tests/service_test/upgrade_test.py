@@ -1,12 +1,19 @@
 """Tests `perdure-sim check-upgrade` against a real server: upgrade_test.py PERDURE_SIM [unittest's arguments]
 
-In the environment, JOURNALS sets how many the server holds, and SDKS which ones must execute no closure.
+In the environment, JOURNALS sets how many the server holds, SDKS which ones must execute no closure, and PAIRS how many
+pairs of programs are compared with a real upgrade.
 With RESTATE_SERVER, that program is the server. Run it only in a network namespace with loopback alone.
 """
+import collections
 import concurrent.futures
+import contextlib
+import http.client
 import json
 import os
+import random
+import re
 import shlex
+import socket
 import sys
 import unittest
 import unittest.mock
@@ -21,6 +28,7 @@ import servers
 JOURNALS = int(os.environ.get("JOURNALS", "220"))
 ORDERS = JOURNALS // 2  # Each makes one call.
 SDKS = os.environ.get("SDKS", "typescript python go").split()
+PAIRS = int(os.environ.get("PAIRS", "60"))
 RESTATE = os.environ.get("RESTATE_SERVER")
 READ_TOKEN, ADMIN_TOKEN = "a-token-that-only-reads", "a-token-that-does-everything"
 AS_ADMIN = {"authorization": f"Bearer {ADMIN_TOKEN}", "accept": "application/json"}
@@ -45,19 +53,26 @@ class WithServer(SimulatorCase):
         port = servers.free_port()
         log = cls.home / f"{port}.log"
         cls.enterClassContext(servers.process([*command, str(port)], {}, log))
+        cls.register(port)
+        return port, log
+
+    @classmethod
+    def register(cls, port):
         deployment = {"uri": f"http://127.0.0.1:{port}", "force": True}
         servers.wait_until(lambda: servers.post(cls.server.admin, "/deployments", deployment, AS_ADMIN)[0] < 300,
                            "the registration")
-        return port, log
 
     @classmethod
     def call(cls, path, body):
         servers.wait_until(lambda: servers.post(cls.server.ingress, path, body)[0] < 300, path)
 
     @classmethod
+    def select(cls, query):
+        return json.loads(servers.post(cls.server.admin, "/query", {"query": query}, AS_ADMIN)[1])["rows"]
+
+    @classmethod
     def count(cls, rows):
-        _, body = servers.post(cls.server.admin, "/query", {"query": f"SELECT count(*) AS n FROM {rows}"}, AS_ADMIN)
-        return json.loads(body)["rows"][0]["n"]
+        return cls.select(f"SELECT count(*) AS n FROM {rows}")[0]["n"]
 
 
 class Orders(WithServer):
@@ -161,6 +176,96 @@ class EachSdk(WithServer):
         for sdk in SDKS:
             with self.subTest(sdk):
                 self.check_sdk(sdk)
+
+
+def generated_pair(draw):
+    """Returns the steps of an old and a new version. The old one stops at some step, and the change is near that."""
+    def step(name):
+        return [draw.choice(["run", "set", "ask"]), name]
+
+    stop = draw.randint(1, 4)
+    old = [*map(step, "abcd"[:stop]), [draw.choice(["ask", "ask", "hang", "fail", "bug"]), "stop"], step("e")]
+    new, at = list(old), draw.randint(0, stop)
+    match draw.choice(["none", "insert", "append", "awakeable", "throw", "delete", "swap"]):
+        case "insert": new.insert(at, step("x"))
+        case "append": new.insert(stop + 1, step("x"))
+        case "awakeable" | "throw" as kind: new.insert(at, [kind, "x"])
+        case "delete": del new[at]
+        case "swap": new[at], new[at + 1] = new[at + 1], new[at]
+    return old, new
+
+
+class RealUpgrade(WithServer):
+    """Each pair of programs is a service with one invocation. The new code then replaces the old at its address."""
+
+    def setUp(self):
+        super().setUp()
+        self.programs = shlex.split(sdks.node(HERE / "programs.mjs", self.folder))
+        self.answered = set()
+
+    def serve(self, version, services, port):
+        (self.folder / version).write_text(json.dumps({"isNew": version != "old", "services": services}))
+        return servers.process([*self.programs, self.folder / version, str(port)], {}, self.folder / f"{version}.log")
+
+    def settle(self, versions, running=()):
+        """Answers questions, except the last of the old version, until nothing moves. Returns the invocations."""
+        def has_settled():
+            self.rows = self.select("SELECT id, status, target_service_name AS service FROM sys_invocation")
+            asked = {each for version in versions
+                     for each in re.findall(r"asks (\w+) (\S+)\n", (self.folder / f"{version}.log").read_text())}
+            due = {each for each in asked - self.answered if each[0] != "stop" or "new" in versions}
+            for name, awakeable in due:
+                self.call(f"/restate/awakeables/{awakeable}/resolve", name)
+            self.answered |= due
+            return not due and all(
+                row["status"] in ("completed", "paused", "suspended") or
+                (row["service"] in running and self.count(f"sys_journal WHERE id = '{row['id']}' AND name = 'stop'"))
+                for row in self.rows)
+
+        servers.wait_until(lambda: has_settled() and has_settled(), "the invocations to settle")
+        return self.rows
+
+    def test_the_verdict_is_that_of_a_real_upgrade(self):
+        ask, first = ["ask", "stop"], ["run", "a"]
+        named = {"EarlierAwakeable": ([ask], [["awakeable", "x"], ask], "failed"),
+                 "ThrowsWhenPaused": ([first, ["bug", "stop"]], [first, ["throw", "x"]], "failed"),
+                 "ThrowsWhenRunning": ([["hang", "stop"]], [["throw", "x"], ["hang", "stop"]], "failed"),
+                 "Renamed": ([ask], None, "failed"),
+                 "InFlight": ([["hang", "stop"]], [["hang", "stop"]], "passed"),
+                 "StuckAsBefore": ([first, ["throw", "stop"]], [first, ["throw", "stop"]], "passed")}
+        draw = random.Random(PAIRS)
+        pairs = {name: case[:2] for name, case in named.items()} | {f"P{n}": generated_pair(draw) for n in range(PAIRS)}
+        old, new = ({name: pair[side] for name, pair in pairs.items() if pair[side]} for side in (0, 1))
+        port, staging = servers.free_port(), servers.free_port()
+        with self.serve("old", old, port):
+            self.register(port)
+            for name in old:
+                self.call(f"/{name}/a/go/send", None)
+            self.settle(["old"], [name for name, steps in old.items() if ["hang", "stop"] in steps])
+            with self.serve("checked", new, staging):
+                servers.wait_until(lambda: socket.create_connection(("127.0.0.1", staging)).close() is None, "its port")
+                self.expect(1, f"check-upgrade {self.source} --endpoint {staging} --json out.jsonl",
+                            "waits for awakeable 2 where the old code waits for awakeable 1")
+        self.assertEqual((self.folder / "checked.log").read_text(), "", "a closure or a catch block has executed")
+        self.assertIn("the new code does not have this service", [each["cause"] for each in self.results()])
+        verdicts = {each["handler"].split("/")[0]: each["outcome"] for each in self.results()}
+        self.assertEqual({name: verdicts[name] for name in named}, {name: case[2] for name, case in named.items()})
+
+        servers.wait_until(lambda: self.count("sys_invocation WHERE status NOT IN ('paused', 'suspended')") == 0, "rest")
+        with self.serve("new", new, port):
+            servers.wait_until(lambda: socket.create_connection(("127.0.0.1", port)).close() is None, "its port")
+            for row in self.select("SELECT id FROM sys_invocation WHERE status = 'paused'"):
+                with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.server.admin)) as admin:
+                    admin.request("PATCH", f"/invocations/{row['id']}/resume", headers=AS_ADMIN)
+                    self.assertLess(admin.getresponse().status, 300)
+            real = {row["service"]: "passed" if row["status"] == "completed" else "failed"
+                    for row in self.settle(["old", "new"])}
+        differing = {name: (verdict, *pairs[name]) for name, verdict in verdicts.items()
+                     if verdict not in (real[name], "unknown") and name != "StuckAsBefore"}
+        self.assertEqual(differing, {})
+        outcomes = collections.Counter(verdicts.values())
+        print(dict(outcomes))
+        self.assertGreater(min(outcomes["passed"], outcomes["failed"]), 3 * outcomes["unknown"])
 
 
 if __name__ == "__main__":

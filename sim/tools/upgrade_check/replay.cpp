@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -11,6 +10,7 @@
 #include "engine/invoker/request.h"
 #include "sim/tools/service_test/journal.h"
 #include "sim/tools/service_test/text.h"
+#include "sim/tools/upgrade_check/awakeables.h"
 #include "sim/tools/upgrade_check/random_seeds.h"
 
 namespace perdure::sim::upgrade_check {
@@ -54,6 +54,14 @@ std::string step_label(const wire::ErrorMessage& mismatch) {
                     mismatch.related_command_name.value_or(""));
 }
 
+// Whether the old code is stuck with this error too, or was until it was killed.
+bool failed_likewise(const StoredJournal& journal, const std::string& message) {
+  const bool went_on =
+      journal.status == "suspended" ||
+      std::ranges::count(journal.entries, MessageType::output_command, &StoredEntry::type) > 0;
+  return !went_on && (journal.status == "completed" || journal.last_failure == message);
+}
+
 class Replay {
  public:
   Replay(service_test::HttpClient& client, const service_test::Endpoint& endpoint,
@@ -64,6 +72,7 @@ class Replay {
   // How an attempt ended. A suspension has the code 0.
   struct Stop : wire::ErrorMessage {
     std::optional<std::size_t> differs_at;  // the step in whose place the handler took another
+    Awakeables awaited;
     bool is_thrown() const { return code != 0 && code != invoker::journal_mismatch; }
   };
 
@@ -80,7 +89,6 @@ class Replay {
   const StoredJournal& journal_;
   const std::uint64_t seed_;
   std::vector<const StoredEntry*> steps_;  // The input is step 0.
-  std::set<std::uint32_t> open_runs_;
 };
 
 Replay::Replay(service_test::HttpClient& client, const service_test::Endpoint& endpoint,
@@ -88,9 +96,6 @@ Replay::Replay(service_test::HttpClient& client, const service_test::Endpoint& e
     : client_(client), endpoint_(endpoint), journal_(journal), seed_(seed) {
   for (const StoredEntry& entry : journal.entries) {
     if (is_step(entry)) steps_.push_back(&entry);
-    const std::uint32_t id = service_test::completion_id_of(frame_of(entry));
-    if (entry.type == MessageType::run_command) open_runs_.insert(id);
-    if (entry.type == MessageType::run_completion) open_runs_.erase(id);
   }
 }
 
@@ -101,11 +106,6 @@ std::string Replay::request_body(std::size_t steps) const {
   for (const StoredEntry& entry : journal_.entries) {
     const bool wanted = wire::is_notification(entry.type) || (is_step(entry) && seen++ < steps);
     if (wanted) wire::put_frame(entries, entry.type, entry.payload);
-  }
-  for (const std::uint32_t id : open_runs_) {
-    const wire::Failure failure = {.code = 500, .message = "check-upgrade executes no closure"};
-    wire::put_message(entries, MessageType::run_completion,
-                      wire::Notification::of_completion(id, failure));
   }
   wire::put_frame(entries, MessageType::input_command, "");
   // Java's SDK decodes every entry as it arrives, and all of its handlers replay.
@@ -165,7 +165,10 @@ Result<Replay::Stop> Replay::attempt(std::size_t steps) {
   for (const wire::FrameView& frame : service_test::frames_in(response)) {
     const MessageType type = frame.header.type;
     if (type == MessageType::awaiting_on) continue;
-    if (type == MessageType::suspension) return Stop();
+    if (type == MessageType::suspension) {
+      TRY(suspension, wire::decode<wire::SuspensionMessage>(frame.payload));
+      return Stop{{}, std::nullopt, awakeables_in(suspension)};
+    }
     if (type != MessageType::error) {
       return fail(Code::failed, fmt::format("its SDK went beyond the journal with a message of "
                                             "type {}, so it is not safe to go on",
@@ -173,7 +176,13 @@ Result<Replay::Stop> Replay::attempt(std::size_t steps) {
     }
     TRY(error, wire::decode<wire::ErrorMessage>(frame.payload));
     Stop stop{std::move(error)};
-    if (stop.code == invoker::journal_mismatch) stop.differs_at = stop.related_command_index;
+    if (stop.code != invoker::journal_mismatch) return stop;
+    // For a wait, the related command is a run that it waits for.
+    if (stop.message.contains("could not be replayed")) {
+      stop.awaited = awakeables_in_error(stop.message);
+    } else {
+      stop.differs_at = stop.related_command_index;
+    }
     return stop;
   }
   return fail(Code::failed, "its response ends without an Error or Suspension message");
@@ -192,16 +201,12 @@ Result<std::size_t> Replay::first_step_not_reached() {
 
 Result<ReplayResult> Replay::run() {
   TRY(stop, attempt(steps_.size()));
-  if (stop.differs_at >= steps_.size()) return ReplayResult();
+  if (stop.differs_at >= steps_.size()) return compare_awakeables(journal_, std::nullopt);
   if (stop.differs_at) return broken(*stop.differs_at, stop);
   TRY(step, first_step_not_reached());
-  // After the last step, an error is new only if the old code is known to have got further.
-  const bool went_on =
-      open_runs_.empty() &&
-      (journal_.status == "suspended" ||
-       std::ranges::count(journal_.entries, MessageType::output_command, &StoredEntry::type) > 0);
-  return step < steps_.size() || (stop.is_thrown() && went_on) ? broken(step, stop)
-                                                               : ReplayResult();
+  if (step < steps_.size()) return broken(step, stop);
+  if (!stop.is_thrown()) return compare_awakeables(journal_, stop.awaited);
+  return failed_likewise(journal_, stop.message) ? ReplayResult() : broken(step, stop);
 }
 
 ReplayResult Replay::broken(std::size_t step, const Stop& stop) const {
@@ -226,14 +231,24 @@ ReplayResult Replay::broken(std::size_t step, const Stop& stop) const {
           .step = step};
 }
 
+// The new code replaces the deployments with which it has a service in common.
+ReplayResult without_service(const service_test::Services& services, const StoredJournal& journal) {
+  const std::string name = printable(journal.service, 100);
+  const auto is_served = [&](const std::string& each) { return services.find(each) != nullptr; };
+  if (journal.status != "completed" && !journal.deployment_services) {
+    return {Fit::inconclusive,
+            "the new code does not serve " + name + ", whose deployment is not known"};
+  }
+  if (journal.status != "completed" && std::ranges::any_of(*journal.deployment_services, is_served))
+    return {Fit::breaks, "the new code does not have this service"};
+  return {Fit::skipped, "the endpoint does not serve " + name};
+}
+
 // Nothing if only a replay can tell.
 std::optional<ReplayResult> judge_by_manifest(const service_test::Services& services,
                                               const StoredJournal& journal) {
   const wire::Service* const service = services.find(journal.service);
-  if (service == nullptr) {
-    return ReplayResult{Fit::skipped,
-                        "the endpoint does not serve " + printable(journal.service, 100)};
-  }
+  if (service == nullptr) return without_service(services, journal);
   if (wire::find_handler(*service, journal.handler) == nullptr) {
     return ReplayResult{Fit::breaks, "the new code does not have this handler"};
   }

@@ -1,11 +1,11 @@
 // Replays a stored journal at an endpoint, and never lets the handler get beyond it.
 //
-//     input, steps and their results │ a failure for each open run │ sentinel │ malformed run
+//     input, steps and their results │ sentinel │ malformed run
 //
-// An SDK executes a closure only for a run that has no result, and issues new steps only after it
-// has replayed all stored ones. The sentinel is a step that no handler can take, so the SDK reports
-// a mismatch there at the latest. A handler that ignores its journal is stopped before it starts,
-// when its SDK scans the malformed run.
+// An SDK executes closures and issues new steps only after it has replayed all stored steps. The
+// sentinel is a step that no handler can take, so the SDK reports a mismatch there at the latest.
+// A handler that ignores its journal is stopped before it starts, when its SDK scans the malformed
+// run.
 #pragma once
 
 #include <cstdint>

@@ -33,12 +33,17 @@ class ServerReader {
   Result<service_test::HttpResponse> post_query(const std::string& sql);
   Result<json> select(const std::string& sql);
   Result<void> list_ids();
+  Result<void> list_deployments();
+  Result<std::map<std::string, std::string>> last_failures(const std::string& among);
+  void add_deployment_services(json& invocation) const;
   Result<void> read_batch(std::span<const std::string> ids);
 
   const ServerSource& source_;
   const JournalSink& sink_;
   service_test::HttpClient client_;
   std::vector<std::string> ids_;
+  std::map<std::string, json> services_;            // by deployment
+  std::map<std::string, std::string> deployments_;  // the latest one of each service
 };
 
 // A server in production may be busy, or electing a leader.
@@ -118,6 +123,37 @@ Result<void> ServerReader::list_ids() {
   return {};
 }
 
+Result<void> ServerReader::list_deployments() {
+  TRY(deployments, select("SELECT id, services FROM sys_deployment"));
+  for (const json& row : deployments) services_[row.at("id")] = row.value("services", json());
+  TRY(services, select("SELECT name, deployment_id FROM sys_service"));
+  for (const json& row : services) deployments_[row.at("name")] = row.at("deployment_id");
+  return {};
+}
+
+// An invocation that has not started goes to the latest deployment of its service.
+void ServerReader::add_deployment_services(json& invocation) const {
+  const auto latest = deployments_.find(invocation.at("target_service_name"));
+  const json pinned = invocation.value("pinned_deployment_id", json());
+  const auto services = services_.find(pinned.is_string()             ? pinned.get<std::string>()
+                                       : latest != deployments_.end() ? latest->second
+                                                                      : "");
+  if (services != services_.end()) invocation["deployment_services"] = services->second;
+}
+
+// The message of the latest failed attempt, by invocation.
+Result<std::map<std::string, std::string>> ServerReader::last_failures(const std::string& among) {
+  TRY(events,
+      select("SELECT id, event_json FROM sys_journal_events" + among + " ORDER BY appended_at"));
+  std::map<std::string, std::string> messages;
+  for (const json& row : events) {
+    const json event = wire::json_from_text<json>(row.value("event_json", "")).value_or(json());
+    const json& failure = event.contains("last_failure") ? event["last_failure"] : event;
+    if (failure.contains("error_message")) messages[row.at("id")] = failure["error_message"];
+  }
+  return messages;
+}
+
 Result<void> ServerReader::read_batch(std::span<const std::string> ids) {
   const std::string among = fmt::format(" WHERE id IN ('{}')", fmt::join(ids, "', '"));
   Result<json> rows = select("SELECT id, index, entry_type, raw FROM sys_journal" + among);
@@ -137,8 +173,11 @@ Result<void> ServerReader::read_batch(std::span<const std::string> ids) {
   }
   // Servers and their releases differ in the columns that they have.
   TRY(invocations, select("SELECT * FROM sys_invocation_status" + among));
-  for (const json& invocation : invocations) {
+  TRY(failures, last_failures(among));
+  for (json& invocation : invocations) {
     const std::string id = invocation.at("id");
+    if (failures.contains(id)) invocation["last_failure"] = failures[id];
+    add_deployment_services(invocation);
     json entries = json::array();
     for (auto& [index, entry] : journals[id]) {
       if (index == entries.size()) entries.push_back(std::move(entry));  // A purge may leave a gap.
@@ -151,6 +190,7 @@ Result<void> ServerReader::read_batch(std::span<const std::string> ids) {
 Result<void> ServerReader::read() {
   constexpr std::size_t batch = 100;
   TRY_VOID(list_ids());
+  TRY_VOID(list_deployments());
   for (std::size_t at = 0; at < ids_.size(); at += batch) {
     TRY_VOID(read_batch(std::span(ids_).subspan(at, std::min(batch, ids_.size() - at))));
   }

@@ -71,7 +71,15 @@ Result<StoredJournal> journal_of(const json& document) {
       .protocol_version =
           nullable<std::uint32_t>(row, "pinned_service_protocol_version").value_or(0),
       .random_seed = number_in(nullable(row, "random_seed").value_or("")),
-      .created_at = time_of(nullable(row, "created_at").value_or(""))};
+      .created_at = time_of(nullable(row, "created_at").value_or("")),
+      .last_failure = nullable(row, "last_failure"),
+      .deployment_services = nullable<std::vector<std::string>>(row, "deployment_services")};
+  // The row and the entries are read one after the other, so the row may be of a later wait.
+  if (journal.status == "suspended" &&
+      nullable<std::size_t>(row, "journal_size") == document.at("entries").size()) {
+    journal.awaited_signals =
+        nullable<std::set<std::uint32_t>>(row, "suspended_waiting_for_signals");
+  }
   constexpr std::uint32_t oldest_readable = 4;  // Older versions have other entries.
   if (journal.protocol_version < oldest_readable) return journal;
   for (const json& entry : document.at("entries")) {
@@ -90,9 +98,11 @@ Result<StoredJournal> journal_of(const json& document) {
 
 json journal_document(const json& invocation, json entries) {
   json kept = json::object();
-  for (const char* column : {"id", "status", "target_service_name", "target_handler_name",
-                             "target_service_key", "scope", "limit_key", "idempotency_key",
-                             "pinned_service_protocol_version", "random_seed", "created_at"}) {
+  for (const char* column :
+       {"id", "status", "target_service_name", "target_handler_name", "target_service_key", "scope",
+        "limit_key", "idempotency_key", "pinned_service_protocol_version", "random_seed",
+        "created_at", "journal_size", "suspended_waiting_for_signals", "last_failure",
+        "deployment_services"}) {
     if (invocation.contains(column)) kept[column] = invocation[column];
   }
   return {{"journal_format", journal_format},

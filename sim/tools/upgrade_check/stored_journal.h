@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <nlohmann/json_fwd.hpp>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,11 @@ struct StoredJournal {
   std::optional<std::uint64_t> random_seed;
   std::optional<WallTime> created_at;
   std::vector<StoredEntry> entries;
+
+  // Journals that were saved by an earlier release lack these.
+  std::optional<std::set<std::uint32_t>> awaited_signals;  // if it is suspended
+  std::optional<std::string> last_failure;                 // the message
+  std::optional<std::vector<std::string>> deployment_services;
 
   std::string handler_name() const { return service + "/" + handler; }
 };

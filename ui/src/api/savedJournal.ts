@@ -9,7 +9,8 @@ export async function savedJournal(id: string): Promise<string> {
   );
   const rows = await select<object>(
     `SELECT id, status, target_service_name, target_handler_name, target_service_key, scope, limit_key,
-       idempotency_key, pinned_service_protocol_version, random_seed FROM sys_invocation_status ${where}`,
+       idempotency_key, pinned_service_protocol_version, random_seed, journal_size, suspended_waiting_for_signals
+     FROM sys_invocation_status ${where}`,
   );
   if (rows.length === 0 || entries.length === 0) throw new Error("The journal is no longer kept.");
   return `${JSON.stringify({ journal_format: 1, invocation: rows[0], entries }, null, 1)}\n`;
