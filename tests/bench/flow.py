@@ -2,8 +2,8 @@
 
 The first table gives the throughput of echo calls under limits that are never reached, and under tight ones. The
 second gives the latency of a small tenant while a large one has a backlog, as a ratio to a second server without
-that backlog. The two servers are measured in alternating rounds. The last line is a control: the same ratio
-beside ordinary calls, with no limit and no backlog.
+that backlog. That server is measured twice: idle, and with five calls of the large tenant in flight, which is the load
+of a backlog that drains under a limit of 5. The servers are measured in alternating rounds.
 """
 
 import argparse
@@ -113,37 +113,34 @@ def small_tenant(node: Node, seconds: float) -> dict[str, Any]:
     return result
 
 
+def beside_calls(node: Node, seconds: float) -> dict[str, Any]:
+    admin(node, "POST", "/services/Bench/resume")
+    with ThreadPoolExecutor(1) as background:
+        other = background.submit(checked_load, node, "echo", 5, path="/restate/scope/large/call/Bench/echo",
+                                  seconds=seconds + 0.3, warmup=0)
+        result = checked_load(node, "echo", 1, path=ONE_SCOPE, seconds=seconds, warmup=0.2)
+        other.result()
+    return result
+
+
 def measure_backlog(options: argparse.Namespace) -> None:
     with server(options.binary) as empty, server(options.binary) as loaded:
         admin(loaded, "POST", "/services/Bench/pause")
         checked_load(loaded, "send", IN_FLIGHT, path="/restate/scope/large/send/Bench/echo", requests=options.backlog,
                      seconds=3600, warmup=0)
-        print("\n| Large tenant held by | Waiting | p50 ms | Ratio | p99 ms | Ratio | Resident MiB | Without backlog |")
-        print("|---" * 8 + "|")
+        print("\n| Large tenant held by | Waiting | p50 ms | Ratio to idle | To five calls | p99 ms | Ratio to idle "
+              "| To five calls | Resident MiB | Without backlog |\n" + "|---" * 10 + "|")
         for name, (rule, of_service) in BACKLOG_CASES.items():
             for node in (empty, loaded):
                 set_limits(node, "large", rule, of_service)
-            rounds = [(small_tenant(empty, options.seconds), small_tenant(loaded, options.seconds))
-                      for _ in range(options.rounds)]
-            figures = " | ".join(f"{statistics.median(own[each] for _, own in rounds):.2f} | "
-                                 f"{statistics.median(own[each] / base[each] for base, own in rounds):.2f}"
+            rounds = [(small_tenant(empty, options.seconds), beside_calls(empty, options.seconds),
+                       small_tenant(loaded, options.seconds)) for _ in range(options.rounds)]
+            figures = " | ".join(f"{statistics.median(own[each] for _, _, own in rounds):.2f} | "
+                                 f"{statistics.median(own[each] / idle[each] for idle, _, own in rounds):.2f} | "
+                                 f"{statistics.median(own[each] / busy[each] for _, busy, own in rounds):.2f}"
                                  for each in ("p50", "p99"))
             print(f"| {name} | {waiting(loaded):,} | {figures} | {resident_mib(loaded)} | {resident_mib(empty)} |",
                   flush=True)
-
-
-def measure_control(options: argparse.Namespace) -> None:
-    ratios = []
-    with server(options.binary) as node, ThreadPoolExecutor(1) as background:
-        for _ in range(options.rounds):
-            alone = checked_load(node, "echo", 1, path=ONE_SCOPE, seconds=options.seconds, warmup=0.2)
-            other = background.submit(checked_load, node, "echo", 5, path="/restate/scope/large/call/Bench/echo",
-                                      seconds=options.seconds + 0.5, warmup=0)
-            beside = checked_load(node, "echo", 1, path=ONE_SCOPE, seconds=options.seconds, warmup=0.2)
-            other.result()
-            ratios.append((beside["p50"] / alone["p50"], beside["p99"] / alone["p99"]))
-    p50, p99 = map(statistics.median, zip(*ratios, strict=True))
-    print(f"\nBeside 5 ordinary calls in flight, the ratio of p50 is {p50:.2f}, and that of p99 {p99:.2f}.")
 
 
 def main() -> None:
@@ -159,7 +156,6 @@ def main() -> None:
     with service():
         measure_throughput(options)
         measure_backlog(options)
-        measure_control(options)
 
 
 if __name__ == "__main__":

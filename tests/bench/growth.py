@@ -153,9 +153,11 @@ def main() -> None:
     parser.add_argument("dimensions", nargs="*", metavar="DIMENSION", help=f"of {', '.join(names)} (default: all)")
     parser.add_argument("--size", type=number, help="measure only this size, such as 5M")
     parser.add_argument("--nodes", type=int, choices=(1, 3), default=1, help="of each server (default: 1)")
-    parser.add_argument("--seconds", type=positive, default=1, help="length of each measurement (default: 1)")
+    parser.add_argument("--seconds", type=float, default=1, help="length of each measurement (default: 1)")
     parser.add_argument("--rounds", type=positive, default=5, help="how often each server is measured (default: 5)")
     options = parser.parse_args()
+    if options.seconds <= 0:
+        parser.error("--seconds must be positive")
     if unknown := set(options.dimensions) - set(names):
         parser.error(f"unknown dimension {', '.join(sorted(unknown))}; choose from {', '.join(names)}")
     chosen = options.dimensions or names
