@@ -146,6 +146,7 @@ room(sim/tools/service_test ON sim/perdure sim/framework net net/loop net/socket
                           engine/registry engine/invoker engine/processor engine/tables engine/schedule engine/http engine/wire
                           engine/io engine/base USES fmt cli11 json)
 include(cmake/clock_library.cmake)
+target_sources(sim_tools_service_test PRIVATE compat/service_test/clock_readings.cpp)
 room(sim/tools/upgrade_check ON sim/tools/service_test sim/perdure sim/framework net/migration engine/query engine/invoker
                           engine/wire engine/io engine/base USES fmt cli11 json)
 add_library(sim_service_test ALIAS sim_tools_service_test)  # their names in release 0.2.0

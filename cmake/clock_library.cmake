@@ -12,8 +12,9 @@ endif()
 set(clock_source ${CMAKE_SOURCE_DIR}/sim/tools/service_test/clock_library/main.cpp)
 add_custom_command(OUTPUT ${CMAKE_BINARY_DIR}/clock_library.cpp
   COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 -O2 -Wall -Wextra -s -shared -fPIC -nostdlib -fno-exceptions
-          -fno-threadsafe-statics -fno-stack-protector ${clock_source} -Wl,--no-as-needed -l:libdl.so.2
-          -o clock_library.so
+          -fno-threadsafe-statics -fno-stack-protector -I ${CMAKE_SOURCE_DIR} ${clock_source}
+          -Wl,--no-as-needed -l:libdl.so.2 -o clock_library.so
   COMMAND ${CMAKE_COMMAND} -DLIBRARY=clock_library.so -DOUTPUT=clock_library.cpp -P ${CMAKE_CURRENT_LIST_FILE}
-  DEPENDS ${clock_source} ${CMAKE_CURRENT_LIST_FILE} WORKING_DIRECTORY ${CMAKE_BINARY_DIR} VERBATIM)
+  DEPENDS ${clock_source} ${CMAKE_SOURCE_DIR}/sim/tools/service_test/clock_file.h ${CMAKE_CURRENT_LIST_FILE}
+  WORKING_DIRECTORY ${CMAKE_BINARY_DIR} VERBATIM)
 target_sources(sim_tools_service_test PRIVATE ${CMAKE_BINARY_DIR}/clock_library.cpp)

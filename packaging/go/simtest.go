@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -27,6 +28,8 @@ type Options struct {
 	// With ManualTime, time passes only in Advance. Otherwise it also skips to the next timer while
 	// the test waits for a result.
 	ManualTime bool
+	// DisableRetries kills an invocation at its first error, unless it has a retry policy of its own.
+	DisableRetries bool
 	// Args are more arguments for `perdure-sim serve`.
 	Args []string
 }
@@ -44,12 +47,21 @@ func Run(t *testing.T, options Options, test func(*testing.T, *Simulation)) {
 		first, last = max(seed, 1), seed
 	}
 	args := arguments(t, options)
-	steps := 20 // in case -run leaves out seed 0
-	passed := t.Run("seed=0", func(t *testing.T) { test(t, start(t, args, 0, &steps)) })
-	args = append(args, "--steps", strconv.Itoa(steps))
+	latest := result{steps: 20} // in case -run leaves out seed 0
+	passed := t.Run("seed=0", func(t *testing.T) { test(t, start(t, args, 0, &latest)) })
+	args = append(args, "--steps", strconv.Itoa(latest.steps))
 	for seed := first; passed && seed <= last; seed++ {
-		passed = t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { test(t, start(t, args, seed, new(int))) })
+		passed = t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { test(t, start(t, args, seed, &latest)) })
 	}
+	if passed && latest.notes != "" {
+		t.Log(latest.notes)
+	}
+}
+
+// result is what a run that has passed reports.
+type result struct {
+	steps int    // that the handlers took
+	notes string // on this run and the earlier ones
 }
 
 func arguments(t *testing.T, options Options) []string {
@@ -65,7 +77,7 @@ func arguments(t *testing.T, options Options) []string {
 		t.Cleanup(server.Close)
 		options.Endpoint = server.URL
 	}
-	var args []string
+	args := []string{"--history", filepath.Join(t.TempDir(), "history")}
 	if options.Endpoint != "" {
 		args = append(args, "--endpoint", options.Endpoint)
 	}
@@ -75,11 +87,14 @@ func arguments(t *testing.T, options Options) []string {
 	if options.ManualTime {
 		args = append(args, "--manual-time")
 	}
+	if options.DisableRetries {
+		args = append(args, "--no-retries")
+	}
 	return append(args, options.Args...)
 }
 
-// start starts a cluster that ends with t. If it passes, steps receives how many the handlers took.
-func start(t *testing.T, args []string, seed uint64, steps *int) *Simulation {
+// start starts a cluster that ends with t. If it passes, it then fills in passed.
+func start(t *testing.T, args []string, seed uint64, passed *result) *Simulation {
 	simulator := exec.Command("perdure-sim", append([]string{"serve", "--seed", fmt.Sprint(seed)}, args...)...)
 	input, err := simulator.StdinPipe()
 	check(t, err)
@@ -107,9 +122,10 @@ func start(t *testing.T, args []string, seed uint64, steps *int) *Simulation {
 			_, _ = io.WriteString(input, t.Name()+" failed")
 		}
 		report, ending := finish()
-		if _, err := fmt.Sscanf(report, "passed steps=%d", steps); err != nil || ending != nil {
+		if _, err := fmt.Sscanf(report, "passed steps=%d", &passed.steps); err != nil || ending != nil {
 			t.Errorf("perdure-sim: %v\n%sTo repeat this seed, set PERDURE_SIM_SEED=%d.", ending, report, seed)
 		}
+		_, passed.notes, _ = strings.Cut(report, "\n")
 	})
 	return simulation
 }

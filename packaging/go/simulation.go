@@ -55,6 +55,21 @@ func (s *Simulation) State(service, key string) map[string][]byte {
 	return state
 }
 
+// SetState replaces that state. The values are encoded as the SDK would, usually as JSON.
+func (s *Simulation) SetState(service, key string, state map[string][]byte) {
+	s.t.Helper()
+	entries := map[string][]int{}
+	for name, value := range state {
+		entries[name] = make([]int, len(value))
+		for i, each := range value {
+			entries[name][i] = int(each)
+		}
+	}
+	body, err := json.Marshal(map[string]any{"object_key": key, "new_state": entries})
+	check(s.t, err)
+	s.request("POST", "/services/"+url.PathEscape(service)+"/state", string(body))
+}
+
 func (s *Simulation) request(method, path, body string) []byte {
 	s.t.Helper()
 	request, err := http.NewRequest(method, s.AdminURL+path, strings.NewReader(body))

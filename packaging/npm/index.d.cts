@@ -48,6 +48,10 @@ export interface SimulationOptions {
    * With `"manual"`, it passes only in `advance()`.
    */
   time?: "skip" | "manual";
+  /** Kills an invocation at its first error, unless it has a retry policy of its own. */
+  disableRetries?: boolean;
+  /** Stops the seeds when the test times out. Pass `t.signal` in `node:test`. That of vitest is found by itself. */
+  signal?: AbortSignal;
   /** More arguments for `perdure-sim serve`, such as `["--out", "recordings"]`. */
   args?: readonly string[];
 }
@@ -61,11 +65,15 @@ export interface Simulation {
   readonly adminUrl: string;
   /** The ingress for calls from the service's closures. Unlike the test's, they do not wait for working handlers. */
   readonly serviceIngressUrl: string;
+  /** The time on the service's clock, in milliseconds since 1970. `Date.now()` in the test is the real time. */
+  now(): Promise<number>;
   /** Lets time pass, such as `"3d"` or a number of milliseconds, and waits for all that becomes due. */
   advance(duration: string | number): Promise<void>;
   cancel(invocationId: string): Promise<void>;
   /** Returns the state of an object or workflow. A value that is not JSON is a `Uint8Array`. */
   state(service: string, key: string): Promise<Record<string, unknown>>;
+  /** Replaces that state. A `Uint8Array` is stored as it is, and any other value as JSON. */
+  setState(service: string, key: string, state: Record<string, unknown>): Promise<void>;
 }
 
 /**
@@ -73,3 +81,55 @@ export interface Simulation {
  * `test` throws or the simulator finds a bug, with the report and the name of a recording.
  */
 export function simulate(options: SimulationOptions, test: (simulation: Simulation) => unknown): Promise<void>;
+
+// The rest is the interface of @restatedev/restate-sdk-testcontainers, on a real server without a container.
+
+export interface Serde<T> {
+  serialize(value: T): Uint8Array;
+  deserialize(bytes: Uint8Array): T;
+}
+
+/** The SDK's `createEndpointHandler` gets these options too. */
+export interface TestEnvironmentOptions {
+  services: readonly unknown[];
+  /** Suspends each handler at each wait, so that it is replayed. */
+  alwaysReplay?: boolean;
+  /** Kills an invocation at its first error, unless it has a retry policy of its own. */
+  disableRetries?: boolean;
+  container?: () => RestateContainer;
+  /** More arguments for `perdure serve`. */
+  args?: readonly string[];
+  [option: string]: unknown;
+}
+
+/** The settings of the server. No container is started, so no image is pulled for `version`. */
+export class RestateContainer {
+  constructor(version?: string);
+  /** The flags of `perdure serve` that the methods have set. */
+  flags: Map<string, string>;
+  alwaysReplay(): this;
+  disableRetries(): this;
+  /** Takes Restate's variables for the invoker's timeouts and the default retry policy. It throws for others. */
+  withEnvironment(variables: Record<string, string>): this;
+}
+
+/** The state of one object or workflow. Values are JSON unless a `serde` is given. */
+export class StateProxy<State = Record<string, unknown>> {
+  constructor(adminUrl: string, service: string, key: string);
+  get<Name extends keyof State>(name: Name, serde?: Serde<State[Name]>): Promise<State[Name] | null>;
+  get<Value>(name: string, serde?: Serde<Value>): Promise<Value | null>;
+  getAll<Values = State>(serde?: Serde<Values[keyof Values]>): Promise<Values>;
+  set<Value>(name: keyof State, value: Value, serde?: Serde<Value>): Promise<void>;
+  /** Replaces the whole state. */
+  setAll(values: State, serde?: Pick<Serde<State[keyof State]>, "serialize">): Promise<void>;
+}
+
+/** A server as from `startServer`, in which services of this process are registered. */
+export class RestateTestEnvironment {
+  static start(options: TestEnvironmentOptions, container?: () => RestateContainer): Promise<RestateTestEnvironment>;
+  /** The URL of the ingress. */
+  baseUrl(): string;
+  adminAPIBaseUrl(): string;
+  stateOf<State = Record<string, unknown>>(service: { name: string }, key: string): StateProxy<State>;
+  stop(): Promise<void>;
+}

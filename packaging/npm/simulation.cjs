@@ -2,33 +2,31 @@
 "use strict";
 const { spawn } = require("node:child_process");
 const { once } = require("node:events");
-const http2 = require("node:http2");
+const fs = require("node:fs");
+const os = require("node:os");
+const path = require("node:path");
+const { readState, replaceState, request } = require("./admin.cjs");
+const { ServiceClock } = require("./clock.cjs");
+const { listen } = require("./listen.cjs");
 const { checkPlatform, simulatorPath } = require("./program.cjs");
 
 /** @typedef {import("./index.cjs").Simulation} Simulation */
 /** @typedef {import("./index.cjs").SimulationOptions} Options */
 /** @typedef {(simulation: Simulation) => unknown} Body */
 
-/** @param {string} url @param {string} type @param {string} body @returns {Promise<string>} */
-async function post(url, type, body) {
-  const response = await fetch(url, { method: "POST", headers: { "content-type": type, accept: type }, body });
-  const text = await response.text();
-  if (!response.ok) throw new Error(`${new URL(url).pathname}: status ${response.status}: ${text}`);
-  return text;
-}
-
 /** @param {number} seed @param {string[]} urls @returns {Simulation} */
 function simulationAt(seed, [ingressUrl, adminUrl, serviceIngressUrl]) {
-  /** @param {string} text */
-  const quoted = (text) => `'${text.replaceAll("'", "''")}'`;
   return {
     seed,
     ingressUrl,
     adminUrl,
     serviceIngressUrl,
+    async now() {
+      return Number(await request("GET", `${adminUrl}/simulation/time`));
+    },
     async advance(duration) {
       const text = typeof duration === "number" ? `${Math.ceil(duration)}ms` : duration;
-      await post(`${adminUrl}/simulation/advance`, "text/plain", text);
+      await request("POST", `${adminUrl}/simulation/advance`, text);
     },
     async cancel(id) {
       const response = await fetch(`${adminUrl}/invocations/${encodeURIComponent(id)}/cancel`, { method: "PATCH" });
@@ -36,28 +34,36 @@ function simulationAt(seed, [ingressUrl, adminUrl, serviceIngressUrl]) {
       if (!response.ok) throw new Error(`cannot cancel ${id}: status ${response.status}: ${text}`);
     },
     async state(service, key) {
-      const query = `SELECT key, value FROM state
-        WHERE service_name = ${quoted(service)} AND service_key = ${quoted(key)} AND scope IS NULL`;
-      /** @type {{ rows: { key: string, value: string }[] }} */
-      const { rows } = JSON.parse(await post(`${adminUrl}/query`, "application/json", JSON.stringify({ query })));
-      return Object.fromEntries(rows.map((row) => [row.key, decoded(Buffer.from(row.value, "hex"))]));
+      const entries = await readState(adminUrl, service, key);
+      return Object.fromEntries(Array.from(entries, ([name, bytes]) => [name, decoded(bytes)]));
     },
+    setState: (service, key, state) =>
+      replaceState(adminUrl, service, key, Object.entries(state).map(([name, value]) => [name, encoded(value)])),
   };
 }
 
-/** @param {Buffer} bytes @returns {unknown} */
+/** @param {Uint8Array} bytes @returns {unknown} */
 function decoded(bytes) {
   try {
-    return JSON.parse(bytes.toString());
+    return JSON.parse(Buffer.from(bytes).toString());
   } catch {
     return bytes;
   }
 }
 
-/** @param {string[]} args @param {number} seed @param {Body} body @returns {Promise<string>} the number of steps */
-async function runSeed(args, seed, body) {
-  const child = spawn(simulatorPath, ["serve", "--seed", String(seed), ...args]);
-  const closed = once(child, "close");
+/** @param {unknown} value @returns {Uint8Array} */
+function encoded(value) {
+  return value instanceof Uint8Array ? value : Buffer.from(JSON.stringify(value) ?? "");
+}
+
+/**
+ * @param {string[]} args @param {number} seed @param {Body} body @param {AbortSignal | undefined} signal
+ * @returns {Promise<{ steps: string, notes: string }>}
+ */
+async function runSeed(args, seed, body, signal) {
+  signal?.throwIfAborted();
+  const child = spawn(simulatorPath, ["serve", "--seed", String(seed), ...args], { signal });
+  const closed = once(child, "close"); // It rejects when the signal aborts.
   let output = "";
   let errors = "";
   child.stdin.on("error", () => {}); // Its exit code and output say why it has gone.
@@ -68,17 +74,23 @@ async function runSeed(args, seed, body) {
   const ready = output.match(/^ready ingress=(\S+) admin=(\S+) service-ingress=(\S+)\n/);
   let cause;
   try {
-    if (ready) await body(simulationAt(seed, ready.slice(1)));
+    if (ready) await Promise.race([body(simulationAt(seed, ready.slice(1))), closed]);
     child.stdin.end();
   } catch (error) {
     cause = error;
     child.stdin.end(`the test threw ${String(error).replace(/\s+/g, " ").slice(0, 1000)}`);
   }
-  const [code, signal] = await closed;
-  const passed = output.match(/^passed steps=(\d+)$/m);
-  if (code === 0 && passed) return passed[1];
-  const report = `${output.slice(ready?.[0].length)}${errors}` || `perdure-sim ended with ${code ?? signal}\n`;
+  const [code, ending] = await closed;
+  const passed = output.match(/^passed steps=(\d+)\n([^]*)/m);
+  if (code === 0 && passed) return { steps: passed[1], notes: passed[2] };
+  const report = `${output.slice(ready?.[0].length)}${errors}` || `perdure-sim ended with ${code ?? ending}\n`;
   throw new Error(ready ? `${report}To repeat this seed, set PERDURE_SIM_SEED=${seed}.` : report, { cause });
+}
+
+/** The signal that aborts when the current test times out, if vitest runs it alone. @returns {AbortSignal | undefined} */
+function signalOfVitest() {
+  const task = Reflect.get(globalThis, "__vitest_worker__")?.current;
+  return task?.concurrent ? undefined : task?.context?.signal;
 }
 
 /** @param {number} count @returns {number[]} the seeds with faults */
@@ -93,7 +105,8 @@ function seedsToRun(count) {
 /** @param {Options} options @param {Body} body @returns {Promise<void>} */
 async function simulate(options, body) {
   checkPlatform();
-  const { handler, run, endpoint, seeds = 0, time = "skip", args = [], ...unknown } = options;
+  const { handler, run, endpoint, seeds = 0, time = "skip", disableRetries = false, signal = signalOfVitest(),
+    args = [], ...unknown } = options;
   for (const name of Object.keys(unknown)) throw new TypeError(`simulate() has no option '${name}'`);
   if (time !== "skip" && time !== "manual") throw new TypeError(`time is '${time}'; give 'skip' or 'manual'`);
   if (Boolean(handler) === Boolean(run ?? endpoint)) throw new TypeError("give either handler, or run or endpoint");
@@ -101,16 +114,24 @@ async function simulate(options, body) {
   const common = [...(time === "manual" ? ["--manual-time"] : []), ...args];
   if (run) common.push("--run", run);
   if (endpoint) common.push("--endpoint", endpoint);
-  const server = handler && http2.createServer(/** @type {() => void} */ (handler)).listen(0, "127.0.0.1");
+  if (disableRetries) common.push("--no-retries");
+  const folder = fs.mkdtempSync(path.join(os.tmpdir(), "perdure-sim-"));
+  common.push("--history", path.join(folder, "history"));
+  let clock, service;
   try {
-    if (server) {
-      await once(server, "listening");
-      common.push("--endpoint", String(/** @type {import("node:net").AddressInfo} */ (server.address()).port));
+    if (handler) {
+      clock = new ServiceClock(path.join(folder, "clock"));
+      service = await listen(clock.around(handler));
+      common.push("--endpoint", service.url, "--clock-file", path.join(folder, "clock"));
     }
-    const steps = await runSeed(common, 0, body);
-    for (const seed of faulty) await runSeed([...common, "--steps", steps], seed, body);
+    let result = await runSeed(common, 0, body, signal);
+    common.push("--steps", result.steps);
+    for (const seed of faulty) result = await runSeed(common, seed, body, signal);
+    if (result.notes) console.warn(`perdure: ${result.notes.trimEnd()}`);
   } finally {
-    server?.close();
+    service?.server.close();
+    clock?.close();
+    fs.rmSync(folder, { recursive: true, force: true });
   }
 }
 

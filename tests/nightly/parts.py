@@ -339,10 +339,17 @@ def services(run: Run) -> str:
     return "".join(f"\n  {line}" for line in output.splitlines())
 
 
+def verdicts(run: Run) -> str:
+    """Test correct services in three languages on a server and in simulations, 20 times beside eight busy processes."""
+    output = run.require("verdicts", sys.executable, ROOT / "tests/service_test/runners.py", run.build, "node", "pytest",
+                         "go", "--only", "verdicts", "--busy", 20)
+    return output.splitlines()[-1]
+
+
 def journals(run: Run) -> str:
     """Run `perdure-sim check-upgrade` with each stock SDK, and on the journals of Perdure and of Restate, once."""
     test = (sys.executable, ROOT / "tests/service_test/upgrade_test.py", run.build / "perdure-sim")
-    run.require("perdure", "env", "JOURNALS=10000", "SDKS=typescript python go java rust", *test)
+    run.require("perdure", "env", "JOURNALS=10000", "PAIRS=600", "SDKS=typescript python go java rust", *test)
     run.require("restate", *WITHOUT_NETWORK, "env", "JOURNALS=100", f"RESTATE_SERVER={restate_server(run)}", *test)
     return f"10,000 journals from Perdure, and 100 from Restate {RESTATE_VERSION}"
 
@@ -388,7 +395,8 @@ PARTS = [
     Part("fetch", "15m", "release", ("perdure-sim",), fetch),
     Part("tutorial", "5m", "release", ("sim_framework_api",), tutorial),
     Part("kube", "20m", "release", ("perdure",), kubernetes_part.kubernetes, packages=kubernetes_part.PACKAGES),
-    Part("services", "20m", "release", ("perdure-sim",), services, packages=SDK_PACKAGES),
+    Part("services", "20m", "release", ("perdure", "perdure-sim"), services, packages=SDK_PACKAGES),
+    Part("verdicts", "20m", "release", ("perdure", "perdure-sim"), verdicts, packages=SDK_PACKAGES),
     Part("journals", "5m", "release", ("perdure", "perdure-sim"), journals,
          packages=(*SDK_PACKAGES, "cargo-web", "iproute2")),
     Part("migration", "5m", "release", ("perdure", "backup_bank"), migration, packages=("python3-venv", "iproute2")),

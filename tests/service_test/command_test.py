@@ -10,6 +10,7 @@ import pathlib
 import re
 import select
 import shlex
+import shutil
 import socket
 import subprocess
 import threading
@@ -18,7 +19,7 @@ import unittest.mock
 import xml.etree.ElementTree
 
 import sdks
-from simulator_case import SEEDS, SIMULATOR, SimulatorCase
+from simulator_case import HERE, SEEDS, SIMULATOR, SimulatorCase
 
 MANIFEST = json.dumps({"protocolMode": "REQUEST_RESPONSE", "minProtocolVersion": 5, "maxProtocolVersion": 5,
                        "services": [{"name": "Mock", "ty": "SERVICE", "handlers": [{"name": "go"}]}]}).encode()
@@ -77,8 +78,19 @@ class Command(SimulatorCase):
         return shlex.quote(f"{self.services} {flags}")
 
     def test_correct_services_pass(self):
-        self.expect_test(0, f"--client Good/all --clients 1 --check Good/check --seeds {SEEDS}",
-                         f"\n{SEEDS} passed, 0 failed")
+        self.expect(0, f"test --run {self.started()} --client Good/all --clients 1 --check Good/check --seeds {SEEDS}",
+                    f"\n{SEEDS} passed, 0 failed")
+
+    def test_a_clock_that_cannot_be_moved_is_reported_and_no_result_is_altered(self):
+        self.expect_test(1, "--client Good/time --clients 1", "days slept: 0", "clock could not be moved")
+        self.expect_test(0, "--client Good/timers --clients 1 --seeds 1", "clock could not be moved")
+
+    def test_the_clock_of_a_process_never_runs_backwards(self):
+        output = self.expect(0, f"test --run {self.started()} --client Good/later --clients 1 --seeds 3 --restarts off")
+        self.assertNotIn("restarts before each run", output)
+
+    def test_a_slow_closure_times_out(self):
+        self.expect_test(0, "--client Good/slow --clients 1 --seed-range 2:4")
 
     def test_http1_only_endpoint_on_a_port_of_its_own(self):
         self.expect(0, f"test --run {self.started('--http1 --own-port')} --client Good.large --seeds 2", "2 passed")
@@ -93,6 +105,16 @@ class Command(SimulatorCase):
                            "Greeter/refuse")
         self.expect(0, f"test --run {command} {calls} --clients 2 --seeds {SEEDS}",
                     f"\n{2 * int(SEEDS)} calls ended with a terminal error")
+
+    def test_a_go_module_that_follows_the_manual_builds_without_the_tarball(self):
+        manual = (sdks.ROOT / "docs/user/test_runners.md").read_text()
+        steps = re.search(r"## Go\n.*?```sh\n(.*?)```", manual, re.DOTALL)[1]
+        installed = shutil.copytree(sdks.ROOT / "packaging/go", self.folder / "installed")
+        (self.folder / "app").mkdir()
+        (self.folder / "app/app_test.go").write_text('package app\n\nimport _ "perdure/simtest"\n')
+        script = (f"go() {{ {shlex.join(sdks.go_tool())} \"$@\"; }}; printf 'module app\\ngo 1.25.0\\n' >go.mod\n"
+                  f"{steps.replace('/usr/local/share/perdure/go', str(installed))}rm -r {installed}; go mod tidy")
+        subprocess.run(["sh", "-ec", script], cwd=self.folder / "app", check=True)
 
     def test_correct_session_object_passes(self):
         command = shlex.quote(shlex.join(sdks.prepare("python")) + " $PORT")
@@ -198,6 +220,16 @@ class Command(SimulatorCase):
         done = subprocess.run([SIMULATOR, "replay", recording, "--endpoint", self.url], capture_output=True, text=True,
                               check=False)
         self.assertIn("ran the recorded schedule live, with 1 cluster fault", done.stdout)
+
+    def test_a_recording_of_an_earlier_build_replays_without_the_endpoint(self):
+        self.expect(1, f"replay {HERE / 'recording_of_format_2.json'}", 'run "send mail" executes again',
+                    "another build made the recording")
+
+    def test_the_first_seed_repeats_a_closure_that_executes_once(self):
+        test = "--setup Outside/reset --client Outside/send --check Outside/check --no-shrink"
+        for seeds in ("", "--from-commit abc"):
+            self.expect_test(1, f"{test} {seeds}", "seed 1 failed", "mails: 6, expected 3")
+        self.expect_test(0, f"{test} --seed-range 2:3", 'No seed has disturbed.*\n  Outside/send: run "send mail"')
 
     def test_reports_and_shrink_subcommand(self):
         self.expect(1, f"test --endpoint {self.url} --setup Outside/reset --client Outside/send --check Outside/check "

@@ -12,8 +12,8 @@ from simulator_case import HERE, SEEDS, SimulatorCase
 
 
 class InEachLanguage:
-    def finds(self, arguments, *patterns):
-        report = self.expect(1, f"test --run {shlex.quote(self.services)} --seeds 25 {arguments}", *patterns)
+    def finds(self, arguments, *patterns, seeds="1:26"):
+        report = self.expect(1, f"test --run {shlex.quote(self.services)} --seed-range {seeds} {arguments}", *patterns)
         replay = self.expect(1, f"replay {self.recording()}", "replayed exactly, without the endpoint")
         self.assertIn(report[report.index("failed with"):report.index("perdure-sim replay")], replay)
 
@@ -68,7 +68,10 @@ class TypeScript(InEachLanguage, SimulatorCase):
         self.passes(self.OVERLAP)
 
     def test_a_missing_compensation(self):
-        self.finds(self.CANCEL, "failed with 1 cancellation ", "a seat is still held", r"Test/book #\d: is cancelled")
+        self.finds(f"{self.CANCEL} --no-shrink", "a seat is still held", r"Test/book #\d: is cancelled")
+        self.recording().unlink()
+        # Seed 4 fails first, but its cancellation comes in a step that only its cut response causes.
+        self.finds(self.CANCEL, "failed with 1 cancellation ", seeds="5:26")
 
     def test_corrected_compensation_passes(self):
         self.passes(self.CANCEL, "cancellation")

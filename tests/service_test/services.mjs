@@ -47,6 +47,7 @@ const approval = restate.workflow({
   },
 });
 
+let latest = 0;
 const failures = new Map();
 const failFirst = (key, times) => {
   failures.set(key, (failures.get(key) ?? 0) + 1);
@@ -63,6 +64,20 @@ const good = restate.service({
       expect(Math.floor(((await ctx.date.now()) - start) / DAY), 30, "days slept");
       expect(Math.floor((Date.parse(await ctx.date.toJSON()) - start) / DAY), 30, "days by the date");
       while ((await ctx.date.now()) < start + 33 * DAY) await ctx.sleep(DAY);
+    },
+    later: async (ctx) => {
+      const readClock = () => {
+        if (Date.now() < latest) throw new TerminalError("the clock has run backwards");
+        latest = Date.now();
+      };
+      await ctx.run(readClock);
+      await ctx.sleep(DAY);
+      await ctx.run(readClock);
+    },
+    slow: async (ctx) => {
+      const slow = ctx.run(() => new Promise((done) => setTimeout(done, 6000))).orTimeout(200);
+      expect(await failureOf(slow), new restate.TimeoutError().message, "a slow closure");
+      await ctx.sleep(DAY);
     },
     year: async (ctx) => {
       for (let day = 0; day < 50; day++) await ctx.sleep(7 * DAY);

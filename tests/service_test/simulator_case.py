@@ -11,7 +11,7 @@ import unittest
 
 SIMULATOR = pathlib.Path(sys.argv.pop(1)).resolve()
 HERE = pathlib.Path(__file__).resolve().parent
-SEEDS = os.environ.get("SEEDS", "3")
+SEEDS = os.environ.get("SEEDS", "4")
 PROGRESS = re.compile(r"(?m)^(running without faults|\d+ of \d+ \w+, .*|seed \d+ failed; shrinking it)\n")
 
 

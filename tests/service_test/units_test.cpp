@@ -24,6 +24,15 @@ TEST(TimeTranslation, RecoversARoundDurationWheneverTheSdkReadTheClock) {
   EXPECT_EQ(duration_until(sent - month, request), milliseconds(0));
 }
 
+TEST(TimeTranslation, AStallDoesNotLengthenATimer) {
+  const RealSpan stalled = {.from = sent, .to = sent + std::chrono::seconds(55)};
+  const WallTime read = stalled.to - milliseconds(2);
+  EXPECT_EQ(duration_until(read + milliseconds(10'000), stalled), milliseconds(10'000));
+  for (milliseconds delay{0}; delay < milliseconds(250); ++delay) {
+    EXPECT_LE(duration_until(stalled.to - delay + milliseconds(250), stalled), milliseconds(250));
+  }
+}
+
 TEST(TimeTranslation, TimersOfASlowAttemptKeepTheirOrder) {
   const auto durations = [](milliseconds took, const std::vector<std::uint64_t>& sleeps_ms) {
     std::string response;
@@ -45,7 +54,8 @@ TEST(TimeTranslation, TimersOfASlowAttemptKeepTheirOrder) {
   };
   using List = std::vector<std::uint64_t>;
   EXPECT_EQ(durations(milliseconds(4), {200, 100, 101}), (List{200, 100, 100}));
-  EXPECT_EQ(durations(milliseconds(300), {200, 100}), (List{202, 102}));
+  EXPECT_EQ(durations(milliseconds(50), {209, 200}), (List{170, 160}));
+  EXPECT_EQ(durations(milliseconds(50), {207, 200}), (List{159, 152}));
 }
 
 TEST(TimeTranslation, ShiftsAReadingInItsOwnNotation) {

@@ -73,7 +73,7 @@ class Campaign {
       std::vector<Plan> schedules;
       for (std::uint64_t i = finished_; i < std::min(options_.seeds, finished_ + options_.jobs);
            ++i) {
-        schedules.push_back(draw_schedule(options_.first_seed + i, attempts, upgrade));
+        schedules.push_back(draw_schedule(seed_at(i), attempts, upgrade));
         if (restarts) add_restart(schedules.back(), attempts);
       }
       TRY(recordings, runner_.run_all(schedules));
@@ -84,6 +84,10 @@ class Campaign {
       if (options_.time_budget && RealClock::now() - begun_ >= *options_.time_budget) break;
     }
     return {};
+  }
+
+  std::uint64_t seed_at(std::uint64_t index) const {
+    return (options_.sweeps_first && index < last_sweep_seed ? 1 : options_.first_seed) + index;
   }
 
   // False: no more seeds are to run.
@@ -155,13 +159,10 @@ class Campaign {
   std::set<std::pair<std::string, std::string>> kinds_;  // of the failures so far
 };
 
-std::string_view note_on_clock(const Recording& failure) {
+std::string note_on_clock(const Recording& failure) {
   const cli::SeedResult& result = failure.result;
   if (!result.marks.contains(std::string(skip_mark)) || result.check == "deadlock") return "";
-  if (!failure.clock_moved) {
-    return "\nTime was skipped, but the service's own clock could not be moved. That takes --run, "
-           "and Node.js, Python or the JVM.";
-  }
+  if (!failure.clock_moved) return fmt::format("\n{}", real_clock_note);
   if (result.check != "fails-forever") return "";
   return "\nThe service's clock was ahead. If a real system refuses that, pass --no-process-clock.";
 }

@@ -27,6 +27,7 @@ struct CampaignOptions {
   std::string directory;    // of recordings; empty: the current one
   std::string junit, json;  // files; empty: none
   Restarts restarts = Restarts::lenient;
+  bool sweeps_first = false;  // The seeds up to last_sweep_seed replace the first ones.
 };
 
 // Prints its results, and returns the exit code.

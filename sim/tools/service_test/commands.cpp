@@ -102,8 +102,7 @@ class TestCommand final : public cli::Verb {
         "--no-streaming", [this] { workload_.streaming = false; },
         "Call handlers only in request-response mode");
     endpoint_.add_clock_flag(command);
-    command.add_flag("--real-clock", workload_.real_clock,
-                     "Do not add simulated time to the time that a handler reads");
+    command.add_flag("--real-clock", workload_.real_clock, "The same as --no-process-clock");
   }
 
   void add_campaign_options(CLI::App& command) {
@@ -115,7 +114,9 @@ class TestCommand final : public cli::Verb {
         command.add_option("--seed-range", range_, "Run these seeds instead; 7:9 means 7 and 8")
             ->type_name("RANGE")
             ->excludes(seeds);
-    command.add_option("--from-commit", commit_, "Derive the first seed from this commit hash")
+    command
+        .add_option("--from-commit", commit_,
+                    "Derive the seeds after 1 and 2 from this commit hash")
         ->type_name("HASH")
         ->excludes(range);
     command.add_option("--time-budget", time_budget_, "Start no new seed after this time")
@@ -152,6 +153,7 @@ class TestCommand final : public cli::Verb {
       campaign_.time_budget = budget;
     }
     if (!commit_.empty()) campaign_.first_seed = 1 + (hash64(commit_) >> 24);
+    campaign_.sweeps_first = !commit_.empty();
     TRY_VOID(read_range());
     if (campaign_.jobs == 1) return {};
     for (const EndpointOptions::Version& version : {endpoint.first, endpoint.upgrade}) {
@@ -264,8 +266,12 @@ class RecordingCommand final : public cli::Verb {
     if (shrinks_) return shrink_live(path, recording);
     if (endpoint_.given()) return replay_live(recording);
     TRY(replayed, replay(recording));
+    const bool is_exact = replayed.verdict.digest == recording.result.digest;
     recording.result = cli::result_of(recording.result.seed, replayed.verdict);
-    return print_result(recording, replayed.events, "replayed exactly, without the endpoint");
+    return print_result(recording, replayed.events,
+                        is_exact ? "replayed exactly, without the endpoint"
+                                 : "replayed without the endpoint; another build made the "
+                                   "recording, so times and ids differ");
   }
 
   Result<EndpointOptions> endpoint_for(const Recording& recording) const {

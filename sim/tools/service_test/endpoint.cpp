@@ -126,12 +126,21 @@ Result<Endpoint> Endpoint::open(const EndpointOptions& options) {
     TRY(clock, ServiceClock::create());
     endpoint.options_.variables.merge(clock->variables());
     endpoint.clock_ = std::move(clock);
+  } else if (options.moves_clock && !options.clock_file.empty()) {
+    TRY(clock, ServiceClock::open(options.clock_file));
+    endpoint.clock_ = std::move(clock);
   }
-  TRY_VOID(endpoint.restart());
+  TRY_VOID(endpoint.open_versions());
   return endpoint;
 }
 
 Result<void> Endpoint::restart() {
+  processes_.clear();
+  if (clock_ && can_restart()) clock_->reset();
+  return open_versions();
+}
+
+Result<void> Endpoint::open_versions() {
   processes_.clear();
   addresses_.clear();
   follows_clock_ = true;
@@ -145,7 +154,7 @@ Result<void> Endpoint::restart() {
 }
 
 Result<std::vector<std::string>> Endpoint::restart_in_run() {
-  TRY_VOID(restart());
+  TRY_VOID(open_versions());
   std::vector<std::string> authorities;
   authorities.reserve(addresses_.size());
   for (const EndpointAddress& address : addresses_) authorities.push_back(address.target.authority);
@@ -161,7 +170,7 @@ Result<Services> Endpoint::open_version(const EndpointOptions::Version& version)
   TRY(parsed, EndpointAddress::from_text(url));
   EndpointAddress& address = addresses_.emplace_back(std::move(parsed));
   if (version.command.empty()) {
-    follows_clock_ = false;
+    follows_clock_ = follows_clock_ && !options_.clock_file.empty();
     return discover(address, options_.timeout);
   }
   if (!version.url.empty() && discover(address, options_.timeout)) {

@@ -39,6 +39,7 @@ struct EndpointOptions {
   bool show_output = false;                                      // of the commands
   bool moves_clock = true;       // of the commands, where that is possible
   Process::Variables variables;  // for the commands
+  std::string clock_file;        // which the service at the URL reads (clock_file.h)
 };
 
 class Endpoint {
@@ -55,15 +56,17 @@ class Endpoint {
   ServiceClock* clock() const { return follows_clock_ ? clock_.get() : nullptr; }
 
   bool can_restart() const { return !options_.first.command.empty(); }
-  // Replaces the processes with new ones, which have no state in memory. Errors: as of open().
+  // Replaces the processes with new ones, which have no state in memory and start at the real time.
+  // Errors: as of open().
   Result<void> restart();
-  // The same, as LiveHooks::restart needs it.
+  // The same as LiveHooks::restart needs it, and the clock goes on.
   Result<std::vector<std::string>> restart_in_run();
   // How the processes ended and what they last printed, to be appended to an error message.
   std::string process_report();
 
  private:
   explicit Endpoint(EndpointOptions options) : options_(std::move(options)) {}
+  Result<void> open_versions();
   Result<Services> open_version(const EndpointOptions::Version& version);
 
   EndpointOptions options_;

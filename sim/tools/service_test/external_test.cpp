@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <deque>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "engine/io/fibers.h"
@@ -35,6 +36,14 @@ Result<TestResponse> call_cluster(io::World& world, const TestRequest& request) 
   }
 }
 
+std::optional<wire::InvocationId> id_of_send(const TestResponse& response) {
+  const std::size_t at = response.body.find("inv_");
+  if (response.head.status != 202 || at == std::string::npos) return std::nullopt;
+  const auto id =
+      wire::InvocationId::from_text(response.body.substr(at, response.body.find('"', at) - at));
+  return id ? std::optional(*id) : std::nullopt;
+}
+
 class ExternalTest {
  public:
   ExternalTest(SimulatedCluster& cluster, TestLink& test) : cluster_(cluster), test_(test) {}
@@ -46,9 +55,12 @@ class ExternalTest {
   void decide();
   bool may_skip_briefly(WallTime wake_up) const;
   void receive_while_working();
-  void finish_advances();
+  void wait_for_closures(WallTime wake_up);
+  void skip_unless_contacted(const Waits& waits, WallTime wake_up);
+  void advance(WallTime wake_up);
   void wait_while_stuck(const Waits& waits);
   bool receive(TestWait wait);
+  bool take(TestInput input);
   void accept(TestRequest request);
   const Invocation* last_open_call() const;
   Nanos now() const { return cluster_.universe().loop.now(); }
@@ -64,6 +76,7 @@ class ExternalTest {
   std::uint64_t calls_ended_ = 0;
   bool has_skipped_ = false;  // since `contact_at_`
   bool has_ended_ = false;
+  std::string ambiguous_skip_;  // describes the first
 };
 
 Simulated ExternalTest::run() {
@@ -76,7 +89,11 @@ Simulated ExternalTest::run() {
     while (!has_ended_ && cluster_.tick()) decide();
     cluster_.universe().recorder.count(workload_attempts_mark, cluster_.proxy().attempts());
   }
-  return cluster_.finish();
+  Simulated result = cluster_.finish();
+  if (ambiguous_skip_.empty()) return result;
+  result.notes["skip"] = ambiguous_skip_;
+  if (auto& finding = result.verdict.finding) finding->detail += "\n" + ambiguous_skip_;
+  return result;
 }
 
 void ExternalTest::forward_requests(io::World& world) {
@@ -99,6 +116,8 @@ void ExternalTest::forward(io::World& world, const TestRequest& request) {
          world.fibers.sleep_until(world.fibers.now() + std::chrono::milliseconds(200))) {
     response = call_cluster(world, request);
   }
+  if (const auto id = response ? id_of_send(*response) : std::nullopt)
+    cluster_.proxy().note_send(*id);
   open_.erase(request.number);
   if (request.from_service) --open_of_service_;
   test_.respond(request.number, response ? std::move(*response)
@@ -123,17 +142,54 @@ void ExternalTest::decide() {
   if (!is_idle) {
     if (may_skip_briefly(wake_up)) cluster_.skip_to(wake_up);
     receive_while_working();
+  } else if (cluster_.proxy().has_slow_closures()) {
+    wait_for_closures(wake_up);
   } else if (!advances_.empty()) {
-    if (advances_.begin()->first <= cluster_.timeline().now()) return finish_advances();
-    cluster_.skip_to(std::min(wake_up, advances_.begin()->first));
+    advance(wake_up);
   } else if (open_.empty()) {
     receive(TestWait::unlimited);
   } else if (cluster_.workload().manual_time || wake_up > cluster_.end_of_time()) {
     wait_while_stuck(waits);
-  } else if (!receive(has_skipped_ ? TestWait::none : TestWait::before_skip)) {
-    has_skipped_ = true;
-    cluster_.skip_to(wake_up);
+  } else {
+    skip_unless_contacted(waits, wake_up);
   }
+}
+
+// A test that waits for no result has its next request held back until the closures return or seem
+// to hang. That request then sees the effects of a one-way call, however slow the machine is.
+void ExternalTest::wait_for_closures(WallTime wake_up) {
+  Proxy& proxy = cluster_.proxy();
+  const bool hang = proxy.all_closures_hang();
+  if (hang && !advances_.empty()) return advance(wake_up);
+  if (receive(hang || open_.size() > open_of_service_ ? TestWait::none : TestWait::only_service))
+    return;
+  if (cluster_.workload().manual_time || open_.empty() || !advances_.empty()) {
+    proxy.waive_closure_time();
+    return proxy.wait_for_closures(false);
+  }
+  const std::chrono::milliseconds next_timer = wake_up - cluster_.timeline().now();
+  const std::chrono::milliseconds passes = std::min(proxy.closure_time_due(), next_timer);
+  proxy.count_closure_time(passes);
+  if (passes == next_timer) return cluster_.skip_to(wake_up);
+  cluster_.pass_time(passes);
+  proxy.wait_for_closures(true);
+}
+
+void ExternalTest::skip_unless_contacted(const Waits& waits, WallTime wake_up) {
+  const std::vector<Waits::OutsideWait> outside = waits.outside_waits();
+  Skip skip{.length = wake_up - cluster_.timeline().now(), .is_first = !has_skipped_};
+  for (const Waits::OutsideWait& each : outside) skip.outside_waits.push_back(each.key);
+  steps_at_receive_ = cluster_.proxy().attempts();
+  if (take(test_.receive_before(skip))) return;
+  if (!outside.empty() && skip.length > outside_wait_max && ambiguous_skip_.empty()) {
+    ambiguous_skip_ = fmt::format(
+        "Time skipped {} while {} waited for {}, which nothing completed within {} s of real time. "
+        "Use manual time, so that the test decides which comes first.",
+        time_text(skip.length), outside.front().waiter->name(), outside.front().what,
+        std::chrono::duration<double>(outside_wait_max).count());
+  }
+  has_skipped_ = true;
+  cluster_.skip_to(wake_up);
 }
 
 // The test waits for the handlers, unless one of them seems to wait for it or never to end.
@@ -151,12 +207,17 @@ void ExternalTest::receive_while_working() {
 
 // Otherwise no timer would ever fire while a streaming attempt is open.
 bool ExternalTest::may_skip_briefly(WallTime wake_up) const {
+  const Proxy& proxy = cluster_.proxy();
   return !cluster_.workload().manual_time && !open_.empty() && advances_.empty() &&
-         cluster_.proxy().has_open_attempts() && cluster_.quiet_for() > 200 * millisecond &&
+         proxy.has_open_attempts() && proxy.all_attempts_wait(open_of_service_ > 0) &&
+         cluster_.quiet_for() > 200 * millisecond &&
          wake_up < cluster_.timeline().now() + std::chrono::seconds(1) && cluster_.has_settled();
 }
 
-void ExternalTest::finish_advances() {
+void ExternalTest::advance(WallTime wake_up) {
+  if (const WallTime goal = advances_.begin()->first; goal > cluster_.timeline().now()) {
+    return cluster_.skip_to(std::min(wake_up, goal));
+  }
   while (!advances_.empty() && advances_.begin()->first <= cluster_.timeline().now()) {
     test_.respond(advances_.extract(advances_.begin()).mapped(), {.head = {.status = 204}});
   }
@@ -175,8 +236,11 @@ void ExternalTest::wait_while_stuck(const Waits& waits) {
 
 // False: the test has sent nothing.
 bool ExternalTest::receive(TestWait wait) {
-  TestInput input = test_.receive(wait);
   if (wait != TestWait::only_service) steps_at_receive_ = cluster_.proxy().attempts();
+  return take(test_.receive(wait));
+}
+
+bool ExternalTest::take(TestInput input) {
   if (input.empty()) return false;
   cluster_.note_progress();
   contact_at_ = now();
@@ -198,6 +262,11 @@ void ExternalTest::accept(TestRequest request) {
       printable(fmt::format("the {} sends {} {} {}", request.from_service ? "service" : "test",
                             request.method, request.target, request.body),
                 120));
+  if (request.to_admin && request.method == "GET" && request.target == "/simulation/time") {
+    return test_.respond(
+        request.number,
+        {{.status = 200}, std::to_string(cluster_.service_time().time_since_epoch().count())});
+  }
   if (!request.to_admin || request.method != "POST" || request.target != "/simulation/advance") {
     open_[request.number] = !request.to_admin;
     unsent_.push_back(std::move(request));

@@ -2,6 +2,7 @@
 //
 // The handlers' clock stands still, so neither a slow test nor a fault lets a timeout expire. It
 // skips to the next timer while the test waits for a result, or as far as the test advances it.
+// If the test waits while a closure is slow, the clock keeps pace with that closure instead.
 // Requests enter when the cluster is idle, so a sequential test takes the same course each time.
 #pragma once
 

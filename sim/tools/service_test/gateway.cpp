@@ -13,6 +13,8 @@
 
 namespace perdure::sim::service_test {
 
+using std::chrono::milliseconds;
+
 Gateway::Gateway(std::chrono::milliseconds timeout)
     : timeout_(timeout), news_(::eventfd(0, EFD_CLOEXEC)) {
   CHECK(news_.open());
@@ -98,19 +100,11 @@ TestInput Gateway::take_service_requests() {
       (request.from_service ? taken : input_).requests.push_back(std::move(request));
     }
   });
-  recorded_.push_back(wire::encode(taken));
   return taken;
 }
 
-TestInput Gateway::receive(TestWait wait) {
-  if (wait == TestWait::only_service) return take_service_requests();
+TestInput Gateway::take_input(int timeout_ms) {
   constexpr int gather_ms = 2, gathers_max = 20;  // so that concurrent requests enter together
-  const int timeout_ms = wait == TestWait::none              ? 0
-                         : wait == TestWait::before_skip     ? 50
-                         : wait == TestWait::before_deadlock ? 1000
-                         : wait == TestWait::unlimited
-                             ? -1
-                             : static_cast<int>(std::min<std::int64_t>(timeout_.count(), INT_MAX));
   TestInput input;
   while (input.empty() && await_news(timeout_ms)) {
     for (int gathers = 0; gathers < gathers_max && await_news(gather_ms); ++gathers) continue;
@@ -118,8 +112,42 @@ TestInput Gateway::receive(TestWait wait) {
     input.has_ended = has_ended_;
   }
   if (has_ended_) input.failure = failure_;
+  return input;
+}
+
+TestInput Gateway::record(TestInput input) {
   recorded_.push_back(wire::encode(input));
   return input;
+}
+
+TestInput Gateway::receive(TestWait wait) {
+  if (wait == TestWait::only_service) return record(take_service_requests());
+  const auto timeout_ms = static_cast<int>(std::min<std::int64_t>(timeout_.count(), INT_MAX));
+  return record(take_input(wait == TestWait::none              ? 0
+                           : wait == TestWait::before_deadlock ? 1000
+                           : wait == TestWait::unlimited       ? -1
+                                                               : timeout_ms));
+}
+
+// As on a real server, something outside has until the next timer to end a wait, up to a limit.
+TestInput Gateway::receive_before(const Skip& skip) {
+  constexpr milliseconds next_request_max{50};
+  milliseconds span{0}, passed{0};
+  for (const std::string& key : skip.outside_waits) {
+    if (skipping_.unanswered.contains(key)) continue;
+    span = std::max(span, std::min(skipping_.outside_wait - waited_[key], skip.length));
+  }
+  if (skip.is_first) span = std::max(span, next_request_max);
+  const auto deadline = std::chrono::steady_clock::now() + span + timeout_;
+  TestInput input = take_input(0);
+  while (input.empty() && passed < span && std::chrono::steady_clock::now() < deadline) {
+    passed += skipping_.let_service_run(slow_poll);
+    input = take_input(0);
+  }
+  for (const std::string& key : skip.outside_waits) {
+    if ((waited_[key] += passed) >= skipping_.outside_wait) skipping_.unanswered.insert(key);
+  }
+  return record(std::move(input));
 }
 
 void Gateway::respond(std::uint64_t number, TestResponse response) {

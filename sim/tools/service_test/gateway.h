@@ -9,9 +9,11 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -35,7 +37,16 @@ class Gateway final : public TestLink {
   const Urls& for_service() const { return for_service_; }
   std::uint64_t service_requests() const { return service_requests_; }  // Any thread may call it.
 
+  struct Skipping {
+    // Lets real time pass, and returns how much of it counts.
+    std::function<std::chrono::milliseconds(std::chrono::milliseconds)> let_service_run;
+    std::chrono::milliseconds outside_wait{0};  // for which each such wait holds back skips
+    std::set<std::string> unanswered;           // the waits that hold back none any more
+  };
+  Skipping& skipping() { return skipping_; }
+
   TestInput receive(TestWait wait) override;
+  TestInput receive_before(const Skip& skip) override;
   void respond(std::uint64_t number, TestResponse response) override;
   // Refuses the open requests and all later ones with this text, until the test ends.
   void refuse_until_end(const std::string& reason);
@@ -50,11 +61,15 @@ class Gateway final : public TestLink {
   void serve(io::Exchange& exchange, TestRequest request);
   void notify();
   TestInput take_service_requests();
+  TestInput take_input(int timeout_ms);
+  TestInput record(TestInput input);
   bool await_news(int timeout_ms);
 
   const std::chrono::milliseconds timeout_;
   Urls for_test_, for_service_;
   std::vector<std::string> recorded_;
+  Skipping skipping_;
+  std::map<std::string, std::chrono::milliseconds> waited_;  // for each outside wait
   std::string failure_;
   bool has_ended_ = false;
   const net::Fd news_;  // an eventfd

@@ -116,6 +116,7 @@ void Invocations::see_row(const wire::InvocationId& id, const std::string& bytes
         .born = row->born,
         .timers_fired = caller ? caller->timers_fired : 0,
         .from_client = !row->invoked_by && !row->trigger});
+    invocation->ordinal = ++counts_[invocation->handler()];
     by_id_[id] = invocation;
     unfinished_[invocation->number] = invocation;
     if (row->idempotency_key && caller == nullptr) by_key_[*row->idempotency_key] = invocation;

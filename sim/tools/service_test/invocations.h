@@ -37,7 +37,8 @@ struct Invocation {
   std::uint32_t timers_fired = 0;  // by it and by its callers, since count_timers()
   std::uint32_t entries = 0;       // of its journal
   bool waits_for_limit = false;
-  bool from_client = false;  // Neither a handler nor a schedule has started it.
+  bool from_client = false;   // Neither a handler nor a schedule has started it.
+  std::uint32_t ordinal = 0;  // among the invocations of its handler
 
   bool descends_from(const Invocation& other) const;  // or is it
   std::string fault_site() const;                     // the address of its point faults
@@ -84,6 +85,7 @@ class Invocations final : public processor::Witness {
   std::map<std::string, const Invocation*> by_key_;
   std::map<std::uint32_t, Invocation*> unfinished_;       // by number
   std::map<wire::InvocationId, std::uint64_t> lineages_;  // of callees that do not exist yet
+  std::map<std::string, std::uint32_t> counts_;           // by handler
   std::set<tables::Timer> timers_;
   std::map<PartitionId, Lsn> applied_;
   struct Channel {

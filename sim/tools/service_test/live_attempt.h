@@ -20,7 +20,9 @@ namespace perdure::sim::service_test {
 struct LiveRun {
   std::optional<NetworkThread> network{std::in_place};
   std::chrono::milliseconds timeout{0};
-  bool moves_clock = false;  // The service's clock is ahead by SimulatedTime::clock_shift.
+  const ServiceClock* clock = nullptr;  // null if the service reads the real one
+  // Passes the responsive time since its last call to all open attempts, and returns it.
+  std::function<std::chrono::milliseconds()> measure_closures;
   std::function<std::uint64_t()> outside_requests;  // as in LiveHooks
   bool announces_waits = true;  // The SDK sends AwaitingOn if the protocol's version has it.
   Duration pacing_left = std::chrono::seconds(2);
@@ -32,6 +34,8 @@ class LiveAttempt {
 
   // Errors continue the sentence "the endpoint ...". retry_later: the connection broke.
   Result<Turn> take_turn(const AttemptRequest& request);
+  // Also between turns, because a closure goes on while the simulation attends to other things.
+  void count_closure_time(std::chrono::milliseconds span);
   // Ends the request, and gives closures until `deadline` to return.
   void abandon(Instant deadline);
 
@@ -39,7 +43,7 @@ class LiveAttempt {
   struct Message {
     wire::FrameHeader header;
     std::string payload;
-    RealSpan span;  // by the service's clock
+    RealSpan span;  // by the real clock
   };
 
   void keep_pace(Duration simulated);
@@ -47,30 +51,38 @@ class LiveAttempt {
   void end_request();
   bool may_wait_for_cluster() const;
   Result<TurnEnd> await_end_of_turn(const AttemptRequest& request);
+  void end_request_if_due(const AttemptRequest& request);
+  bool is_in_closure() const;
+  bool is_slow() const;
+  bool announces_waits(const AttemptRequest& request) const;
   Duration silence_allowed(const AttemptRequest& request) const;
-  Result<bool> receive(const AttemptRequest& request, Instant deadline);
-  Result<void> parse_unread(const AttemptRequest& request);
+  Result<bool> receive(Instant deadline);
+  Result<void> parse_unread();
   std::size_t messages_through_first_closure() const;
   std::string hand_over(std::size_t count, SimulatedTime time);
-  WallTime service_now(const AttemptRequest& request) const;
   std::uint64_t outside_requests() const;
   Instant now() const { return run_.network->fibers().now(); }
 
   LiveRun& run_;
   const EndpointAddress address_;
+  std::string handler_;
   std::unique_ptr<io::HttpCall> call_;
+  std::optional<Error> error_;  // of a read between turns
   int status_ = 0;
-  bool streams_ = false, request_ended_ = false, response_ended_ = false, busy_ = false;
+  bool streams_ = false, ends_late_ = false, request_ended_ = false, response_ended_ = false;
+  bool busy_ = false, slow_ = false;  // as the last turn ended
   std::string unread_;
   std::deque<Message> messages_;  // not yet handed over
   HandlerActivity activity_;
 
-  // A turn that follows a busy one continues it, and leaves these as they are.
+  // A turn without input that follows a busy or slow one continues it, and leaves these as they
+  // are.
   Instant began_at_, heard_at_;
   WallTime began_;
   std::size_t bytes_received_ = 0;
-  // These are of the last turn before which the handler was certainly not in a closure.
-  WallTime closures_began_;
+  // Responsive time in a closure: since the last message, and that which no turn has reported.
+  std::chrono::milliseconds closure_silence_{0}, unreported_{0};
+  // Of the last turn before which the handler was certainly not in a closure.
   std::uint64_t outside_requests_before_ = 0;
 };
 

@@ -24,9 +24,17 @@ double share_of_replays(const Invocation& invocation) {
   return static_cast<double>(short_journal_max) / std::max(invocation.entries, short_journal_max);
 }
 
+std::size_t count_commands(std::string_view frames) {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      frames_in(frames),
+      [](const wire::FrameView& frame) { return wire::is_command(frame.header.type); }));
+}
+
+}  // namespace
+
 // Takes between `least` and `most` whole frames from `unread`, which it fills as needed.
-Result<std::string> read_frames(io::Exchange& exchange, std::string& unread, std::size_t least,
-                                std::size_t most, Instant deadline) {
+Result<std::string> Proxy::read_frames(io::Exchange& exchange, std::string& unread,
+                                       std::size_t least, std::size_t most, Instant deadline) {
   std::size_t count = 0, bytes = 0;
   while (true) {
     std::string_view rest = std::string_view(unread).substr(bytes);
@@ -41,14 +49,6 @@ Result<std::string> read_frames(io::Exchange& exchange, std::string& unread, std
   unread.erase(0, bytes);
   return frames;
 }
-
-bool has_command(std::string_view frames) {
-  return std::ranges::any_of(frames_in(frames), [](const wire::FrameView& frame) {
-    return wire::is_command(frame.header.type);
-  });
-}
-
-}  // namespace
 
 Proxy::Proxy(const Parts& parts, const ProxyOptions& options) : parts_(parts), options_(options) {
   parts_.universe.recorder.observe([this](const TraceEvent& event) {
@@ -111,14 +111,15 @@ bool Proxy::respond_without_endpoint(Attempt& attempt) {
     write(attempt, frames_of_kill(attempt.journal, *progress.killed));
     return true;
   }
-  if (attempt.start.known_entries != progress.entries) progress.kept_back.reset();
+  if (count_commands(attempt.journal) != progress.commands) progress.kept_back.reset();
   if (!progress.kept_back) return false;
   if (fits_segments(*progress.kept_back)) deliver(attempt, *std::exchange(progress.kept_back, {}));
   return true;
 }
 
 void Proxy::count_step(Attempt& attempt) {
-  const std::uint64_t steps_max = parts_.workload.steps_max;
+  const std::uint64_t steps_max =
+      std::uint64_t{parts_.workload.steps_max} * (options_.sweep == Sweep::lose_results ? 2 : 1);
   if (attempt.progress.attempts >= steps_max || attempts_ >= 10 * steps_max) {
     over_limit_ = &attempt.invocation;
     return;
@@ -151,12 +152,6 @@ void Proxy::cut_open_attempts(io::Fibers& fibers) {
   }
 }
 
-SimulatedTime Proxy::simulated_time() const {
-  SimulatedTime time{.now = parts_.timeline.now()};
-  if (!parts_.workload.real_clock) time.clock_shift = parts_.timeline.elapsed();
-  return time;
-}
-
 AttemptRequest Proxy::first_request(const Attempt& attempt, std::string_view journal,
                                     std::uint32_t entries) {
   wire::StartMessage start = attempt.start;
@@ -167,7 +162,7 @@ AttemptRequest Proxy::first_request(const Attempt& attempt, std::string_view jou
       .upgraded = upgraded_,
       .handler = attempt.invocation.handler(),
       .headers = attempt.exchange.request().headers,
-      .time = simulated_time(),
+      .time = {.now = parts_.timeline.now()},
       .real_pause = attempt.progress.retries.real_pause(),
       .attempt = ++requests_,
       .replays = !parts_.services.is_session_object(attempt.invocation.target.service)};
@@ -189,26 +184,40 @@ void Proxy::relay(Attempt& attempt) {
   const bool may_stream = !std::exchange(progress.was_broken, false) && parts_.workload.streaming;
   const bool streams = parts_.services.streams && (!request.replays || (chosen && may_stream));
   request.ends_request = !streams;
+  request.ends_late = parts_.services.streams && may_stream && !stalling_.contains(request.handler);
+  request.starts_invocation = progress.attempts == 1;
   parts_.universe.recorder.count(request_mark, 1);
   if (streams) parts_.universe.recorder.count(stream_mark, 1);
+  for (const std::string& wait : std::exchange(progress.waits, {})) disturbed_[wait] = true;
+  progress.commands = count_commands(attempt.journal);
 
   while (std::optional<Turn> turn = take_turn(attempt)) {
     if (!attempt.is_cut && !fits_segments(turn->frames)) {
       attempt.is_cut = true;
-      if (!streams) progress.kept_back = std::exchange(turn->frames, {});
+      if (!streams) progress.kept_back.emplace();
     }
-    if (streams && attempt.turns > 1 && has_command(turn->frames)) count_step(attempt);
+    if (progress.kept_back) *progress.kept_back += std::exchange(turn->frames, {});
+    const std::size_t commands = count_commands(turn->frames);
+    progress.commands += commands;
+    if ((streams || attempt.was_woken) && attempt.turns > 1 && commands > 0) count_step(attempt);
+    attempt.slow_for += turn->closure.took;
+    hold_back_result(attempt, turn->frames);
     deliver(attempt, turn->frames);
-    progress.was_broken = turn->end == TurnEnd::broken;
-    if (turn->end != TurnEnd::waits && turn->end != TurnEnd::busy) return;
+    progress.was_broken = turn->end == TurnEnd::broken && !request.aborts;
+    if (progress.was_broken && !streams) stalling_.insert(request.handler);
+    if (!stays_open(turn->end)) return;
     // A handler that is cut off suspends, after the closures that it has started have returned.
     if (attempt.is_cut) request.ends_request = true;
-    if (turn->end == TurnEnd::busy) {
+    if (turn->end == TurnEnd::slow) {
+      await_closure(attempt, turn->closure.reads_input);
+    } else if (turn->end == TurnEnd::busy) {
       ++busy_;
       attempt.world.fibers.park(attempt.world.fibers.now() + busy_poll, io::Heed::deadline_only);
       --busy_;
     } else if (!request.ends_request) {
+      ++waiting_;
       await_input(attempt);
+      --waiting_;
     }
   }
 }
@@ -217,13 +226,14 @@ void Proxy::relay(Attempt& attempt) {
 std::optional<Turn> Proxy::take_turn(Attempt& attempt) {
   AttemptRequest& request = attempt.request;
   note_input(attempt, request.body);
-  request.time = simulated_time();
+  request.time.now = parts_.timeline.now();
   request.overlaps = faults_ && !request.ends_request && !request.body.empty() &&
                      attempt.dice.chance(options_.overlap_chance);
   ++attempt.turns;
   Result<Turn> turn = parts_.responses.take_turn(request);
   request.body.clear();
   request.paced = request.real_pause = {};
+  request.starts_invocation = false;
   if (!turn) {
     parts_.timeline.report(
         {.check = "harness.endpoint", .subject = request.handler, .detail = turn.error().detail});
@@ -244,7 +254,7 @@ void Proxy::await_input(Attempt& attempt) {
   AttemptRequest& request = attempt.request;
   const bool is_replaced = restart_due() || request.upgraded != upgraded_;
   const bool suspends_early =
-      faults_ && request.replays &&
+      faults_ && request.replays && options_.sweep == Sweep::none &&
       attempt.dice.chance(early_suspension_chance * share_of_replays(attempt.invocation));
   request.ends_request = is_replaced || suspends_early || over_limit_;
   if (request.ends_request) return;
@@ -278,15 +288,39 @@ bool Proxy::fits_segments(std::string_view frames) {
   return needed <= segment_bytes_;
 }
 
+// Returns how many of the frames reach the cluster, if the connection breaks.
+std::optional<std::size_t> Proxy::draw_cut(Attempt& attempt,
+                                           const std::vector<wire::FrameView>& frames) {
+  if (!faults_ || attempt.is_cut) return std::nullopt;
+  const auto befalls = [&](double chance) {
+    return parts_.universe.mishaps.befalls(faults::Kind::connection_reset,
+                                           attempt.invocation.fault_site(), chance);
+  };
+  if (options_.sweep != Sweep::lose_results) {
+    auto cut = befalls(options_.cut_chance * share_of_replays(attempt.invocation));
+    return cut ? std::optional(cut->below(frames.size())) : std::nullopt;
+  }
+  // Each loss costs a replay, so those in a long loop are limited.
+  Progress& progress = attempt.progress;
+  for (std::size_t i = 0; i < frames.size(); ++i) {
+    const std::uint32_t id = completion_id_of(frames[i]);
+    if (frames[i].header.type == MessageType::run_command)
+      progress.steps[id] = printable(describe_command(frames[i]), 90);
+    if (frames[i].header.type == MessageType::propose_run_completion &&
+        !progress.runs.contains(id) && ++progress.swept[progress.steps[id]] <= short_journal_max) {
+      return befalls(1) ? std::optional(i) : std::nullopt;
+    }
+  }
+  return std::nullopt;
+}
+
 void Proxy::deliver(Attempt& attempt, std::string_view response) {
-  constexpr double final_replay_chance = 0.5;
+  const double final_replay_chance = options_.sweep == Sweep::replay_live ? 1 : 0.5;
   const std::vector<wire::FrameView> frames = frames_in(response);
   if (frames.empty()) return;
   const Invocation& invocation = attempt.invocation;
-  auto cut = parts_.universe.mishaps.befalls(
-      faults::Kind::connection_reset, invocation.fault_site(),
-      faults_ && !attempt.is_cut ? options_.cut_chance * share_of_replays(invocation) : 0);
-  std::size_t kept = attempt.is_cut ? 0 : cut ? cut->below(frames.size()) : frames.size();
+  const std::optional<std::size_t> cut = draw_cut(attempt, frames);
+  std::size_t kept = attempt.is_cut ? 0 : cut.value_or(frames.size());
   // Only a replay checks the steps of a streaming attempt, and withholding its End causes one.
   if (kept == frames.size() && frames.back().header.type == MessageType::end && faults_ &&
       attempt.turns > 1 && attempt.request.replays && attempt.dice.chance(final_replay_chance)) {
@@ -320,6 +354,7 @@ void Proxy::write(Attempt& attempt, std::string_view frames) {
   io::Fibers& fibers = attempt.world.fibers;
   attempt.is_cut = !fibers.sleep_until(fibers.now() + draw_latency(attempt));
   if (attempt.is_cut) return;
+  ++writes_;
   if (!std::exchange(attempt.has_responded, true)) {
     const std::string& type = *io::find_header(attempt.exchange.request().headers, "accept");
     attempt.exchange.start({.headers = {{"content-type", type}}});

@@ -12,9 +12,10 @@
 //
 // An attempt whose journal is older than one that the endpoint has already seen is dropped, and an
 // attempt starts only when the one before it has ended. So the steps of one invocation reach the
-// outside world in order.
+// outside world in order, unless a closure is given up because it hangs.
 //
-// proxy.cpp admits and relays attempts. proxy_steps.cpp records and judges what handlers do.
+// proxy.cpp admits and relays attempts. proxy_closures.cpp attends to slow closures, and
+// proxy_steps.cpp records and judges what handlers do.
 #pragma once
 
 #include <chrono>
@@ -22,6 +23,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,6 +45,17 @@ inline constexpr std::string_view repeat_mark = "endpoint.runs_repeated";
 inline constexpr std::string_view request_mark = "endpoint.requests";
 inline constexpr std::string_view stream_mark = "endpoint.streams";
 
+// Whether a fault has hit each step, by its handler and description. A closure is hit if it
+// executes again, and a wait if the handler is replayed after it.
+using DisturbedSteps = std::map<std::string, bool>;
+
+// The faults of the first seeds, which hit every step instead of random ones.
+enum class Sweep {
+  none,
+  lose_results,  // The result of each closure is lost once.
+  replay_live,   // Attempts stream for as long as they can, and a replay then checks their steps.
+};
+
 struct ProxyOptions {
   double cut_chance = 0, delay_chance = 0;  // per turn
   std::chrono::milliseconds latency_max{1};
@@ -53,6 +66,7 @@ struct ProxyOptions {
   std::chrono::milliseconds inactivity{0};  // after which such an attempt is asked to suspend
   bool paced = false;  // While it waits, real time keeps up with simulated time.
   std::function<void(const Invocation&)> on_step;  // called while faults apply
+  Sweep sweep = Sweep::none;
 };
 
 class Proxy {
@@ -83,9 +97,32 @@ class Proxy {
   // The invocation that has used up Workload::steps_max, or was attempted when all together had
   // used up ten times as many. Null until then.
   const Invocation* over_limit() const { return over_limit_; }
-  std::uint64_t attempts() const { return attempts_; }  // counts steps
-  bool has_open_attempts() const { return open_ > 0; }
+  std::uint64_t attempts() const { return attempts_; }             // counts steps
+  bool has_open_attempts() const { return open_ > slow_.size(); }  // other than the slow ones
   bool has_busy_attempts() const { return busy_ > 0; }
+  // Whether all open attempts wait for the cluster's input, or with `or_busy`, are busy.
+  bool all_attempts_wait(bool or_busy) const { return open_ == waiting_ + (or_busy ? busy_ : 0); }
+  std::uint64_t writes() const { return writes_; }  // to the cluster
+
+  // A slow closure goes on only as real time passes.
+  bool has_slow_closures() const { return !slow_.empty(); }
+  bool has_slow_closure(const Invocation& invocation) const {
+    return slow_.contains(invocation.number);
+  }
+  bool all_closures_hang() const;
+  // How much simulated time may pass because all of them have taken it. An execution that a fault
+  // has wasted takes none.
+  std::chrono::milliseconds closure_time_due() const;
+  void count_closure_time(std::chrono::milliseconds passed);
+  void waive_closure_time();
+  void wait_for_closures(bool time_passes);  // blocks briefly
+
+  const DisturbedSteps& disturbed_steps() const { return disturbed_; }
+  // A sentence, by handler, on invocations that keep failing or that failed with no caller to see
+  // it.
+  std::map<std::string, std::string> unnoticed_failures() const;
+  void note_send(const wire::InvocationId& id) { sent_.insert(id); }  // a client's one-way call
+
   // True once the open attempts have been cut for a restart. New ones wait for restarted().
   bool ready_for_restart() const { return restart_due() && open_ == 0; }
   void restarted() { restarted_ = true; }
@@ -100,14 +137,22 @@ class Proxy {
     bool began_before_upgrade = false;
     bool cancelled = false;
     bool was_broken = false;  // Its next attempt does not stream, and so gets the whole timeout.
-    std::optional<io::FiberId> relay;      // of its open attempt
-    std::optional<std::string> kept_back;  // the response to the journal of `entries`
+    std::optional<io::FiberId> relay;           // of its open attempt
+    std::optional<std::string> kept_back;       // the rest of a response
+    std::size_t commands = 0;                   // that precede it
+    std::chrono::milliseconds closure_time{0};  // that has been simulated for its current closures
+    bool was_aborted = false;                   // in them
+    std::string last_error;    // of the handler itself; empty once it has got further
+    std::uint32_t errors = 0;  // in a row, up to that one
+    bool was_awaited = false;  // by another invocation, when it last failed
     Retries retries;
     WallTime held_until;
     std::optional<wire::Failure> killed;  // by its retry policy
     std::uint32_t rejections = 0;         // of its steps by the server, since the journal grew
     std::map<std::uint32_t, std::string> steps;   // by completion id
     std::map<std::uint32_t, std::uint32_t> runs;  // how often each closure has returned
+    std::map<std::string, std::uint32_t> swept;   // results that the sweep has lost, by description
+    std::set<std::string> waits;                  // since the last replay, as in DisturbedSteps
   };
   struct Attempt {
     const Invocation& invocation;
@@ -122,7 +167,12 @@ class Proxy {
     std::uint32_t turns = 0;
     bool sleeps_long = false;  // by its last command
     bool has_responded = false;
-    bool is_cut = false;  // Nothing more reaches the cluster.
+    bool is_cut = false;                    // Nothing more reaches the cluster.
+    std::chrono::milliseconds slow_for{0};  // since a closure last returned
+    bool was_woken = false;                 // A result has reached it during a slow closure.
+    bool missed_input = false;              // One has not, because its request had ended.
+    bool input_ended = false;
+    bool has_returned = false;  // Its slow closure has, and the result is held back.
   };
 
   bool admit(Attempt& attempt);
@@ -132,18 +182,23 @@ class Proxy {
   void cut_open_attempts(io::Fibers& fibers);
   AttemptRequest first_request(const Attempt& attempt, std::string_view journal,
                                std::uint32_t entries);
-  SimulatedTime simulated_time() const;
   void relay(Attempt& attempt);
   std::optional<Turn> take_turn(Attempt& attempt);
   void await_input(Attempt& attempt);
+  void await_closure(Attempt& attempt, bool reads_input);
+  void hold_back_result(Attempt& attempt, std::string_view frames);
+  static Result<std::string> read_frames(io::Exchange& exchange, std::string& unread,
+                                         std::size_t least, std::size_t most, Instant deadline);
   bool fits_segments(std::string_view frames);
   void deliver(Attempt& attempt, std::string_view response);
+  std::optional<std::size_t> draw_cut(Attempt& attempt, const std::vector<wire::FrameView>& frames);
   void write(Attempt& attempt, std::string_view frames);
   Duration draw_latency(Attempt& attempt);
 
   void note_start(Attempt& attempt);
   void note_input(Attempt& attempt, std::string_view frames);
   void note_frame(Attempt& attempt, const wire::FrameView& frame, bool delivered);
+  void note_step(Attempt& attempt, const wire::FrameView& command);
   void handle_mismatch(Attempt& attempt, const std::optional<wire::ErrorMessage>& error);
   std::string handle_error(Attempt& attempt, const wire::ErrorMessage& error);
   static std::string frames_of_kill(std::string_view journal, const wire::Failure& failure);
@@ -152,8 +207,12 @@ class Proxy {
   const Parts parts_;
   const ProxyOptions options_;
   std::map<std::uint32_t, Progress> progress_;  // by the invocation's number
-  std::uint64_t attempts_ = 0, counted_attempts_ = 0, requests_ = 0;
-  std::uint32_t open_ = 0, busy_ = 0;  // attempts
+  std::uint64_t attempts_ = 0, counted_attempts_ = 0, requests_ = 0, writes_ = 0;
+  std::uint32_t open_ = 0, busy_ = 0, waiting_ = 0;  // attempts
+  std::map<std::uint32_t, Attempt*> slow_;           // by the invocation's number
+  std::set<std::string> stalling_;  // handlers that did not suspend when their request ended late
+  DisturbedSteps disturbed_;
+  std::set<wire::InvocationId> sent_;
   std::uint64_t segment_bytes_ = 0, segment_bytes_needed_ = 0;
   bool faults_ = false, counts_ = false, upgraded_ = false, restarted_ = false;
   const Invocation* over_limit_ = nullptr;

@@ -76,18 +76,26 @@ void Proxy::note_frame(Attempt& attempt, const wire::FrameView& frame, bool deli
                                : value->empty() ? ""
                                                 : " and returns " + printable(*value, 50);
     if (times > 1) parts_.universe.recorder.count(repeat_mark, 1);
+    if (faults_) disturbed_[attempt.invocation.handler() + ": " + step] |= times > 1;
+    attempt.slow_for = {};
+    if (delivered) {
+      progress.closure_time = {};
+      progress.was_aborted = false;
+    }
     parts_.timeline.add(times > 1 ? EventKind::repeat : EventKind::change, &attempt.invocation,
                         step + (times > 1 ? " executes again" : " executes") + result);
     return;
   }
   if (delivered && (wire::is_command(type) || type == MessageType::suspension)) {
     progress.retries.progressed();
+    if (!progress.killed) progress.last_error.clear();
   }
   if (!wire::is_command(type)) return;
   std::string step = printable(describe_command(frame), 90);
   if (const std::uint32_t id = completion_id_of(frame); id != 0) progress.steps[id] = step;
   attempt.sleeps_long = false;
   if (!delivered || type == MessageType::run_command) return;
+  note_step(attempt, frame);
   if (type == MessageType::sleep_command) {
     const auto sleep = wire::decode<wire::SleepCommand>(frame.payload);
     const WallTime wake_up{std::chrono::milliseconds(sleep ? sleep->wake_up_time : 0)};
@@ -99,6 +107,38 @@ void Proxy::note_frame(Attempt& attempt, const wire::FrameView& frame, bool deli
                        type == MessageType::clear_all_state_command;
   parts_.timeline.add(changes ? EventKind::change : EventKind::step, &attempt.invocation,
                       std::move(step));
+}
+
+void Proxy::note_step(Attempt& attempt, const wire::FrameView& command) {
+  const MessageType type = command.header.type;
+  std::string wait;
+  if (type == MessageType::sleep_command || type == MessageType::get_promise_command) {
+    wait = describe_command(command);
+  } else if (type == MessageType::call_command) {
+    const auto call = wire::decode<wire::CallCommand>(command.payload);
+    if (call) wait = fmt::format("call {}/{}", call->service_name, call->handler_name);
+  }
+  if (wait.empty() || !faults_) return;
+  wait = attempt.invocation.handler() + ": " + printable(wait, 90);
+  disturbed_.emplace(wait, false);
+  attempt.progress.waits.insert(std::move(wait));
+}
+
+std::map<std::string, std::string> Proxy::unnoticed_failures() const {
+  std::map<std::string, std::string> sentences;
+  for (const auto& [number, progress] : progress_) {
+    const Invocation& invocation = parts_.invocations.all().at(number - 1);
+    const bool has_caller =
+        progress.was_awaited || (invocation.from_client && !sent_.contains(invocation.id));
+    const bool is_unnoticed = progress.killed ? !has_caller : !invocation.ended;
+    if (progress.last_error.empty() || !is_unnoticed) continue;
+    sentences.emplace(
+        invocation.handler(),
+        fmt::format("{} {} after {}: {}", invocation.name(),
+                    progress.killed ? "was killed" : "was still failing when the test ended,",
+                    counted(progress.errors, "attempt"), progress.last_error));
+  }
+  return sentences;
 }
 
 // Without `error`, the second version lacks the handler. After an upgrade the run goes on, so that
@@ -174,8 +214,13 @@ std::string Proxy::handle_error(Attempt& attempt, const wire::ErrorMessage& erro
                     wire::ErrorMessage{.code = error.code, .message = error.message});
   // This is how a handler without replay responds to the end of its request.
   if (error.message.starts_with("The attempt was shut down with no call pending")) return frames;
-  const invoker::RetryDecision decision =
-      progress.retries.failed(error, parts_.services.options_of(invocation.target));
+  const invoker::RetryDecision decision = progress.retries.failed(
+      error, parts_.services.options_of(invocation.target, parts_.workload.retries));
+  progress.last_error =
+      printable(error.message, 300) + stack_lines(error.stacktrace, error.message);
+  progress.errors = progress.retries.errors();
+  progress.was_awaited = !invocation.waiters.empty();
+  progress.closure_time = {};
   const std::string where = error.related_command_name.value_or("").empty()
                                 ? ""
                                 : " in \"" + printable(*error.related_command_name, 50) + "\"";

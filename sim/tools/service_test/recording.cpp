@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
+#include <regex>
 #include <span>
 #include <utility>
 
@@ -22,7 +23,8 @@ namespace {
 using nlohmann::json;
 
 constexpr std::string_view format_field = "perdure_recording";
-constexpr int format_version = 2;  // Version 1 has only whole responses, and fewer fields.
+// Version 1 has only whole responses, version 2 has no slow closures, and both have fewer fields.
+constexpr int format_version = 3;
 constexpr std::uintmax_t recording_bytes_max = std::uintmax_t{2} << 30;
 
 json workload_to_json(const Workload& workload) {
@@ -41,7 +43,8 @@ json workload_to_json(const Workload& workload) {
           {"steps_max", workload.steps_max},   {"background_timers", workload.background_timers},
           {"real_clock", workload.real_clock}, {"streaming", workload.streaming},
           {"cancel", workload.cancel},         {"admin", std::move(admin)},
-          {"external", workload.external},     {"manual_time", workload.manual_time}};
+          {"external", workload.external},     {"manual_time", workload.manual_time},
+          {"retries", workload.retries}};
 }
 
 // Like recording_from_json(), it throws if a field is missing or has the wrong type.
@@ -58,7 +61,8 @@ Result<Workload> workload_from_json(const json& fields) {
       .streaming = fields.value("streaming", false),
       .cancel = fields.value("cancel", std::vector<std::string>()),
       .external = fields.value("external", false),
-      .manual_time = fields.value("manual_time", false)};
+      .manual_time = fields.value("manual_time", false),
+      .retries = fields.value("retries", true)};
   for (const json& request : fields.value("admin", json::array())) {
     workload.admin.push_back({request.at(0), request.at(1), request.at(2)});
   }
@@ -84,7 +88,12 @@ Result<RecordedResponse> response_from_json(const json& entry) {
   if ((end == TurnEnd::ended) != is_whole_response(frames)) {
     return fail(Code::invalid, "a response in it is damaged");
   }
-  return RecordedResponse{.request_hash = entry.at(0), .frames = std::move(frames), .end = end};
+  RecordedResponse response{.request_hash = entry.at(0), .frames = std::move(frames), .end = end};
+  if (entry.size() > 3) {
+    response.closure = {.took = std::chrono::milliseconds(entry.at(3).get<std::uint32_t>()),
+                        .reads_input = entry.at(4)};
+  }
+  return response;
 }
 
 Result<Recording> recording_from_json(const json& fields) {
@@ -106,7 +115,8 @@ Result<Recording> recording_from_json(const json& fields) {
                       .point_faults = point_faults.mishaps.value_or(std::vector<faults::Mishap>()),
                       .result = std::move(result),
                       .terminal_errors = fields.value("terminal_errors", TerminalErrors()),
-                      .clock_moved = fields.value("clock_moved", false)};
+                      .clock_moved = fields.value("clock_moved", false),
+                      .steps = fields.value("steps", std::map<std::string, bool>())};
   for (const json& entry : fields.at("responses")) {
     TRY(response, response_from_json(entry));
     recording.responses.push_back(std::move(response));
@@ -132,6 +142,12 @@ class ReplayedTest final : public TestLink {
   std::size_t next_ = 0;
 };
 
+// The text of a failure without what another build's timing changes.
+std::string without_times(const std::string& detail) {
+  static const std::regex varying(R"(\b(inv|sign)_\w{1,100}|[\d. ]{1,20})");
+  return std::regex_replace(detail, varying, "");
+}
+
 std::string cause_of_difference(const std::string& recorded_by) {
   const std::string own = cli::source_id();
   if (recorded_by != own) {
@@ -147,8 +163,11 @@ std::string cause_of_difference(const std::string& recorded_by) {
 std::string to_text(const Recording& recording) {
   json responses = json::array();
   for (const RecordedResponse& response : recording.responses) {
-    responses.push_back(
+    json& entry = responses.emplace_back(
         json::array({response.request_hash, wire::base64url(response.frames), response.end}));
+    if (response.closure.took.count() == 0 && !response.closure.reads_input) continue;
+    entry.push_back(response.closure.took.count());
+    entry.push_back(response.closure.reads_input);
   }
   json test_inputs = json::array();
   for (const std::string& input : recording.test_inputs)
@@ -170,6 +189,7 @@ std::string to_text(const Recording& recording) {
   add("manifest", recording.services.manifest);
   add("terminal_errors", recording.terminal_errors);
   add("clock_moved", recording.clock_moved);
+  add("steps", recording.steps);
   add("test_inputs", test_inputs);
   add("responses", responses);
   return text + "}\n";
@@ -226,11 +246,13 @@ Recording recording_of(const Endpoint& endpoint, const Workload& workload, const
           .responses = std::move(responses.recorded()),
           .result = cli::result_of(schedule.seed.value(), run.verdict),
           .terminal_errors = run.terminal_errors,
-          .clock_moved = endpoint.clock() != nullptr};
+          .clock_moved = endpoint.clock() != nullptr,
+          .steps = run.steps};
 }
 
 Result<Simulated> replay(const Recording& recording, trace::Story* trace) {
-  ReplayedResponses responses(recording.responses);
+  const bool is_own = recording.source == cli::source_id();
+  ReplayedResponses responses(recording.responses, is_own);
   ReplayedTest test(recording.test_inputs);
   Simulated run =
       recording.workload.external
@@ -238,6 +260,11 @@ Result<Simulated> replay(const Recording& recording, trace::Story* trace) {
                               test, trace)
           : simulate(recording.services, recording.workload, recording.schedule, responses, trace);
   if (run.verdict.digest == recording.result.digest) return run;
+  const Finding finding = run.verdict.finding.value_or(Finding());
+  if (!is_own && finding.check == recording.result.check &&
+      without_times(finding.detail).starts_with(without_times(recording.result.detail))) {
+    return run;
+  }
   return fail(Code::conflict,
               fmt::format("the run differs from the recording, because {}. With --endpoint or "
                           "--run, `replay` repeats its schedule against the service",

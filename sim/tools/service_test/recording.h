@@ -1,9 +1,11 @@
 // sim/tools/service_test/recording.h
 //
 // One run with all of its inputs, as a JSON file. Any build of the same commit replays it exactly,
-// without the endpoint. Any other can run its schedule against a live endpoint.
+// without the endpoint. Another build replays it if its steps come in the same order, and can
+// always run its schedule against a live endpoint.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -29,6 +31,7 @@ struct Recording {
   TerminalErrors terminal_errors;
   bool clock_moved = false;              // The service's process followed the simulated time.
   std::vector<std::string> test_inputs;  // of an external workload: each TestInput, encoded
+  std::map<std::string, bool> steps;     // as in Simulated
 
   bool passed() const { return result.outcome == cli::Outcome::passed; }
   // Whether both runs failed the same check in the same handler.
@@ -53,7 +56,7 @@ Recording record(const Endpoint& endpoint, const Workload& workload, const Plan&
 // Puts together what a live run has produced.
 Recording recording_of(const Endpoint& endpoint, const Workload& workload, const Plan& schedule,
                        const Simulated& run, LiveResponses& responses);
-// Error: conflict, if the run is not the recorded one.
+// Error: conflict, if the run is not the recorded one, apart from the timing of another build.
 Result<Simulated> replay(const Recording& recording, trace::Story* trace = nullptr);
 
 }  // namespace perdure::sim::service_test

@@ -10,6 +10,7 @@
 #include "engine/base/bytes.h"
 #include "sim/tools/service_test/journal.h"
 #include "sim/tools/service_test/live_attempt.h"
+#include "sim/tools/service_test/responsive_time.h"
 #include "sim/tools/service_test/service_clock.h"
 
 namespace perdure::sim::service_test {
@@ -17,7 +18,9 @@ namespace {
 
 Result<std::string> whole_response(Result<Turn> result) {
   TRY(turn, std::move(result));
-  if (turn.end == TurnEnd::busy) return fail(Code::failed, "the handler waits for the cluster");
+  if (turn.end == TurnEnd::busy || turn.end == TurnEnd::slow) {
+    return fail(Code::failed, "the handler is still working");
+  }
   return std::move(turn.frames);
 }
 
@@ -39,6 +42,8 @@ Result<Turn> Responses::take_turn(const AttemptRequest& request) {
 struct LiveResponses::Attempts {
   LiveRun run;
   std::map<std::uint64_t, LiveAttempt> open;
+  ResponsiveTime responsive;
+  std::size_t version = 0;  // of the last turn
 
   Instant soon() { return run.network->fibers().now() + std::chrono::seconds(1); }
   // A closure that went on could change outside state during the next run.
@@ -47,6 +52,7 @@ struct LiveResponses::Attempts {
       const Instant deadline = soon();
       for (auto& [number, attempt] : open) attempt.abandon(deadline);
       open.clear();
+      responsive = {};
     });
     run.network.reset();
   }
@@ -59,13 +65,19 @@ LiveResponses::LiveResponses(const Endpoint& endpoint, LiveHooks hooks)
       attempts_(std::make_unique<Attempts>()) {
   attempts_->run.timeout = endpoint.timeout();
   attempts_->run.announces_waits = !addresses_.front().sdk.starts_with("perdure");
-  attempts_->run.moves_clock = clock_ != nullptr;
+  attempts_->run.clock = clock_;
   attempts_->run.outside_requests = hooks_.outside_requests;
+  attempts_->run.measure_closures = [this] {
+    Attempts& all = *attempts_;
+    const auto counted = all.responsive.measure(*all.run.network, addresses_.at(all.version));
+    for (auto& [number, attempt] : all.open) attempt.count_closure_time(counted);
+    return counted;
+  };
 }
 
 LiveResponses::~LiveResponses() {
   attempts_->close_connections();
-  if (clock_ != nullptr) clock_->set_shift({});
+  if (clock_ != nullptr) clock_->release();
 }
 
 // An endpoint may close a kept connection just as it is used. Sending again is safe, because a
@@ -74,11 +86,15 @@ Result<Turn> LiveResponses::turn_on_network(const EndpointAddress& address,
                                             const AttemptRequest& request) {
   constexpr int tries = 3;
   io::Fibers& fibers = attempts_->run.network->fibers();
+  if (request.aborts) {
+    attempts_->open.erase(request.attempt);
+    return Turn{.end = TurnEnd::broken};
+  }
   for (int tried = 1;; ++tried) {
     const auto [entry, opens] =
         attempts_->open.try_emplace(request.attempt, attempts_->run, address);
     Result<Turn> turn = entry->second.take_turn(request);
-    if (turn && (turn->end == TurnEnd::waits || turn->end == TurnEnd::busy)) return turn;
+    if (turn && stays_open(turn->end)) return turn;
     if (turn && turn->end != TurnEnd::broken) entry->second.abandon(attempts_->soon());
     attempts_->open.erase(entry);
     if (turn || turn.error().code != Code::retry_later || tried == tries) return turn;
@@ -88,20 +104,45 @@ Result<Turn> LiveResponses::turn_on_network(const EndpointAddress& address,
 }
 
 Result<Turn> LiveResponses::take_turn(const AttemptRequest& request) {
-  const EndpointAddress& address = addresses_.at(request.upgraded ? 1 : 0);
+  attempts_->version = request.upgraded ? 1 : 0;
+  const EndpointAddress& address = addresses_.at(attempts_->version);
   const std::chrono::milliseconds pause = std::min(request.real_pause, pause_left_);
   pause_left_ -= pause;
   std::this_thread::sleep_for(pause);
-  if (clock_ != nullptr) clock_->set_shift(request.time.clock_shift);
+  follow(request.time.now);
+  if (clock_ != nullptr && request.starts_invocation) clock_->start_invocation();
   Result<Turn> turn;
   attempts_->run.network->run([&] { turn = turn_on_network(address, request); });
   if (!turn) {
     return fail(Code::failed,
                 fmt::format("the endpoint {} {}", address.url(), turn.error().detail));
   }
-  recorded_.push_back(
-      {.request_hash = hash64(request.body), .frames = turn->frames, .end = turn->end});
+  recorded_.push_back({.request_hash = hash64(request.body),
+                       .frames = turn->frames,
+                       .end = turn->end,
+                       .closure = turn->closure});
   return turn;
+}
+
+WallTime LiveResponses::follow(WallTime simulated) {
+  if (clock_ == nullptr) return real_now();
+  clock_->follow(simulated);
+  return clock_->now();
+}
+
+// A process that does not respond may itself be blocked on the cluster, so this gives up on it.
+std::chrono::milliseconds LiveResponses::let_service_run(std::chrono::milliseconds span) {
+  LiveRun& run = attempts_->run;
+  std::chrono::milliseconds counted{0};
+  run.network->run([&] {
+    io::Fibers& fibers = run.network->fibers();
+    const Instant deadline = fibers.now() + span + blocked_after;
+    while (counted < span && fibers.now() < deadline) {
+      (void)fibers.sleep_until(fibers.now() + slow_poll);
+      counted += run.measure_closures();
+    }
+  });
+  return counted;
 }
 
 Result<std::string> LiveResponses::respond(const AttemptRequest& request) {
@@ -112,6 +153,7 @@ Result<void> LiveResponses::restart_service() {
   if (!hooks_.restart)
     return fail(Code::failed, "this schedule restarts the service, so it needs --run");
   attempts_->close_connections();
+  if (clock_ != nullptr) clock_->release();
   const auto authorities = hooks_.restart();
   attempts_->run.network.emplace();
   if (!authorities) {
@@ -124,11 +166,12 @@ Result<void> LiveResponses::restart_service() {
 }
 
 Result<Turn> ReplayedResponses::take_turn(const AttemptRequest& request) {
-  if (next_ == recorded_.size() || recorded_[next_].request_hash != hash64(request.body)) {
+  if (next_ == recorded_.size() ||
+      (exact_ && recorded_[next_].request_hash != hash64(request.body))) {
     return fail(Code::failed, fmt::format("request {} is not the recorded one", next_ + 1));
   }
   const RecordedResponse& response = recorded_[next_++];
-  return Turn{.frames = response.frames, .end = response.end};
+  return Turn{.frames = response.frames, .end = response.end, .closure = response.closure};
 }
 
 Result<std::string> ReplayedResponses::respond(const AttemptRequest& request) {

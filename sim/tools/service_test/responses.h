@@ -36,6 +36,11 @@ struct AttemptRequest {
   bool replays = true;    // false for a session object
   bool overlaps = false;  // The turn ends as soon as a closure starts.
   Duration paced{0};      // So much real time is to lie between the previous turn and this one.
+  bool starts_invocation = false;
+  // The request ends only once the handler waits, so that input can still reach it during a
+  // closure.
+  bool ends_late = false;
+  bool aborts = false;  // the attempt, whose closure is slow
 };
 
 // Recordings store these numbers.
@@ -45,23 +50,40 @@ enum class TurnEnd {
   busy,        // The handler is still working. The next turn sends no messages.
   broken,      // The connection broke, or the handler did not suspend and was aborted.
   no_handler,  // The second version lacks the handler.
+  slow,        // A closure is still executing. The next turn returns at once if nothing is new.
 };
+
+inline bool stays_open(TurnEnd end) {
+  return end == TurnEnd::waits || end == TurnEnd::busy || end == TurnEnd::slow;
+}
 
 // The time between the turns of a busy handler, both simulated and at most real.
 inline constexpr std::chrono::milliseconds busy_poll{5};
 // In a test runner, the cluster runs on once a handler has been silent for so long. After as long
 // again, it takes the requests of the test, for which the handler may be waiting.
 inline constexpr std::chrono::milliseconds blocked_after{1000};
+// A closure takes no simulated time unless it executes for so long (responsive_time.h).
+inline constexpr std::chrono::milliseconds slow_after{100};
+// After so long, it may be waiting for the test, or may hang.
+inline constexpr std::chrono::milliseconds hangs_after{2000};
+inline constexpr std::chrono::milliseconds slow_poll{10};
+
+struct SlowClosure {
+  std::chrono::milliseconds took{0};  // since the last turn
+  bool reads_input = false;           // The request is still open.
+};
 
 struct Turn {
   std::string frames;  // whole, and with simulated times in them
   TurnEnd end = TurnEnd::ended;
+  SlowClosure closure;  // if this turn or the last one ends as slow
 };
 
 struct RecordedResponse {
   std::uint64_t request_hash = 0;
   std::string frames;
   TurnEnd end = TurnEnd::ended;
+  SlowClosure closure;
 };
 
 // Whether `frames` are whole, and the last of them ends an attempt.
@@ -78,6 +100,10 @@ class Responses {
   virtual Result<Turn> take_turn(const AttemptRequest& request);
   // Replaces the service's process. No attempt is open.
   virtual Result<void> restart_service() { return {}; }
+  // Lets slow closures execute for about that much real time.
+  virtual void wait_for_closures(std::chrono::milliseconds /*span*/) {}
+  // Moves the service's clock, if that is possible, and returns what it shows.
+  virtual WallTime follow(WallTime simulated) { return simulated; }
 };
 
 struct LiveHooks {
@@ -94,6 +120,10 @@ class LiveResponses final : public Responses {
   Result<std::string> respond(const AttemptRequest& request) override;
   Result<Turn> take_turn(const AttemptRequest& request) override;
   Result<void> restart_service() override;
+  void wait_for_closures(std::chrono::milliseconds span) override { let_service_run(span); }
+  WallTime follow(WallTime simulated) override;
+  // Lets that much real time pass, and returns how much of it counts (responsive_time.h).
+  std::chrono::milliseconds let_service_run(std::chrono::milliseconds span);
   std::vector<RecordedResponse>& recorded() { return recorded_; }
 
  private:
@@ -110,12 +140,15 @@ class LiveResponses final : public Responses {
 
 class ReplayedResponses final : public Responses {
  public:
-  explicit ReplayedResponses(const std::vector<RecordedResponse>& recorded) : recorded_(recorded) {}
+  // Without `exact`, the requests may differ from the recorded ones.
+  explicit ReplayedResponses(const std::vector<RecordedResponse>& recorded, bool exact = true)
+      : recorded_(recorded), exact_(exact) {}
   Result<std::string> respond(const AttemptRequest& request) override;
   Result<Turn> take_turn(const AttemptRequest& request) override;
 
  private:
   const std::vector<RecordedResponse>& recorded_;
+  const bool exact_;
   std::size_t next_ = 0;
 };
 

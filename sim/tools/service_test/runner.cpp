@@ -16,6 +16,8 @@
 
 #include "net/loop/fd.h"
 #include "sim/framework/cli/workers.h"
+#include "sim/tools/service_test/network_thread.h"
+#include "sim/tools/service_test/service_clock.h"
 
 namespace perdure::sim::service_test {
 namespace {
@@ -107,6 +109,12 @@ class ForkedRun {
   pid_t pid_ = 0;
 };
 
+// A process's clock adds up the time of its runs, and some languages cannot count beyond 2262.
+bool is_far_ahead(const Endpoint& endpoint) {
+  const ServiceClock* const clock = endpoint.clock();
+  return clock != nullptr && clock->now() - real_now() > std::chrono::years(50);
+}
+
 void serve_until_all_end(std::vector<ForkedRun>& runs) {
   std::vector<pollfd> channels(runs.size());
   while (std::ranges::any_of(runs, [](const ForkedRun& run) { return run.channel() >= 0; })) {
@@ -135,7 +143,7 @@ Result<Runner> Runner::open(const EndpointOptions& options, Workload workload, s
 
 Result<std::vector<Recording>> Runner::run_all(const std::vector<Plan>& schedules) {
   for (std::size_t i = 0; i < std::min(schedules.size(), endpoints_.size()); ++i) {
-    if (isolated_ && used_[i]) TRY_VOID(endpoints_[i].restart());
+    if ((isolated_ && used_[i]) || is_far_ahead(endpoints_[i])) TRY_VOID(endpoints_[i].restart());
     used_[i] = true;
   }
   std::vector<ForkedRun> runs;

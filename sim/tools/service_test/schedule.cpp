@@ -42,6 +42,13 @@ void draw_streaming(Plan& plan, std::uint64_t seed) {
   set(cut_setting, {20'000});
 }
 
+void set_sweep(Plan& plan, Sweep sweep) {
+  plan.settings[std::string(sweep_setting)] = static_cast<std::uint64_t>(sweep);
+  if (sweep != Sweep::replay_live) return;
+  plan.settings[std::string(stream_setting)] = 1'000'000;
+  plan.settings[std::string(inactivity_setting)] = 1500;
+}
+
 }  // namespace
 
 Plan schedule_without_faults(std::uint64_t seed) {
@@ -65,6 +72,11 @@ Plan draw_schedule(std::uint64_t seed, std::uint64_t attempts, bool upgrade) {
   Plan plan = schedule_without_faults(seed);
   Dice dice(seed, "service_test.faults");
   const auto some_attempt = [&] { return 1 + dice.below(std::max<std::uint64_t>(attempts, 1)); };
+  if (seed >= 1 && seed <= last_sweep_seed) {
+    set_sweep(plan, seed == 1 ? Sweep::lose_results : Sweep::replay_live);
+    if (upgrade) plan.settings.emplace(upgrade_setting, some_attempt());
+    return plan;
+  }
   plan.settings.emplace(cut_setting, cuts_ppm[dice.below(cuts_ppm.size())]);
   plan.settings.emplace(delay_setting, delays_ppm[dice.below(delays_ppm.size())]);
   for (std::uint64_t left = dice.below(4); left > 0; --left) {

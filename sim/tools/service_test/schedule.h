@@ -22,10 +22,14 @@ inline constexpr std::string_view stream_setting = "endpoint.stream_ppm";
 inline constexpr std::string_view overlap_setting = "endpoint.overlap_ppm";
 inline constexpr std::string_view inactivity_setting = "endpoint.inactivity_ms";
 inline constexpr std::string_view paced_setting = "endpoint.paced";
+inline constexpr std::string_view sweep_setting = "endpoint.sweep";  // a Sweep
 inline constexpr std::string_view cancel_setting = "operator.cancel_ppm";
 
 // The seed still decides latencies, and with them the order of concurrent invocations.
 Plan schedule_without_faults(std::uint64_t seed);
+
+// The seeds from 1 to this one draw no faults. Each disturbs every step in one way instead.
+inline constexpr std::uint64_t last_sweep_seed = 2;
 
 // `attempts` is how many steps the workload takes without faults.
 Plan draw_schedule(std::uint64_t seed, std::uint64_t attempts, bool upgrade);

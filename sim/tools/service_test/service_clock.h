@@ -1,14 +1,20 @@
-// Moves the wall clock of the processes behind --run. They preload a library (clock_library/) that
-// adds a number in shared memory to each reading. A forked run may set that number too.
+// The wall clock of a service. It follows simulated time at some distance, and never runs
+// backwards: a run starts where the one before it ended, or at the real time if that is later.
+//
+// The processes behind --run preload a library (clock_library/) that reads it from shared memory.
+// A forked run may set it too.
 #pragma once
 
 #include <chrono>
-#include <cstdint>
 #include <memory>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "engine/base/result.h"
+#include "engine/base/time.h"
 #include "net/loop/fd.h"
+#include "sim/tools/service_test/clock_file.h"
 #include "sim/tools/service_test/process.h"
 
 namespace perdure::sim::service_test {
@@ -18,19 +24,34 @@ class ServiceClock {
   // A process in which the library works has mapped a file of this name.
   static constexpr std::string_view mapping = "perdure-clock-shift";
 
-  static Result<std::unique_ptr<ServiceClock>> create();  // Error: failed.
+  // Errors of both: failed.
+  static Result<std::unique_ptr<ServiceClock>> create();
+  // For a service that reads this file by itself.
+  static Result<std::unique_ptr<ServiceClock>> open(const std::string& path);
   ~ServiceClock();
   ServiceClock(const ServiceClock&) = delete;
   ServiceClock& operator=(const ServiceClock&) = delete;
 
-  Process::Variables variables() const;  // that make a process use this clock
-  void set_shift(std::chrono::milliseconds shift) { *shift_ms_ = shift.count(); }
+  Process::Variables variables() const;  // that make a process use a clock from create()
+
+  WallTime now() const;
+  // Moves the clock as far as simulated time has moved, and holds it there.
+  void follow(WallTime simulated);
+  // Call it after follow(). Like a real server, it gives each invocation a later time than the
+  // last.
+  void start_invocation();
+  void release();  // From here the clock runs at real speed, until the next follow().
+  void reset();    // to the real time; no process may be reading it
 
  private:
   ServiceClock() = default;
+  bool map();
+  void hold_at(WallTime time);
 
-  net::Fd library_, shift_;
-  std::int64_t* shift_ms_ = nullptr;
+  net::Fd library_, file_;
+  volatile ClockFile* shared_ = nullptr;
+  std::optional<WallTime> followed_;  // the simulated time; absent while the clock runs
+  WallTime last_start_;
 };
 
 }  // namespace perdure::sim::service_test

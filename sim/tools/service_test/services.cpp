@@ -55,11 +55,16 @@ bool Services::is_session_object(std::string_view name) const {
   return service != nullptr && std::ranges::count(service->metadata, mark) > 0;
 }
 
-wire::EffectiveOptions Services::options_of(const wire::Target& target) const {
+wire::EffectiveOptions Services::options_of(const wire::Target& target, bool retries) const {
+  wire::EffectiveOptions defaults;
+  if (!retries) {
+    defaults.retry_max_attempts = 1;
+    defaults.retry_on_max_attempts = wire::OnMaxAttempts::kill;
+  }
   const wire::Service* const service = find(target.service);
   const wire::Handler* const handler =
       service ? wire::find_handler(*service, target.handler) : nullptr;
-  return handler ? wire::effective(*service, *handler) : wire::EffectiveOptions();
+  return handler ? wire::effective(*service, *handler, defaults) : defaults;
 }
 
 std::string merge_manifests(const std::string& older, const std::string& newer) {

@@ -27,7 +27,8 @@ struct Services {
   const wire::Service* find(std::string_view name) const;
   // Its handlers do not replay a journal, and work only while their request is open.
   bool is_session_object(std::string_view name) const;
-  wire::EffectiveOptions options_of(const wire::Target& target) const;
+  // Without `retries`, the default policy kills an invocation at its first error.
+  wire::EffectiveOptions options_of(const wire::Target& target, bool retries = true) const;
 };
 
 // A manifest with the services and handlers of both versions, which must be valid. The newer

@@ -52,6 +52,7 @@ ProxyOptions proxy_options(Experiment& experiment, Operator& admin) {
   const auto chance = [&](std::string_view name) { return chance_setting(experiment, name); };
   const std::uint64_t inactivity_ms = experiment.setting(inactivity_setting, 0);
   const std::uint64_t latency_ms = experiment.setting(latency_setting, 1);
+  const std::uint64_t sweep = experiment.setting(sweep_setting, 0);
   return {.cut_chance = chance(cut_setting),
           .delay_chance = chance(delay_setting),
           .latency_max = std::chrono::milliseconds(std::clamp<std::uint64_t>(latency_ms, 1, 1000)),
@@ -61,7 +62,8 @@ ProxyOptions proxy_options(Experiment& experiment, Operator& admin) {
           .overlap_chance = chance(overlap_setting),
           .inactivity = std::chrono::milliseconds(std::min<std::uint64_t>(inactivity_ms, 60'000)),
           .paced = experiment.setting(paced_setting, 0) != 0,
-          .on_step = [&admin](const Invocation& invocation) { admin.see_step(invocation); }};
+          .on_step = [&admin](const Invocation& invocation) { admin.see_step(invocation); },
+          .sweep = sweep <= last_sweep_seed ? static_cast<Sweep>(sweep) : Sweep::none};
 }
 
 std::string describe_fault(const faults::Fault& fault) {
@@ -223,15 +225,28 @@ void SimulatedCluster::restart_service() {
   }
 }
 
+// Each tick takes simulated time, so slow closures get at least as much real time.
+void SimulatedCluster::keep_pace_with_closures() {
+  constexpr std::chrono::milliseconds tick(poll_interval / millisecond);
+  std::chrono::milliseconds due = proxy_.closure_time_due();
+  if (due <= tick) proxy_.wait_for_closures(true);
+  if (const auto timer = invocations_.next_timer())
+    due = std::min(due, timer->due - timeline_.now());
+  pass_time(due - tick);
+  proxy_.count_closure_time(std::max(due, tick));
+  note_progress();
+}
+
 bool SimulatedCluster::tick() {
   Loop& loop = universe_.loop;
   if (!loop.stopped()) loop.run(loop.now() + poll_interval);
   if (loop.stopped()) return false;
+  if (!workload_.external && proxy_.has_slow_closures()) keep_pace_with_closures();
   if (proxy_.segment_bytes_needed() > segment_bytes_) grow_segments();
   if (proxy_.ready_for_restart()) restart_service();
   if (faults_since_ && loop.now() - *faults_since_ > faults_last_max && !workload_.external)
     stop_faults();
-  const std::uint64_t progress = invocations_.changes() + proxy_.attempts();
+  const std::uint64_t progress = invocations_.changes() + proxy_.attempts() + proxy_.writes();
   if (std::exchange(progress_, progress) != progress || proxy_.has_busy_attempts()) {
     note_progress();
     last_change_ = timeline_.now();
@@ -253,7 +268,9 @@ bool SimulatedCluster::has_settled() const {
 // No row says that a leader has considered a waiting invocation, so it gets time for that.
 bool SimulatedCluster::is_idle(const Waits& waits) const {
   constexpr Nanos dispatch_max = 300 * millisecond;
+  constexpr Nanos relay_max = 50 * millisecond;  // of a result to a handler with a slow closure
   if (operator_.busy() || !waits.idle()) return false;
+  if (proxy_.has_slow_closures() && (quiet_for() <= relay_max || !has_settled())) return false;
   return !waits.limited() || (quiet_for() > dispatch_max && has_settled());
 }
 
@@ -279,7 +296,14 @@ void SimulatedCluster::skip_to(WallTime time) {
   if (time <= timeline_.now()) return;
   if (time == next_tick()) ++ticks_reached_;
   timeline_.skip_to(time);
+  service_time();
   note_progress();
+}
+
+void SimulatedCluster::pass_time(std::chrono::milliseconds span) {
+  if (span.count() <= 0) return;
+  timeline_.skip_to(timeline_.now() + span);
+  service_time();
 }
 
 void SimulatedCluster::count_outcomes(Simulated& result) const {
@@ -293,7 +317,10 @@ void SimulatedCluster::count_outcomes(Simulated& result) const {
 }
 
 Simulated SimulatedCluster::finish() {
-  Simulated result{.verdict = experiment_->verdict(), .events = timeline_.all_events()};
+  Simulated result{.verdict = experiment_->verdict(),
+                   .events = timeline_.all_events(),
+                   .steps = proxy_.disturbed_steps(),
+                   .notes = proxy_.unnoticed_failures()};
   count_outcomes(result);
   result.verdict.marks["endpoint.invocations"] = invocations_.size();
   result.verdict.drawn =

@@ -43,14 +43,16 @@ class SimulatedCluster {
   Nanos quiet_for() const { return universe_.loop.now() - progressed_at_; }
   void note_progress() { progressed_at_ = universe_.loop.now(); }
 
-  // Whether no invocation can go on before time skips.
+  // Whether no invocation can go on before time skips, or a slow closure returns.
   bool is_idle(const Waits& waits) const;
   // The next timer, retry or opening of a rate limit; and the next tick of a schedule. Each is
   // WallTime::max() if there is none.
   WallTime next_wake_up(const Waits& waits) const;
   WallTime next_tick() const;
   WallTime end_of_time() const { return timeline_.now() - timeline_.elapsed() + horizon; }
-  void skip_to(WallTime time);  // does nothing if that time has come
+  void skip_to(WallTime time);                     // does nothing if that time has come
+  void pass_time(std::chrono::milliseconds span);  // that slow closures have taken
+  WallTime service_time() { return responses_.follow(timeline_.now()); }
   std::uint64_t ticks_reached() const { return ticks_reached_; }
 
   // Ends all fibers, so nothing else may be called afterwards.
@@ -69,6 +71,7 @@ class SimulatedCluster {
   bool await_operator();
   void grow_segments();
   void restart_service();
+  void keep_pace_with_closures();
   void count_outcomes(Simulated& result) const;
 
   const Workload& workload_;

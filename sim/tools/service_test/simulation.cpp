@@ -131,6 +131,7 @@ bool Simulation::run_until_done(const Callers& callers, bool background) {
     const Invocation* const awaited = waiting == callers.end() ? nullptr : (*waiting)->awaited();
     if (cluster_.proxy().over_limit()) report_step_limit(cluster_, waits, awaited);
     if (std::ranges::any_of(callers, &Caller::busy) || !cluster_.is_idle(waits)) continue;
+    if (cluster_.proxy().has_slow_closures()) continue;
 
     WallTime wake_up = cluster_.next_wake_up(waits);
     for (const Caller* caller : callers) {

@@ -31,8 +31,10 @@ using TerminalErrors = std::map<std::string, std::map<std::string, std::uint64_t
 
 struct Simulated {
   Verdict verdict;
-  std::string events;              // all of them, one on each line
-  TerminalErrors terminal_errors;  // between the setup and the check
+  std::string events;                        // all of them, one on each line
+  TerminalErrors terminal_errors;            // between the setup and the check
+  std::map<std::string, bool> steps;         // as Proxy::disturbed_steps()
+  std::map<std::string, std::string> notes;  // for the author of a test that passes, by subject
 };
 
 // `workload` has passed check_workload(), and `schedule` has a seed.

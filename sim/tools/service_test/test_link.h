@@ -2,6 +2,7 @@
 // responses, the test's requests are inputs that a recording keeps.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -45,12 +46,23 @@ struct TestResponse {
 };
 
 // How much real time the test gets to send something. only_service takes nothing of the test.
-enum class TestWait { only_service, none, before_skip, before_deadlock, before_timeout, unlimited };
+enum class TestWait { only_service, none, before_deadlock, before_timeout, unlimited };
+
+// Time is about to skip, unless the test sends something first.
+struct Skip {
+  std::chrono::milliseconds length{0};
+  bool is_first = false;                   // since the last contact with the test
+  std::vector<std::string> outside_waits;  // the keys of Waits::outside_waits()
+};
+
+// The real time for which such a wait holds back skips.
+inline constexpr std::chrono::milliseconds outside_wait_max{1500};
 
 class TestLink {
  public:
   virtual ~TestLink() = default;
   virtual TestInput receive(TestWait wait) = 0;  // blocks, while simulated time stands still
+  virtual TestInput receive_before(const Skip& /*skip*/) { return receive(TestWait::none); }
   virtual void respond(std::uint64_t number, TestResponse response) = 0;
 };
 

@@ -1,16 +1,8 @@
 #include "sim/tools/service_test/time_translation.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <map>
-#include <utility>
-#include <variant>
-
-#include "engine/base/number.h"
-#include "engine/wire/time_text.h"
 
 namespace perdure::sim::service_test {
 namespace {
@@ -19,81 +11,26 @@ using std::chrono::milliseconds;
 
 std::int64_t epoch_ms(WallTime time) { return time.time_since_epoch().count(); }
 
-// Seconds, milliseconds, microseconds or nanoseconds since 1970.
-std::optional<std::string> shift_integer(std::int64_t value, RealSpan span, milliseconds shift) {
-  const std::int64_t from = epoch_ms(span.from), to = epoch_ms(span.to);
-  if (value >= from / 1000 && value <= to / 1000) {
-    return std::to_string(value + shift.count() / 1000);
-  }
-  for (const std::int64_t per_ms : {1, 1'000, 1'000'000}) {
-    if (value / per_ms >= from && value / per_ms <= to) {
-      return std::to_string(value + shift.count() * per_ms);
-    }
-  }
-  return std::nullopt;
-}
-
-// Seconds or milliseconds since 1970, with a fraction.
-std::optional<std::string> shift_fraction(std::string_view text, RealSpan span,
-                                          milliseconds shift) {
-  double value = 0;
-  if (std::from_chars(text.begin(), text.end(), value).ptr != text.end()) return std::nullopt;
-  for (const double ms_per_unit : {1000.0, 1.0}) {
-    const double ms = value * ms_per_unit;
-    if (ms >= static_cast<double>(epoch_ms(span.from)) &&
-        ms <= static_cast<double>(epoch_ms(span.to) + 1)) {
-      return fmt::format("{:.6f}", value + static_cast<double>(shift.count()) / ms_per_unit);
-    }
-  }
-  return std::nullopt;
-}
-
-// "2031-04-05T06:07:08.123456+02:00". Without a zone, the time is taken as UTC.
-std::optional<std::string> shift_date(std::string_view text, RealSpan span, milliseconds shift) {
-  constexpr std::size_t seconds_end = 19;
-  if (text.size() < seconds_end) return std::nullopt;
-  const std::size_t zone_at = std::min(text.find_first_of("Z+-", seconds_end), text.size());
-  const std::string_view zone = text.substr(zone_at);
-  std::chrono::minutes offset{0};
-  if (zone.size() == 6) {
-    offset = std::chrono::hours(number_in<int>(zone.substr(1, 2)).value_or(0)) +
-             std::chrono::minutes(number_in<int>(zone.substr(4, 2)).value_or(0));
-    if (zone[0] == '-') offset = -offset;
-  } else if (!zone.empty() && zone != "Z") {
-    return std::nullopt;
-  }
-  std::string fraction(text.substr(seconds_end, zone_at - seconds_end));
-  const bool has_fraction = !fraction.empty();
-  fraction.resize(std::max<std::size_t>(fraction.size(), 4), '0');
-  const auto ms = number_in<int>(std::string_view(fraction).substr(1, 3));
-  if (!ms || (has_fraction && fraction[0] != '.')) return std::nullopt;
-  // The span has few seconds, so printing each is simpler than parsing the date.
-  for (WallTime second = std::chrono::floor<std::chrono::seconds>(span.from); second <= span.to;
-       second += std::chrono::seconds(1)) {
-    if (wire::instant_text(second + offset, 0, "") != text.substr(0, seconds_end)) continue;
-    const WallTime shifted = second + offset + milliseconds(*ms) + shift;
-    return wire::instant_text(shifted, has_fraction ? 3 : 0, fraction.substr(4).append(zone));
-  }
-  return std::nullopt;
-}
-
-// When a sleep or a delayed send is due by the SDK's clock.
-std::optional<WallTime> real_wake_up(const wire::FrameView& frame) {
-  constexpr std::uint64_t latest = std::uint64_t{1} << 52;  // keeps the arithmetic in range
-  std::uint64_t ms = 0;
+// When a sleep or a delayed send is due by the SDK's clock. 0 for other frames.
+std::uint64_t wake_up_ms(const wire::FrameView& frame) {
   if (frame.header.type == wire::MessageType::sleep_command) {
     const auto sleep = wire::decode<wire::SleepCommand>(frame.payload);
-    if (sleep) ms = sleep->wake_up_time;
-  } else if (frame.header.type == wire::MessageType::one_way_call_command) {
-    const auto send = wire::decode<wire::OneWayCallCommand>(frame.payload);
-    if (send) ms = send->invoke_time;
+    return sleep ? sleep->wake_up_time : 0;
   }
+  if (frame.header.type != wire::MessageType::one_way_call_command) return 0;
+  const auto send = wire::decode<wire::OneWayCallCommand>(frame.payload);
+  return send ? send->invoke_time : 0;
+}
+
+std::optional<WallTime> real_wake_up(const wire::FrameView& frame) {
+  constexpr std::uint64_t latest = std::uint64_t{1} << 52;  // keeps the arithmetic in range
+  const std::uint64_t ms = wake_up_ms(frame);
   if (ms == 0) return std::nullopt;
   return WallTime(milliseconds(std::min(ms, latest)));
 }
 
 // The duration of each timer, by its real wake-up time. In a slow attempt, rounding can merge or
-// swap timers that are close together. All then count from the start of the request.
+// swap timers that are close together. All then count from the end of the response.
 std::map<WallTime, milliseconds> timer_durations(const std::vector<ReceivedFrame>& frames) {
   constexpr milliseconds jitter{5};
   std::map<WallTime, milliseconds> durations;
@@ -107,7 +44,7 @@ std::map<WallTime, milliseconds> timer_durations(const std::vector<ReceivedFrame
   };
   if (std::ranges::adjacent_find(durations, out_of_order) == durations.end()) return durations;
   for (auto& [wake_up, duration] : durations) {
-    duration = std::max(wake_up - frames.front().span.from, milliseconds(0));
+    duration = std::max(wake_up - frames.back().span.to, milliseconds(0));
   }
   return durations;
 }
@@ -125,24 +62,12 @@ std::string with_wake_up(const wire::FrameView& frame, WallTime wake_up) {
   return wire::encode(send);
 }
 
-// The new payload, or nothing if the frame is no reading of the clock.
-std::optional<std::string> with_shifted_reading(const wire::FrameView& frame, RealSpan span,
-                                                SimulatedTime time) {
-  if (frame.header.type != wire::MessageType::propose_run_completion) return std::nullopt;
-  auto run = wire::decode<wire::ProposeRunCompletionMessage>(frame.payload);
-  auto* const value = run ? std::get_if<std::string>(&run->result) : nullptr;
-  if (value == nullptr || time.clock_shift.count() == 0) return std::nullopt;
-  auto shifted = shift_clock_reading(*value, span, time.clock_shift);
-  if (!shifted) return std::nullopt;
-  *value = std::move(*shifted);
-  return wire::encode(*run);
-}
-
 }  // namespace
 
 milliseconds duration_until(WallTime wake_up, RealSpan span) {
   const std::int64_t least = std::max<std::int64_t>((wake_up - span.to).count(), 0);
-  const std::int64_t most = (wake_up - span.from).count();
+  const std::int64_t most =
+      std::min((wake_up - span.from).count(), least + std::max<std::int64_t>(least / 100, 9));
   for (const std::int64_t grain : {60'000, 1000, 500, 100, 50, 10, 5}) {
     const std::int64_t round = (least + grain - 1) / grain * grain;
     if (round <= most) return milliseconds(round);
@@ -150,22 +75,13 @@ milliseconds duration_until(WallTime wake_up, RealSpan span) {
   return milliseconds(least);
 }
 
-std::optional<std::string> shift_clock_reading(std::string_view json, RealSpan span,
-                                               milliseconds shift) {
-  constexpr std::size_t shortest = 10, longest = 40;
-  if (json.size() < shortest || json.size() > longest) return std::nullopt;
-  if (json.starts_with('"') && json.ends_with('"')) {
-    const auto date = shift_date(json.substr(1, json.size() - 2), span, shift);
-    return date ? std::optional('"' + *date + '"') : std::nullopt;
-  }
-  if (const auto integer = number_in<std::int64_t>(json)) {
-    return shift_integer(*integer, span, shift);
-  }
-  return shift_fraction(json, span, shift);
-}
-
-bool is_shifted_reading(const ReceivedFrame& received, SimulatedTime time) {
-  return with_shifted_reading(received.frame, received.span, time).has_value();
+std::string with_exact_wake_up(const wire::FrameView& frame, WallTime real, WallTime service) {
+  constexpr std::uint64_t mark = std::uint64_t{1} << 63;
+  constexpr int shift = 22;
+  const std::uint64_t wake_up = wake_up_ms(frame);
+  if (wake_up < mark) return std::string(frame.payload);
+  const std::uint64_t scaled = wake_up - mark - static_cast<std::uint64_t>(epoch_ms(real));
+  return with_wake_up(frame, service + milliseconds((scaled + (1u << (shift - 1))) >> shift));
 }
 
 std::string translate_times(const std::vector<ReceivedFrame>& frames, SimulatedTime time) {
@@ -173,10 +89,9 @@ std::string translate_times(const std::vector<ReceivedFrame>& frames, SimulatedT
   std::string bytes;
   for (const auto& [frame, span] : frames) {
     const std::optional<WallTime> wake_up = real_wake_up(frame);
-    const std::optional<std::string> payload =
-        wake_up ? with_wake_up(frame, time.now + durations.at(*wake_up))
-                : with_shifted_reading(frame, span, time);
-    wire::put_frame(bytes, frame.header.type, payload ? std::string_view(*payload) : frame.payload,
+    wire::put_frame(bytes, frame.header.type,
+                    wake_up ? with_wake_up(frame, time.now + durations.at(*wake_up))
+                            : std::string(frame.payload),
                     frame.header.flags);
   }
   return bytes;

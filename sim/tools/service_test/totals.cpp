@@ -9,8 +9,24 @@
 
 namespace perdure::sim::service_test {
 
+std::string undisturbed_text(const std::map<std::string, bool>& steps) {
+  constexpr std::size_t listed_max = 8;
+  std::string lines;
+  std::size_t count = 0;
+  for (const auto& [step, was_disturbed] : steps) {
+    if (!was_disturbed && ++count <= listed_max) lines += "  " + step + "\n";
+  }
+  if (count == 0) return "";
+  if (count > listed_max) lines += fmt::format("  and {} more\n", count - listed_max);
+  return "No seed has disturbed these steps, so more seeds may find more:\n" + lines;
+}
+
 void Totals::add(const Recording& run) {
-  constexpr std::size_t messages_max = 3;
+  constexpr std::size_t messages_max = 3, steps_max = 10'000;  // The name of a step may have an id.
+  for (const auto& [step, was_disturbed] : run.steps) {
+    if (steps_.size() < steps_max || steps_.contains(step)) steps_[step] |= was_disturbed;
+  }
+  clock_moved_ = run.clock_moved;
   for (const auto& [mark, hits] : run.result.marks) marks_[mark] += hits;
   for (const auto& [handler, messages] : run.terminal_errors) {
     auto& listed = errors_[handler];
@@ -37,6 +53,8 @@ std::string Totals::text() const {
   if (total(restart_mark) > 0) lines += counted(total(restart_mark), "service restart") + "; ";
   if (total(cancel_mark) > 0) lines += counted(total(cancel_mark), "cancellation") + "; ";
   lines += counted(total(repeat_mark), "run closure") + " executed again\n";
+  lines += undisturbed_text(steps_);
+  if (!clock_moved_ && total(skip_mark) > 0) lines += fmt::format("{}\n", real_clock_note);
   if (const std::uint64_t failed = total(terminal_error_mark); failed > 0) {
     lines += fmt::format("{} ended with a terminal error, and {} succeeded\n",
                          counted(failed, "call"), total(success_mark));

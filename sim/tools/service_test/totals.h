@@ -10,6 +10,15 @@
 
 namespace perdure::sim::service_test {
 
+// Names the steps that no fault has hit, in whole lines. Empty if there is none.
+std::string undisturbed_text(const std::map<std::string, bool>& steps);
+
+// For a run in which time was skipped, although the service read the real clock.
+inline constexpr std::string_view real_clock_note =
+    "Time was skipped, but the service's own clock could not be moved, so code that reads it does "
+    "not see that time. That takes Node.js, Python or the JVM, behind --run or in the test's "
+    "process.";
+
 class Totals {
  public:
   void add(const Recording& run);
@@ -21,6 +30,8 @@ class Totals {
   std::uint64_t total(std::string_view mark) const;
 
   std::map<std::string, std::uint64_t, std::less<>> marks_;
+  std::map<std::string, bool> steps_;
+  bool clock_moved_ = true;
   TerminalErrors errors_;  // the first few messages of each handler
   std::map<std::string, std::uint64_t> other_errors_;
 };

@@ -39,14 +39,14 @@ wire::Future awaited_future(const Invocation& invocation) {
 
 }  // namespace
 
-// Only the holder of a lock can be suspended, paused or backing off. Without such a holder, one
-// that waits for a limit stands for it.
+// Only the holder of a lock can be suspended, paused, backing off or in a closure. Without such a
+// holder, one that waits for a limit stands for it.
 Waits::Waits(const Invocations& invocations, const Proxy& proxy)
     : invocations_(invocations), proxy_(proxy) {
   for (const auto& [number, invocation] : invocations.unfinished()) {
     if (!needs_lock(*invocation) || has_status<tables::Scheduled>(*invocation)) continue;
     if (has_status<tables::Active>(*invocation) && !proxy.held_until(*invocation) &&
-        !invocation->waits_for_limit)
+        !invocation->waits_for_limit && !proxy.has_slow_closure(*invocation))
       continue;
     const wire::Target& target = invocation->target;
     const Invocation*& holder = holders_[{target.scope, target.service, target.key}];
@@ -66,7 +66,8 @@ bool Waits::idle() const {
          std::ranges::all_of(invocations_.unfinished(), [this](const auto& each) {
            const Invocation& invocation = *each.second;
            return !has_status<tables::Active>(invocation) || proxy_.held_until(invocation) ||
-                  invocation.waits_for_limit || lock_holder(invocation);
+                  invocation.waits_for_limit || lock_holder(invocation) ||
+                  proxy_.has_slow_closure(invocation);
          });
 }
 
@@ -119,6 +120,19 @@ std::vector<std::string> Waits::other_waits(const Invocation& waiter) const {
 
 bool Waits::awaits_awakeable(const Invocation& waiter) const {
   return std::ranges::count(other_waits(waiter), "an awakeable") > 0;
+}
+
+std::vector<Waits::OutsideWait> Waits::outside_waits() const {
+  std::vector<OutsideWait> waits;
+  for (const auto& [number, waiter] : invocations_.unfinished()) {
+    for (std::string& what : other_waits(*waiter)) {
+      if (what == "a timer") continue;
+      std::string key = fmt::format("{} {} {} {}", waiter->handler(), waiter->ordinal, what,
+                                    fmt::join(awaited_future(*waiter).signals, " "));
+      waits.push_back({.waiter = waiter, .what = std::move(what), .key = std::move(key)});
+    }
+  }
+  return waits;
 }
 
 bool Waits::extend_cycle(List& path, std::map<const Invocation*, bool>& finished) const {

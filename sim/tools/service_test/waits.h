@@ -21,7 +21,7 @@ class Waits {
 
   Waits(const Invocations& invocations, const Proxy& proxy);
 
-  // Whether no invocation can go on before a timer fires or a backoff ends.
+  // Whether no invocation can go on before a timer fires, a backoff ends or a slow closure returns.
   bool idle() const;
   // Whether some invocation waits for a limit. It counts as idle, but may be about to start.
   bool limited() const;
@@ -33,6 +33,13 @@ class Waits {
   // `from`, what it waits for, what that waits for, and so on.
   List chain_from(const Invocation& from) const;
   bool awaits_awakeable(const Invocation& waiter) const;
+  // A wait for an awakeable, a promise or a signal, which a test can end at any time.
+  struct OutsideWait {
+    const Invocation* waiter;
+    std::string what;  // such as `promise "paid"`
+    std::string key;   // the same in each seed of a test
+  };
+  std::vector<OutsideWait> outside_waits() const;
   // One line for each, such as "Cart/a/pay #3 holds Cart/a and waits for Bank/charge #4". Each is
   // indented and preceded by a newline.
   std::string describe(const List& list) const;

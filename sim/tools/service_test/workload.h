@@ -35,12 +35,13 @@ struct Workload {
   std::vector<std::string> allow_unfinished;  // services, or "Service/handler"
   std::uint32_t steps_max = 1000;             // of one invocation
   std::uint32_t background_timers = 100;      // in a row, between the clients' end and the check
-  bool real_clock = false;                    // readings of the clock are not shifted
+  bool real_clock = false;                    // The service's clock is not moved.
   bool streaming = true;            // false: only session objects get bidirectional attempts
   std::vector<std::string> cancel;  // patterns, as for matches()
   std::vector<AdminRequest> admin;
   bool external = false;     // A test outside sends the requests, in place of the clients.
   bool manual_time = false;  // Time passes only when that test asks for it.
+  bool retries = true;       // as for Services::options_of()
 };
 
 // `pattern` is "Service", "Service/handler" or "Object/key/handler", with the shell's wildcards.

@@ -65,6 +65,14 @@ func TestManualTime(t *testing.T) {
 	})
 }
 
+func TestSetState(t *testing.T) {
+	simtest.Run(t, simtest.Options{Handler: options(t).Handler}, func(t *testing.T, sim *simtest.Simulation) {
+		sim.SetState("Counter", "Ada", map[string][]byte{"total": []byte("4")})
+		must(ingress.Object[int, int](ingress.NewClient(sim.IngressURL), "Counter", "Ada", "add").Request(t.Context(), 1))
+		expectTotal(t, sim, "5")
+	})
+}
+
 // The test runs itself in a second process, where it fails.
 func TestAFailureHasAReport(t *testing.T) {
 	if os.Getenv("PERDURE_SIM_SEED") != "" {

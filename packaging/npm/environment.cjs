@@ -1,0 +1,146 @@
+// The interface of @restatedev/restate-sdk-testcontainers, on a throw-away Perdure server. index.d.cts documents it.
+"use strict";
+const { readState, replaceState } = require("./admin.cjs");
+const { listen } = require("./listen.cjs");
+const { startServer } = require("./server.cjs");
+
+/** @typedef {import("./index.cjs").Serde<unknown>} Serde */
+
+const SDK = "@restatedev/restate-sdk";
+const FLAGS = new Map([
+  ["RESTATE_WORKER__INVOKER__INACTIVITY_TIMEOUT", "--inactivity-timeout"],
+  ["RESTATE_WORKER__INVOKER__ABORT_TIMEOUT", "--abort-timeout"],
+  ["RESTATE_DEFAULT_RETRY_POLICY__INITIAL_INTERVAL", "--retry-initial-interval"],
+  ["RESTATE_DEFAULT_RETRY_POLICY__MAX_INTERVAL", "--retry-max-interval"],
+  ["RESTATE_DEFAULT_RETRY_POLICY__MAX_ATTEMPTS", "--retry-max-attempts"],
+  ["RESTATE_DEFAULT_RETRY_POLICY__ON_MAX_ATTEMPTS", "--retry-on-max-attempts"],
+]);
+
+/** @type {Serde} */
+const JSON_SERDE = {
+  serialize: (value) => Buffer.from(JSON.stringify(value) ?? ""),
+  deserialize: (bytes) => (bytes.length > 0 ? JSON.parse(Buffer.from(bytes).toString()) : undefined),
+};
+
+/**
+ * The SDK has a CommonJS and an ESM copy, and only the one that has defined the services can serve them.
+ * @returns {Promise<{ createEndpointHandler(options: object): (request: never, response: never) => unknown }>}
+ */
+async function loadSdk() {
+  return require.cache[require.resolve(SDK)] ? require(SDK) : import(SDK);
+}
+
+class RestateContainer {
+  /** @type {Map<string, string>} */
+  flags = new Map();
+
+  /** @param {Record<string, string>} variables @returns {this} */
+  withEnvironment(variables) {
+    for (const [name, value] of Object.entries(variables)) {
+      const flag = FLAGS.get(name);
+      if (!flag) throw new Error(`${name} has no counterpart here; pass flags of \`perdure serve\` as the option 'args'`);
+      this.flags.set(flag, value);
+    }
+    return this;
+  }
+
+  /** @returns {this} */
+  alwaysReplay() {
+    this.flags.set("--inactivity-timeout", "0ms");
+    return this;
+  }
+
+  /** @returns {this} */
+  disableRetries() {
+    this.flags.set("--retry-max-attempts", "1").set("--retry-on-max-attempts", "kill");
+    return this;
+  }
+}
+
+class StateProxy {
+  /** @type {[string, string, string]} */
+  #owner;
+
+  /** @param {string} adminUrl @param {string} service @param {string} key */
+  constructor(adminUrl, service, key) {
+    this.#owner = [adminUrl, service, key];
+  }
+
+  /** @param {string} name @param {Serde} serde @returns {Promise<unknown>} */
+  async get(name, serde = JSON_SERDE) {
+    const bytes = (await readState(...this.#owner)).get(name);
+    return bytes ? serde.deserialize(new Uint8Array(bytes)) : null;
+  }
+
+  /** @param {Serde} serde @returns {Promise<Record<string, unknown>>} */
+  async getAll(serde = JSON_SERDE) {
+    const entries = await readState(...this.#owner);
+    return Object.fromEntries(Array.from(entries, ([name, bytes]) => [name, serde.deserialize(new Uint8Array(bytes))]));
+  }
+
+  /** @param {string} name @param {unknown} value @param {Serde} serde @returns {Promise<void>} */
+  async set(name, value, serde = JSON_SERDE) {
+    await replaceState(...this.#owner, (await readState(...this.#owner)).set(name, serde.serialize(value)));
+  }
+
+  /** @param {Record<string, unknown>} values @param {Serde} serde @returns {Promise<void>} */
+  async setAll(values, serde = JSON_SERDE) {
+    await replaceState(...this.#owner, Object.entries(values).map(([name, value]) => [name, serde.serialize(value)]));
+  }
+}
+
+class RestateTestEnvironment {
+  #server;
+
+  /** @param {import("node:http2").Http2Server} services @param {import("./index.cjs").Server} server */
+  constructor(services, server) {
+    this.startedRestateHttpServer = services;
+    this.#server = server;
+  }
+
+  /**
+   * @param {import("./index.cjs").TestEnvironmentOptions} options
+   * @param {() => RestateContainer} [factory]
+   * @returns {Promise<RestateTestEnvironment>}
+   */
+  static async start(options, factory) {
+    const settings = /** @type {RestateContainer} */ ((factory ?? options.container)?.() ?? new RestateContainer());
+    if (!(settings instanceof RestateContainer)) throw new TypeError("the container must be perdure's RestateContainer");
+    if (options.alwaysReplay) settings.alwaysReplay();
+    if (options.disableRetries) settings.disableRetries();
+    const { server: services, url } = await listen((await loadSdk()).createEndpointHandler(options));
+    let server;
+    try {
+      server = await startServer({ args: [...Array.from(settings.flags).flat(), ...(options.args ?? [])] });
+      await server.register(url);
+      return new RestateTestEnvironment(services, server);
+    } catch (error) {
+      await server?.stop();
+      services.close();
+      throw error;
+    }
+  }
+
+  /** @returns {string} */
+  baseUrl() {
+    return this.#server.ingressUrl;
+  }
+
+  /** @returns {string} */
+  adminAPIBaseUrl() {
+    return this.#server.adminUrl;
+  }
+
+  /** @param {{ name: string }} service @param {string} key @returns {StateProxy} */
+  stateOf(service, key) {
+    return new StateProxy(this.#server.adminUrl, service.name, key);
+  }
+
+  /** @returns {Promise<void>} */
+  async stop() {
+    await this.#server.stop();
+    this.startedRestateHttpServer.close();
+  }
+}
+
+module.exports = { RestateContainer, RestateTestEnvironment, StateProxy };

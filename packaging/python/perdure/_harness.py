@@ -1,0 +1,96 @@
+"""The interface of the test harness in Restate's SDK, on a throw-away Perdure server without a container."""
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import importlib
+from collections.abc import AsyncIterator, Iterator
+from typing import Any
+
+from ._asgi import serving
+from ._cluster import in_thread
+from ._server import Server
+
+
+@dataclasses.dataclass(frozen=True)
+class HarnessEnvironment:
+    ingress_url: str
+    admin_api_url: str
+    client: Any  # the SDK's RestateClient
+
+
+@contextlib.contextmanager
+def _server_with(app: object, follow_logs: bool, always_replay: bool, disable_retries: bool) -> Iterator[Server]:
+    args = ["--inactivity-timeout", "0ms" if always_replay else "10m"]
+    if disable_retries:
+        args += ["--retry-max-attempts", "1", "--retry-on-max-attempts", "kill"]
+    with serving(app) as url, Server(*args) as server:
+        try:
+            server.register(url)
+            yield server
+        finally:
+            if follow_logs:
+                print(server.log(), end="", flush=True)
+
+
+class RestateTestHarness:
+    """A server in which `app` is registered, between start() and stop(), or in a `with` block.
+
+    `always_replay` suspends each handler at each wait. `disable_retries` kills an invocation at its first error, unless
+    it has a retry policy. `follow_logs` prints the server's log when it stops. No image is pulled for `restate_image`.
+    """
+
+    def __init__(self, app: object, follow_logs: bool = False, restate_image: str = "", always_replay: bool = False,
+                 disable_retries: bool = False) -> None:
+        self._options = (app, follow_logs, always_replay, disable_retries)
+        self._stack = contextlib.ExitStack()
+        self._server: Server | None = None
+
+    @property
+    def server(self) -> Server:
+        if self._server is None:
+            raise RuntimeError("the harness is not running; call start()")
+        return self._server
+
+    def start(self) -> None:
+        self._server = self._stack.enter_context(_server_with(*self._options))
+
+    def stop(self) -> None:
+        self._server = None
+        self._stack.close()
+
+    def ingress_client(self) -> Any:
+        """Return a client of the HTTP library that the SDK uses."""
+        sdk_client = vars(importlib.import_module("restate.client"))
+        return (sdk_client.get("httpx2") or sdk_client["httpx"]).Client(base_url=self.server.ingress_url)
+
+    def __enter__(self) -> RestateTestHarness:
+        self.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.stop()
+
+
+def test_harness(app: object, follow_logs: bool = False, restate_image: str = "", always_replay: bool = False,
+                 disable_retries: bool = False) -> RestateTestHarness:
+    return RestateTestHarness(app, follow_logs, restate_image, always_replay, disable_retries)
+
+
+vars(test_harness)["__test__"] = False  # pytest would collect it from a module that imports it
+
+
+@contextlib.asynccontextmanager
+async def create_test_harness(app: object, follow_logs: bool = False, restate_image: str = "",
+                              always_replay: bool = False, disable_retries: bool = False,
+                              journal_value_codec: object = None) -> AsyncIterator[HarnessEnvironment]:
+    """Start a RestateTestHarness, with a client that uses `journal_value_codec`."""
+    harness = RestateTestHarness(app, follow_logs, restate_image, always_replay, disable_retries)
+    codec = {} if journal_value_codec is None else {"journal_value_codec": journal_value_codec}
+    await in_thread(harness.start)
+    try:
+        server = harness.server
+        async with importlib.import_module("restate").create_client(server.ingress_url, **codec) as client:
+            yield HarnessEnvironment(server.ingress_url, server.admin_url, client)
+    finally:
+        await in_thread(harness.stop)

@@ -1,0 +1,36 @@
+// The npm package's counterpart of @restatedev/restate-sdk-testcontainers. ../runners.py runs it.
+import assert from "node:assert/strict";
+import { serde } from "@restatedev/restate-sdk";
+import { connect } from "@restatedev/restate-sdk-clients";
+import { RestateContainer, RestateTestEnvironment } from "perdure";
+import { counter } from "./services.mjs";
+import { timed } from "./timed_services.mjs";
+
+const { test } = await import(process.env.VITEST ? "vitest" : "node:test");
+const options = { services: [counter, timed], logger: () => {} };
+
+test("state is read and set, and the server stops", async () => {
+  const environment = await RestateTestEnvironment.start(options);
+  const state = environment.stateOf(counter, "o'clock");
+  assert.equal(await state.get("total"), null);
+  await state.setAll({ total: 4, other: ["é"] });
+  assert.equal(await connect({ url: environment.baseUrl() }).objectClient(counter, "o'clock").add(1), 5);
+  await state.set("total", 7);
+  assert.deepEqual(await state.getAll(), { total: 7, other: ["é"] });
+  await state.setAll({ raw: Uint8Array.of(0, 255) }, serde.binary);
+  assert.deepEqual(await state.getAll(serde.binary), { raw: Uint8Array.of(0, 255) });
+  await environment.stop();
+  await assert.rejects(fetch(`${environment.adminAPIBaseUrl()}/health`));
+});
+
+test("retries are disabled and replays forced, by options or by the container", async () => {
+  const container = () => new RestateContainer("1.8").alwaysReplay().disableRetries();
+  for (const more of [[{ alwaysReplay: true, disableRetries: true }], [{ container }], [{}, container]]) {
+    const environment = await RestateTestEnvironment.start({ ...options, ...more[0] }, more[1]);
+    await assert.rejects(connect({ url: environment.baseUrl() }).objectClient(timed, "a").broken({}), /toFixed/);
+    const service = await (await fetch(`${environment.adminAPIBaseUrl()}/services/Timed`)).json();
+    assert.match(service.inactivity_timeout, /^0/);
+    await environment.stop();
+  }
+  assert.throws(() => new RestateContainer().withEnvironment({ RESTATE_ROLES: "" }), /RESTATE_ROLES has no counterpart/);
+});
