@@ -341,8 +341,8 @@ def services(run: Run) -> str:
 
 def verdicts(run: Run) -> str:
     """Test correct services in three languages on a server and in simulations, 20 times beside eight busy processes."""
-    output = run.require("verdicts", sys.executable, ROOT / "tests/service_test/runners.py", run.build, "node", "pytest",
-                         "go", "--only", "verdicts", "--busy", 20)
+    output = run.require("verdicts", sys.executable, ROOT / "tests/service_test/runners.py", run.build,
+                         "node", "pytest", "go", "--only", "verdicts", "--busy", 20)
     return output.splitlines()[-1]
 
 

@@ -47,8 +47,8 @@ def command_of(runner, project, only):
 
 @contextlib.contextmanager
 def busy_machine():
-    processes = [subprocess.Popen([sys.executable, "-c", "import os\np = os.getppid()\nwhile os.getppid() == p: pass"])
-                 for _ in range(BUSY_PROCESSES)]
+    spin = f"import os\nwhile os.getppid() == {os.getpid()}: pass"
+    processes = [subprocess.Popen([sys.executable, "-c", spin]) for _ in range(BUSY_PROCESSES)]
     try:
         yield
     finally:
@@ -74,7 +74,7 @@ def main():
     parser.add_argument("build", type=pathlib.Path, help="the folder of perdure and perdure-sim")
     parser.add_argument("runners", nargs="+", choices=("node", "vitest", "pytest", "go"))
     parser.add_argument("--only", default="", help="run the test files whose names start with this")
-    parser.add_argument("--busy", type=int, metavar="ROUNDS", help=f"repeat them beside {BUSY_PROCESSES} busy processes")
+    parser.add_argument("--busy", type=int, metavar="ROUNDS", help="repeat them beside eight busy processes")
     options = parser.parse_args()
     build = options.build.resolve()
     os.environ["PATH"] = f"{build}:{NODE.parent}:{os.environ['PATH']}"

@@ -187,11 +187,16 @@ def generated_pair(draw):
     old = [*map(step, "abcd"[:stop]), [draw.choice(["ask", "ask", "hang", "fail", "bug"]), "stop"], step("e")]
     new, at = list(old), draw.randint(0, stop)
     match draw.choice(["none", "insert", "append", "awakeable", "throw", "delete", "swap"]):
-        case "insert": new.insert(at, step("x"))
-        case "append": new.insert(stop + 1, step("x"))
-        case "awakeable" | "throw" as kind: new.insert(at, [kind, "x"])
-        case "delete": del new[at]
-        case "swap": new[at], new[at + 1] = new[at + 1], new[at]
+        case "insert":
+            new.insert(at, step("x"))
+        case "append":
+            new.insert(stop + 1, step("x"))
+        case "awakeable" | "throw" as kind:
+            new.insert(at, [kind, "x"])
+        case "delete":
+            del new[at]
+        case "swap":
+            new[at], new[at + 1] = new[at + 1], new[at]
     return old, new
 
 
@@ -251,7 +256,8 @@ class RealUpgrade(WithServer):
         verdicts = {each["handler"].split("/")[0]: each["outcome"] for each in self.results()}
         self.assertEqual({name: verdicts[name] for name in named}, {name: case[2] for name, case in named.items()})
 
-        servers.wait_until(lambda: self.count("sys_invocation WHERE status NOT IN ('paused', 'suspended')") == 0, "rest")
+        servers.wait_until(lambda: self.count("sys_invocation WHERE status NOT IN ('paused', 'suspended')") == 0,
+                           "the invocations to pause")
         with self.serve("new", new, port):
             servers.wait_until(lambda: socket.create_connection(("127.0.0.1", port)).close() is None, "its port")
             for row in self.select("SELECT id FROM sys_invocation WHERE status = 'paused'"):

@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from . import _clock
+from ._cluster import UTC
 
 
 class _Patch(NamedTuple):
@@ -67,7 +68,7 @@ def _datetime_patches() -> Iterator[_Patch]:
     yield _class_method_patch(datetime.date, "today", lambda real, now: real.fromtimestamp(now))
     yield _class_method_patch(datetime.datetime, "now", lambda real, now: real.fromtimestamp(now, real.tzinfo))
     yield _class_method_patch(datetime.datetime, "utcnow",
-                              lambda real, now: real.fromtimestamp(now, datetime.timezone.utc).replace(tzinfo=None))
+                              lambda real, now: real.fromtimestamp(now, UTC).replace(tzinfo=None))
 
 
 def _timer_patch(machine: type, name: str, parameter: str) -> _Patch:

@@ -15,6 +15,7 @@ from typing import Any, TypeVar
 
 from ._server import ServerError
 
+UTC = datetime.timezone.utc  # noqa: UP017 (Python 3.9 has no datetime.UTC)
 _Result = TypeVar("_Result")
 
 
@@ -30,7 +31,7 @@ class Simulation:
     def now(self) -> datetime.datetime:
         """Return the time on the service's clock, in UTC. The test's own clock is the real one."""
         milliseconds = int(self._request("GET", "/simulation/time", ""))
-        return datetime.datetime.fromtimestamp(milliseconds / 1000, datetime.timezone.utc)
+        return datetime.datetime.fromtimestamp(milliseconds / 1000, UTC)
 
     def advance(self, duration: datetime.timedelta | str) -> None:
         """Let time pass, such as "3d", and wait for all that becomes due."""

@@ -29,7 +29,7 @@ async def readings(ctx: restate.ObjectContext, seconds: float) -> dict:
 @timed.handler()
 async def stall(ctx: restate.ObjectContext, milliseconds: int) -> None:
     """Its thread first stands still, as at a breakpoint."""
-    time.sleep(0.3)  # noqa: ASYNC251
+    time.sleep(0.3)
     ctx.object_send(mark, "later", "sent", send_delay=timedelta(milliseconds=milliseconds))
     await ctx.sleep(timedelta(milliseconds=milliseconds))
     ctx.set("status", "awake")
@@ -55,7 +55,8 @@ async def work(ctx: restate.ObjectContext, job: dict) -> str:
         outside.started()
         await asyncio.sleep(job["seconds"])
 
-    first, _ = await restate.select(done=ctx.run_typed("work", execute), late=ctx.sleep(timedelta(seconds=job["timeout"])))
+    first, _ = await restate.select(done=ctx.run_typed("work", execute),
+                                    late=ctx.sleep(timedelta(seconds=job["timeout"])))
     return first
 
 
