@@ -71,7 +71,7 @@ const handlers = {
   lease: async (ctx) => {
     const lease = await ctx.run("acquire", () => ({ until: Date.now() + HOUR }));
     await ctx.sleep(HOUR);
-    if (await ctx.run("held", () => Date.now() < lease.until)) throw new TerminalError("the lease has not expired");
+    if (await ctx.run("held", () => Date.now() <= lease.until)) throw new TerminalError("the lease has not expired");
   },
   book: async (ctx) => {
     ctx.objectSendClient(seats, "all").add(1);

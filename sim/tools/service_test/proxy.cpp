@@ -185,7 +185,7 @@ void Proxy::relay(Attempt& attempt) {
   const bool streams = parts_.services.streams && (!request.replays || (chosen && may_stream));
   request.ends_request = !streams;
   request.ends_late = parts_.services.streams && may_stream && !stalling_.contains(request.handler);
-  request.starts_invocation = progress.attempts == 1;
+  request.ticks_clock = progress.attempts == 1;
   parts_.universe.recorder.count(request_mark, 1);
   if (streams) parts_.universe.recorder.count(stream_mark, 1);
   for (const std::string& wait : std::exchange(progress.waits, {})) disturbed_[wait] = true;
@@ -233,7 +233,7 @@ std::optional<Turn> Proxy::take_turn(Attempt& attempt) {
   Result<Turn> turn = parts_.responses.take_turn(request);
   request.body.clear();
   request.paced = request.real_pause = {};
-  request.starts_invocation = false;
+  request.ticks_clock = false;
   if (!turn) {
     parts_.timeline.report(
         {.check = "harness.endpoint", .subject = request.handler, .detail = turn.error().detail});

@@ -53,6 +53,11 @@ void Proxy::note_start(Attempt& attempt) {
 }
 
 void Proxy::note_input(Attempt& attempt, std::string_view frames) {
+  for (const wire::FrameView& frame : frames_in(frames)) {
+    if (frame.header.type != MessageType::sleep_completion) continue;
+    attempt.request.ticks_clock |=
+        attempt.progress.ended_sleeps.insert(completion_id_of(frame)).second;
+  }
   const auto cancels = [](const wire::FrameView& frame) {
     if (frame.header.type != MessageType::signal_notification) return false;
     const auto signal = wire::decode<wire::Notification>(frame.payload);

@@ -110,7 +110,7 @@ Result<Turn> LiveResponses::take_turn(const AttemptRequest& request) {
   pause_left_ -= pause;
   std::this_thread::sleep_for(pause);
   follow(request.time.now);
-  if (clock_ != nullptr && request.starts_invocation) clock_->start_invocation();
+  if (clock_ != nullptr && request.ticks_clock) clock_->tick();
   Result<Turn> turn;
   attempts_->run.network->run([&] { turn = turn_on_network(address, request); });
   if (!turn) {

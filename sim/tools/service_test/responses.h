@@ -36,7 +36,8 @@ struct AttemptRequest {
   bool replays = true;    // false for a session object
   bool overlaps = false;  // The turn ends as soon as a closure starts.
   Duration paced{0};      // So much real time is to lie between the previous turn and this one.
-  bool starts_invocation = false;
+  // An invocation starts or a sleep has ended. On a real server, both are always a little late.
+  bool ticks_clock = false;
   // The request ends only once the handler waits, so that input can still reach it during a
   // closure.
   bool ends_late = false;

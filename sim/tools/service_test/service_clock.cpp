@@ -79,10 +79,9 @@ void ServiceClock::follow(WallTime simulated) {
   followed_ = std::max(simulated, followed_.value_or(simulated));
 }
 
-void ServiceClock::start_invocation() {
+void ServiceClock::tick() {
   CHECK(followed_.has_value());
-  if (now() == last_start_) hold_at(now() + milliseconds(1));
-  last_start_ = now();
+  hold_at(now() + milliseconds(1));
 }
 
 void ServiceClock::release() {

@@ -37,9 +37,7 @@ class ServiceClock {
   WallTime now() const;
   // Moves the clock as far as simulated time has moved, and holds it there.
   void follow(WallTime simulated);
-  // Call it after follow(). Like a real server, it gives each invocation a later time than the
-  // last.
-  void start_invocation();
+  void tick();     // Adds a millisecond, after follow().
   void release();  // From here the clock runs at real speed, until the next follow().
   void reset();    // to the real time; no process may be reading it
 
@@ -51,7 +49,6 @@ class ServiceClock {
   net::Fd library_, file_;
   volatile ClockFile* shared_ = nullptr;
   std::optional<WallTime> followed_;  // the simulated time; absent while the clock runs
-  WallTime last_start_;
 };
 
 }  // namespace perdure::sim::service_test
