@@ -38,7 +38,8 @@ void Proxy::await_closure(Attempt& attempt, bool reads_input) {
     (frames.error().code == Code::not_found ? attempt.input_ended : attempt.is_cut) = true;
   }
   slow_.erase(attempt.invocation.number);
-  if (attempt.is_cut || attempt.input_ended) {
+  const bool is_left = attempt.is_cut || attempt.input_ended;  // by the cluster
+  if (is_left) {
     request.ends_request = true;
     request.ends_late = false;
   }
@@ -47,7 +48,7 @@ void Proxy::await_closure(Attempt& attempt, bool reads_input) {
   const bool lacks_input = attempt.missed_input && !progress.was_aborted &&
                            parts_.services.streams && parts_.workload.streaming;
   request.aborts = attempt.invocation.ended ||
-                   ((attempt.is_cut || lacks_input) && attempt.slow_for >= hangs_after);
+                   ((is_left || lacks_input) && attempt.slow_for >= hangs_after);
   if (request.aborts && lacks_input) progress.was_aborted = true;
 }
 

@@ -145,6 +145,7 @@ bool SimulatedCluster::form() {
   operator_.register_endpoint();
   if (!await_operator()) return false;
   timeline_.restart();
+  service_time();
   return true;
 }
 
@@ -223,6 +224,7 @@ void SimulatedCluster::restart_service() {
     timeline_.report(
         {.check = "harness.endpoint", .subject = "restart", .detail = restarted.error().detail});
   }
+  service_time();
 }
 
 // Each tick takes simulated time, so slow closures get at least as much real time.

@@ -52,6 +52,7 @@ class SimulatedCluster {
   WallTime end_of_time() const { return timeline_.now() - timeline_.elapsed() + horizon; }
   void skip_to(WallTime time);                     // does nothing if that time has come
   void pass_time(std::chrono::milliseconds span);  // that slow closures have taken
+  // The first call for a process fixes how far its clock is from simulated time.
   WallTime service_time() { return responses_.follow(timeline_.now()); }
   std::uint64_t ticks_reached() const { return ticks_reached_; }
 

@@ -42,6 +42,12 @@ test("only the service's clock moves, and never backwards", async () => {
   await assert.rejects(simulated({}, () => assert.fail()), /service's clock .* ahead of the test's.*now\(\)/);
 });
 
+test("time that passes before the first call counts", () =>
+  simulated({}, async (sim, object) => {
+    await sim.advance("3650d");
+    assert.ok((await object.now()) > Date.now() + 3600 * DAY);
+  }));
+
 test("a stalled process changes no timer", async () => {
   await simulated({ time: "manual" }, async (sim, object, sender) => {
     await sender.stall({ stall: 300, ms: 247 });
