@@ -146,6 +146,19 @@ class ContractWorkload final : public ClusterWorkload {
  private:
   enum class Phase { starting, started, faults, healing, healed, calm, done };
 
+  // A write that began on a slow disk keeps its duration, so it can outlast the faults.
+  bool writes_a_checkpoint() const {
+    for (Host* host : cluster_->fleet.hosts()) {
+      for (const node::Shard::Rooms* const rooms : rooms_on(*host)) {
+        if (!rooms->replicas || rooms->stopped) continue;
+        for (const auto& [number, replica] : rooms->replicas->all()) {
+          if (replica->partition() != nullptr && replica->partition()->dirt().running) return true;
+        }
+      }
+    }
+    return false;
+  }
+
   // A node that was sick has a time of probation, and leaders then renew their loglets.
   bool keeps_its_leaders() {
     Universe& universe = cluster_->experiment.universe();
@@ -158,6 +171,7 @@ class ContractWorkload final : public ClusterWorkload {
       const std::uint64_t before =
           std::exchange(changes, universe.recorder.hits("processor.leader.ended"));
       if (before != changes || !are_all_healthy(cluster_->fleet)) changed_at = universe.loop.now();
+      if (writes_a_checkpoint()) return "a checkpoint is being written";
       return universe.loop.now() < changed_at + nanos(renewed_within)
                  ? "leaders change, or a node is sick"
                  : "";

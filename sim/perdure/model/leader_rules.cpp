@@ -39,6 +39,7 @@ void LeaderRules::check(Host& host) {
                fmt::format("has an attempt, but is {}",
                            state.waits_for_slot ? "waiting for a slot" : name_of(state.stage)));
       }
+      if (rooms->handlers->is_cluster_paused()) continue;  // The invoker is told after the resume.
       for (const wire::InvocationId& id : timeline_.live_in(number)) {
         const InvocationState& state = timeline_.state_at(id, applied);
         if (!state.may_have_attempt() || rooms->invoker->find(id)) continue;
