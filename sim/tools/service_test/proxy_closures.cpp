@@ -47,8 +47,8 @@ void Proxy::await_closure(Attempt& attempt, bool reads_input) {
   // so it is not aborted in turn.
   const bool lacks_input = attempt.missed_input && !progress.was_aborted &&
                            parts_.services.streams && parts_.workload.streaming;
-  request.aborts = attempt.invocation.ended ||
-                   ((is_left || lacks_input) && attempt.slow_for >= hangs_after);
+  request.aborts =
+      attempt.invocation.ended || ((is_left || lacks_input) && attempt.slow_for >= hangs_after);
   if (request.aborts && lacks_input) progress.was_aborted = true;
 }
 
