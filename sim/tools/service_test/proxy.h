@@ -152,7 +152,7 @@ class Proxy {
     std::map<std::uint32_t, std::string> steps;   // by completion id
     std::map<std::uint32_t, std::uint32_t> runs;  // how often each closure has returned
     std::map<std::string, std::uint32_t> swept;   // results that the sweep has lost, by description
-    std::set<std::uint32_t> ended_sleeps;         // that the handler has seen
+    std::set<std::uint32_t> ended;                // sleeps and runs whose end the handler has seen
     std::set<std::string> waits;                  // since the last replay, as in DisturbedSteps
   };
   struct Attempt {

@@ -54,9 +54,17 @@ void Proxy::note_start(Attempt& attempt) {
 
 void Proxy::note_input(Attempt& attempt, std::string_view frames) {
   for (const wire::FrameView& frame : frames_in(frames)) {
-    if (frame.header.type != MessageType::sleep_completion) continue;
-    attempt.request.ticks_clock |=
-        attempt.progress.ended_sleeps.insert(completion_id_of(frame)).second;
+    const MessageType type = frame.header.type;
+    const bool is_sleep = type == MessageType::sleep_completion;
+    const bool is_run =
+        type == MessageType::run_completion || type == MessageType::propose_run_completion_ack;
+    if (!(is_sleep || is_run) || !attempt.progress.ended.insert(completion_id_of(frame)).second)
+      continue;
+    attempt.request.ticks_clock |= is_sleep;
+    if (!is_run) continue;
+    // Only now is the result stored, so that no fault can repeat the closure.
+    attempt.progress.closure_time = {};
+    attempt.progress.was_aborted = false;
   }
   const auto cancels = [](const wire::FrameView& frame) {
     if (frame.header.type != MessageType::signal_notification) return false;
@@ -83,10 +91,6 @@ void Proxy::note_frame(Attempt& attempt, const wire::FrameView& frame, bool deli
     if (times > 1) parts_.universe.recorder.count(repeat_mark, 1);
     if (faults_) disturbed_[attempt.invocation.handler() + ": " + step] |= times > 1;
     attempt.slow_for = {};
-    if (delivered) {
-      progress.closure_time = {};
-      progress.was_aborted = false;
-    }
     parts_.timeline.add(times > 1 ? EventKind::repeat : EventKind::change, &attempt.invocation,
                         step + (times > 1 ? " executes again" : " executes") + result);
     return;
