@@ -54,6 +54,7 @@ TEST(TimeTranslation, TimersOfASlowAttemptKeepTheirOrder) {
   };
   using List = std::vector<std::uint64_t>;
   EXPECT_EQ(durations(milliseconds(4), {200, 100, 101}), (List{200, 100, 100}));
+  EXPECT_EQ(durations(milliseconds(300), {200, 100}), (List{100, 0}));
   EXPECT_EQ(durations(milliseconds(50), {209, 200}), (List{170, 160}));
   EXPECT_EQ(durations(milliseconds(50), {207, 200}), (List{159, 152}));
 }

@@ -64,6 +64,7 @@ Result<void> LiveAttempt::send(const AttemptRequest& request) {
   const Instant deadline = now() + run_.timeout;
   const bool opens = !call_;
   if (opens) {
+    handler_ = request.handler;
     io::Request head{
         .method = "POST",
         .target = fmt::format("{}/invoke/{}{}", address_.path, request.handler, address_.query),
@@ -74,7 +75,6 @@ Result<void> LiveAttempt::send(const AttemptRequest& request) {
     auto call = run_.network->http().call(address_.target, std::move(head), deadline);
     if (!call) return broken_connection(handler_, call.error());
     call_ = std::move(*call);
-    handler_ = request.handler;
     streams_ = !request.ends_request;
   }
   if (request_ended_) return {};

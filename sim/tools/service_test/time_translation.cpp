@@ -30,7 +30,7 @@ std::optional<WallTime> real_wake_up(const wire::FrameView& frame) {
 }
 
 // The duration of each timer, by its real wake-up time. In a slow attempt, rounding can merge or
-// swap timers that are close together. All then count from the end of the response.
+// swap timers that are close together. All then count from the latest instant that fits.
 std::map<WallTime, milliseconds> timer_durations(const std::vector<ReceivedFrame>& frames) {
   constexpr milliseconds jitter{5};
   std::map<WallTime, milliseconds> durations;
@@ -43,8 +43,10 @@ std::map<WallTime, milliseconds> timer_durations(const std::vector<ReceivedFrame
     return later.first - earlier.first >= jitter && later.second <= earlier.second;
   };
   if (std::ranges::adjacent_find(durations, out_of_order) == durations.end()) return durations;
+  const WallTime start =
+      std::max(std::min(durations.begin()->first, frames.back().span.to), frames.front().span.from);
   for (auto& [wake_up, duration] : durations) {
-    duration = std::max(wake_up - frames.back().span.to, milliseconds(0));
+    duration = std::max(wake_up - start, milliseconds(0));
   }
   return durations;
 }
