@@ -65,6 +65,7 @@ Result<void> Indexer::back_fill() {
     }
     if (batch->last_key.empty()) break;
     for (const wire::SealIndex& record : batch->records) {
+      TRY_VOID(wait_while_paused(proposer_, world_.fibers));
       const Instant start = world_.fibers.now();
       TRY_VOID(seal(record));
       named += record.older.size();
@@ -72,6 +73,7 @@ Result<void> Indexer::back_fill() {
     }
     filled_through_ = batch->last_key;
   }
+  TRY_VOID(wait_while_paused(proposer_, world_.fibers));
   TRY_VOID(seal({.is_filled = true}));
   if (named > 0) {
     world_.trace.event(io::Level::info, "processor.index.back_filled",

@@ -273,6 +273,7 @@ Result<void> fill_row_indexes(io::Fibers& fibers, tables::Store& store, Proposer
     if (partition.features < wire::row_indexes ||
         partition.indexed_before == tables::all_rows_indexed)
       return {};
+    TRY_VOID(wait_while_paused(proposer, fibers));
     const Result<Lsn> lsn =
         propose_row_piece(store, proposer, fill_position(partition), piece_bytes);
     if (lsn) {

@@ -35,6 +35,7 @@ Result<void> fill_scoped_state_index(io::Fibers& fibers, tables::Store& store, P
     TRY(bytes, store.read(tables::partition_row_key()));
     TRY(partition, wire::decode<tables::PartitionRow>(bytes.value_or("")));
     if (partition.unindexed_state.empty()) return {};
+    TRY_VOID(wait_while_paused(proposer, fibers));
     const Result<Lsn> lsn =
         propose_state_piece(store, proposer, partition.unindexed_state, piece_bytes);
     if (lsn) {

@@ -5,7 +5,7 @@ import sys
 
 from bank import PATIENT, Site, insist, request, run, sql, wait_until
 from busy_bank import BusyBank, Services
-from exports import contents, exported, of_kind
+from exports import contents, exported, items_of, of_kind
 from radosgw import radosgw
 
 QUERIES = ("select id, status, target, scope, created_at, completed_at, journal_size from sys_invocation order by id",
@@ -29,10 +29,15 @@ def add_perdure_features(node):
 
 
 def at_rest(site, node, name):
-    """A new leader still writes a few records."""
-    wait_until(lambda: "not at rest" not in site.perdure("export", "--from", node.url("admin"), "--dry-run")[1],
-               PATIENT, "the cluster is at rest")
-    return exported(site, node.url("admin"), name)
+    """A new leader still writes a few records, and an export meanwhile is refused."""
+    def is_exported():
+        code, _, err = site.perdure("export", "--from", node.url("admin"), "--to", site.folder / name)
+        if code != 0 and "not at rest" not in err:
+            raise RuntimeError(f"export from {node.url('admin')}: {err}")
+        return code == 0
+
+    wait_until(is_exported, PATIENT, "the cluster is at rest")
+    return items_of(site.folder / name)
 
 
 def start(site, partitions, *arguments):

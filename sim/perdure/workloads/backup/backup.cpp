@@ -89,6 +89,14 @@ bool is_caused_by_time(const wire::Command& command) {
          std::holds_alternative<wire::Dispatch>(command.body);
 }
 
+// A back-fill can take minutes, during which the cluster could not be exported.
+bool is_back_fill(const wire::Command& command) {
+  const auto* const seal = std::get_if<wire::SealIndex>(&command.body);
+  return (seal != nullptr && (seal->is_filled || !seal->older.empty())) ||
+         std::holds_alternative<wire::IndexScopedState>(command.body) ||
+         std::holds_alternative<wire::IndexRows>(command.body);
+}
+
 // The nodes of the restored cluster choose the point. So the first tables that one of them opens
 // decide where the model of that partition continues.
 class RestoredWitness final : public processor::Witness {
@@ -248,9 +256,10 @@ class BackupRun {
 
   void watch_events() {
     restore_.on_record = [this](const wire::Record& record) {
-      if (!starts_paused_ || resumed_ || !std::ranges::any_of(record.commands, is_caused_by_time))
-        return;
-      fail("restore-paused", "the paused cluster has applied " + wire::show(record));
+      if (!starts_paused_ || resumed_) return;
+      if (std::ranges::any_of(record.commands, is_caused_by_time) ||
+          std::ranges::any_of(record.commands, is_back_fill))
+        fail("restore-paused", "the paused cluster has applied " + wire::show(record));
     };
     universe_.recorder.watch([this](std::string_view host, std::string_view mark) {
       const bool is_restored = host.starts_with('r');

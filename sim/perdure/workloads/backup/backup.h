@@ -8,7 +8,7 @@
 // Besides those of bucket_checker.h and transfers.h, it has these checks:
 //
 //     restore-equals-point   the restored cluster begins at a recent enough point of the original
-//     restore-paused         with --start-paused, nothing starts or expires before the resume
+//     restore-paused         with --start-paused, nothing starts, expires or is back-filled
 //     old-copy               an old copy of a single server reports the loss, and writes nothing
 //     backup-gap             below the backlog limit, the log is not trimmed before it is archived
 //     backup-garbage         in the end, the bucket holds nothing that no point needs
