@@ -117,8 +117,8 @@ int export_and_report(Process& process, const ExportArguments& arguments) {
         done.error().detail.c_str());
   } else if (has_moved) {
     return complain("the source is not at rest: " + done.error().detail +
-                        "; stop its clients, and pause it: Restate with --pause, and Perdure with "
-                        "'perdure cluster pause'" +
+                        "; stop its clients, and pause it: Restate with --pause, and Perdure by "
+                        "restarting a node with --start-paused" +
                         still_paused,
                     refused);
   } else if (!done) {

@@ -95,7 +95,8 @@ Result<void> read_server(io::World& world, const ExportSource& source, const Lin
       return fail(Code::invalid, "--ingress applies only to Restate, and this is a Perdure server");
     if (!source.pause_file.empty())
       return fail(Code::invalid,
-                  "--pause applies only to Restate; run 'perdure cluster pause' for this server");
+                  "--pause applies only to Restate; to pause Perdure, restart one of its nodes "
+                  "with --start-paused");
     return read_perdure_server(admin, lines);
   }
 

@@ -1,4 +1,4 @@
-"""Checks the links, wording and command-line flags of the manual: check_pages.py BUILD_FOLDER"""
+"""Checks the manual's links, wording and flags, and the commands that messages advise: check_pages.py BUILD_FOLDER"""
 import functools
 import pathlib
 import re
@@ -20,6 +20,7 @@ OLD_WORDS = re.compile(
     r"|sights?|rehearsals?|judge[sd]?|rarely|debts?|museum|whoever|somebody)\b", re.IGNORECASE)
 IDENTIFIER = re.compile(r"`[^`]*`|\]\([^)]*\)|\S*\w[/.:]+\w\S*")
 COMMAND = re.compile(r"(?<![\w./-])(perdure(?:-sim)?)((?: [a-z][a-z-]*)+)([^`|#;&\n]*)")
+ADVISED_COMMAND = re.compile(r"^(?! *//).*['`](perdure(?:-sim)?(?: [a-z][a-z-]*){1,2})[ '`]", re.MULTILINE)
 
 Finding = tuple[int, str]  # line number, message
 
@@ -59,6 +60,16 @@ def unknown_flags(page: str, help_of: Callable[[tuple[str, ...]], str]) -> Itera
                 yield page.count("\n", 0, found.start()) + 1, f"{' '.join(words)} has no flag {flag}"
 
 
+def unknown_advice(source: str, help_of: Callable[[tuple[str, ...]], str]) -> Iterator[Finding]:
+    """Quoted commands, outside comments, with a subcommand that does not exist."""
+    for found in ADVISED_COMMAND.finditer(source):
+        words = tuple(found[1].split())
+        for depth in range(1, len(words)):
+            text = help_of(words[:depth])
+            if "SUBCOMMAND" in text and not re.search(rf"^  {words[depth]}\s", text, re.MULTILINE):
+                yield source.count("\n", 0, found.start()) + 1, f"there is no command '{found[1]}'"
+
+
 def unlisted_pages() -> list[pathlib.Path]:
     links = LINK.findall(INDEX.read_text())
     listed = {(INDEX.parent / link.partition("#")[0]).resolve() for link in links}
@@ -83,6 +94,8 @@ def main() -> int:
         if path != GLOSSARY:
             findings += [*old_words(page), *unknown_flags(page, help_of)]
         problems += [f"{path}:{line}: {message}" for line, message in sorted(findings)]
+    for path in (each for folder in ("engine", "net", "sim") for each in (manual.ROOT / folder).rglob("*.cpp")):
+        problems += [f"{path}:{line}: {message}" for line, message in unknown_advice(path.read_text(), help_of)]
     print("\n".join(problems) or f"{len(paths)} pages checked")
     return 1 if problems else 0
 

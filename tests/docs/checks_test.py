@@ -58,6 +58,11 @@ class Pages(unittest.TestCase):
         self.assertEqual(list(check_pages.unknown_flags(page, lambda _: "--from N")),
                          [(2, "perdure log dump has no flag --fro")])
 
+    def test_advice_to_run_a_command_that_does_not_exist(self):
+        source = "// `perdure log cut`\nsay(\"run 'perdure log dump'\");\nsay(\"run 'perdure log cut --all'\");\n"
+        self.assertEqual(list(check_pages.unknown_advice(source, lambda _: "SUBCOMMAND\n  log \n  dump \n")),
+                         [(3, "there is no command 'perdure log cut'")])
+
 
 if __name__ == "__main__":
     unittest.main()
