@@ -12,6 +12,7 @@ struct H2Client::CallStream final : H2Stream {
   std::string length_text;
   bool counted = true;  // in open_
   bool displaced = false;
+  Instant opened_at;
 };
 
 // What the caller holds.  The stream belongs to the connection, which it keeps alive.
@@ -150,6 +151,7 @@ std::unique_ptr<io::HttpCall> H2Client::open(io::Request request) {
   CallStream& stream = *made;
   stream.request = std::move(request);
   stream.held = true;
+  stream.opened_at = context_.fibers.now();
   add(std::move(made));
   ++open_;
   ++without_response_;
@@ -241,6 +243,7 @@ void H2Client::head_ends(H2Stream& stream) {
     return;
   }
   served_ = true;
+  last_response_ = context_.fibers.now();
   if (streams_allowed() > 0) waiting_since_ = io::never;
   if (!stream.head_over && static_cast<CallStream&>(stream).counted) --without_response_;
   stream.head_over = true;
@@ -258,6 +261,7 @@ void H2Client::stream_ends(H2Stream& stream, const Error* why) {
   }
   --open_;
   if (!call.head_over) --without_response_;
+  pool_.call_ended(call.opened_at);
   pool_.room_came();
   if (open_ == 0 && (is_retired_ || !has_stream_id())) say_goodbye();
 }

@@ -43,6 +43,7 @@ class H2Client final : public H2Connection, public ClientConnection {
   Condition condition() const override;
   std::size_t open_calls() const override { return open_; }
   std::size_t calls_without_response() const override { return without_response_; }
+  Instant last_response() const override { return last_response_; }
   void retire() override;
 
  private:
@@ -73,7 +74,7 @@ class H2Client final : public H2Connection, public ClientConnection {
   const io::HttpTarget& target_;  // the pool's
   std::vector<CallStream*> unsent_;
   std::size_t open_ = 0;  // streams that count against the limit
-  Instant last_heard_;
+  Instant last_heard_, last_response_;
   Instant settings_due_;  // never: they have arrived, or are no longer waited for
   bool has_settings_ = false;
   bool unanswered_ = false;            // A call was opened, and nothing has been received since.

@@ -27,6 +27,7 @@
 #include "engine/http/limits.h"
 #include "engine/http/link.h"
 #include "engine/http/proxy.h"
+#include "engine/http/turn_length.h"
 #include "engine/io/http.h"
 
 namespace perdure::http {
@@ -64,6 +65,7 @@ class ClientConnection {
   virtual Condition condition() const { return Condition::good; }
   virtual std::size_t open_calls() const { return has_room() ? 0 : 1; }
   virtual std::size_t calls_without_response() const { return 0; }
+  virtual Instant last_response() const { return {}; }
   // It takes no new call, and closes when the open ones have ended.
   virtual void retire() { say_goodbye(); }
 };
@@ -82,6 +84,8 @@ class Pool {
   void say_goodbye();  // no connection takes calls any more
   void room_came() { changed_.notify_one(); }
   bool empty() const { return members_.empty(); }
+
+  void call_ended(Instant began) { turn_length_.call_ended(began, context_.fibers.now()); }
 
   // A call was abandoned after silence since that time. Whatever cut its connection, such as a
   // firewall that lost its state, has probably cut the other silent ones too.
@@ -113,7 +117,10 @@ class Pool {
   bool spreads() const;
   bool may_renew() const;
   bool is_old(const Member& member) const;
-  bool turn_goes_on() const;
+  static bool is_good(const Member* member);
+  Member* stand_in() const;
+  Member* next_in_turn() const;
+  void start_turn();
   Member* choose();
   void note_call(Member& member);
   void review();
@@ -143,9 +150,11 @@ class Pool {
   std::size_t refused_beyond_ = 0;                   // 0: no stream was refused
   Instant refusal_forgotten_;
 
-  Member* current_ = nullptr;     // whose turn it is
-  std::uint64_t turn_taken_ = 0;  // its calls in this turn
-  std::uint64_t turn_calls_ = 1;  // of a short turn
+  Member* current_ = nullptr;        // whose turn it is
+  std::uint64_t turn_taken_ = 0;     // calls in this turn
+  std::uint64_t current_taken_ = 0;  // those that the stand-in did not take
+  std::uint64_t turn_calls_ = 1;     // of a short turn
+  TurnLength turn_length_;
   std::uint64_t calls_ = 0, calls_at_connect_ = 0, calls_at_measurement_ = 0;
   Instant last_call_at_, measured_at_, next_review_, next_spare_connect_;
 };

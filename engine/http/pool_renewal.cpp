@@ -19,6 +19,7 @@ namespace {
 using Condition = ClientConnection::Condition;
 
 // At a high rate, a connection takes the calls of this long in a row, so that they share writes.
+// That is a short turn, which TurnLength extends.
 constexpr Duration connection_turn = std::chrono::milliseconds(10);
 // From that many calls in a turn on, a server that keeps up with them gets several turns in a row.
 constexpr std::uint64_t long_turn_calls_min = 10;
@@ -58,22 +59,42 @@ bool Pool::is_old(const Member& member) const {
          (spreads() && member.calls * 10 >= std::uint64_t{client_.limits.calls_per_connection} * 9);
 }
 
-bool Pool::turn_goes_on() const {
-  const ClientConnection& connection = *current_->connection;
-  if (!connection.has_room() || connection.condition() != Condition::good) return false;
-  if (turn_taken_ < turn_calls_) return true;
-  if (turn_calls_ > 1 && last_call_at_ == context_.fibers.now() &&
-      turn_taken_ < std::min(burst_turns_max * turn_calls_, burst_calls_max))
-    return true;
-  return turn_calls_ >= long_turn_calls_min && turn_taken_ < turns_in_a_row_max * turn_calls_ &&
-         connection.calls_without_response() < turn_calls_;
+bool Pool::is_good(const Member* member) {
+  return member != nullptr && member->connection->has_room() &&
+         member->connection->condition() == Condition::good;
 }
 
-Pool::Member* Pool::choose() {
-  if (current_ != nullptr && context_.fibers.now() < next_review_ && turn_goes_on())
+Pool::Member* Pool::stand_in() const {
+  Member* latest = current_;
+  for (const auto& [number, member] : members_) {
+    if (is_good(member.get()) &&
+        member->connection->last_response() > latest->connection->last_response())
+      latest = member.get();
+  }
+  return latest;
+}
+
+// Null if the turn is over. Until the turn's own connection has answered, the one that answered
+// last takes further calls, so a frozen replica holds up only those of a short turn.
+Pool::Member* Pool::next_in_turn() const {
+  if (!is_good(current_)) return nullptr;
+  if (turn_taken_ < turn_calls_) return current_;
+  if (turn_calls_ == 1) return nullptr;
+  if (last_call_at_ == context_.fibers.now() &&
+      turn_taken_ < std::min(burst_turns_max * turn_calls_, burst_calls_max))
     return current_;
-  if (spreads() || context_.fibers.now() >= next_review_) review();
-  if (!spreads()) return with_room();
+  if (turn_calls_ >= long_turn_calls_min && turn_taken_ < turns_in_a_row_max * turn_calls_ &&
+      current_->connection->calls_without_response() < turn_calls_)
+    return current_;
+  if (turn_taken_ >= turn_length_.short_turns() * turn_calls_) return nullptr;
+  const bool has_answered = current_->connection->calls_without_response() < current_taken_;
+  Member* const member = has_answered ? current_ : stand_in();
+  const auto usual_turns = static_cast<std::uint64_t>(turn_length_.usual_call() / connection_turn);
+  const std::uint64_t backlog_max = 2 * (1 + usual_turns) * turn_calls_;
+  return member->connection->calls_without_response() < backlog_max ? member : nullptr;
+}
+
+void Pool::start_turn() {
   const auto rank = [](const Member* member) {
     return std::tuple(member->connection->condition(), member->connection->open_calls(),
                       member->last_call);
@@ -83,7 +104,16 @@ Pool::Member* Pool::choose() {
     if (member->connection == nullptr || !member->connection->has_room()) continue;
     if (current_ == nullptr || rank(member.get()) < rank(current_)) current_ = member.get();
   }
-  turn_taken_ = 0;
+  turn_taken_ = current_taken_ = 0;
+}
+
+Pool::Member* Pool::choose() {
+  const bool is_review_due = context_.fibers.now() >= next_review_;
+  if (is_review_due) review();
+  if (!spreads()) return with_room();
+  if (Member* const member = next_in_turn()) return member;
+  if (!is_review_due) review();
+  start_turn();
   return current_;
 }
 
@@ -92,6 +122,8 @@ void Pool::note_call(Member& member) {
   ++member.calls;
   if (!spreads()) return;
   ++turn_taken_;
+  if (&member == current_) ++current_taken_;
+  PROBE_IF(&member != current_, "http.stand_in_took_call");
   last_call_at_ = context_.fibers.now();
   if (member.calls >= client_.limits.calls_per_connection && may_renew()) retire(member);
 }

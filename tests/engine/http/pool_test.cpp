@@ -401,5 +401,87 @@ TEST(Pool, AtAHighRateCallsThatStartTogetherShareAConnection) {
   }));
 }
 
+// Replicas behind a TCP balancer. Each answers one call after another, in the order of arrival.
+class Replicas {
+ public:
+  Replicas(House& house, std::size_t count, Duration each_call)
+      : house_(house),
+        free_at_(count),
+        listening_(house, [this, each_call](io::Stream& stream) { serve(stream, each_call); }) {}
+
+  // Returns how many calls were answered.
+  int call_for(Duration period, int callers) {
+    const Instant end = house_.in(period);
+    int answered = 0;
+    io::Group group(house_.loop.fibers);
+    for (int i = 0; i < callers; ++i) {
+      group.start("caller", [&] {
+        while (house_.in(0s) < end)
+          answered += outcome(house_, deployment_at(listening_), end - house_.in(0s) + 1s) == "200";
+      });
+    }
+    group.join();
+    return answered;
+  }
+  void stop() { listening_.stop(); }
+
+  int changes_of_connection = 0;
+  std::set<int> frozen_connections;
+
+ private:
+  void serve(io::Stream& stream, Duration each_call) {
+    const int number = connections_++;
+    Instant& free_at = free_at_[static_cast<std::size_t>(number) % free_at_.size()];
+    io::Group answers(house_.loop.fibers);
+    scripted(house_, no_settings(), [&](std::uint32_t id) {
+      changes_of_connection += std::exchange(last_connection_, number) != number;
+      if (frozen_connections.contains(number)) return std::string();
+      free_at = std::max(free_at, house_.in(0s)) + each_call;
+      answers.start("answer", [&, id, at = free_at] {
+        if (house_.loop.fibers.sleep_until(at)) write_all(house_, stream, ok(id));
+      });
+      return std::string();
+    })(stream);
+    answers.stop();
+  }
+
+  House& house_;
+  std::vector<Instant> free_at_;
+  int connections_ = 0, last_connection_ = 0;
+  Listening listening_;
+};
+
+TEST(Pool, CallsToOneBusyProcessStayOnAConnectionForLong) {
+  House house;
+  EXPECT_TRUE(house.run(echo(house), [&] {
+    Replicas replicas(house, 1, 2ms);
+    EXPECT_GE(replicas.call_for(8s, 32), 4000);
+    EXPECT_LE(replicas.changes_of_connection, 8s / 10ms / 3);
+    replicas.stop();
+  }));
+}
+
+TEST(Pool, KeepsAllReplicasBusy) {
+  for (const auto& [count, each_call] : {std::pair(2, 2ms), {4, 2ms}, {4, 20ms}, {8, 8ms}}) {
+    House house;
+    EXPECT_TRUE(house.run(echo(house), [&] {
+      Replicas replicas(house, static_cast<std::size_t>(count), each_call);
+      EXPECT_GE(replicas.call_for(20s, 64), count * (20s / each_call) * 3 / 4) << count;
+      replicas.stop();
+    }));
+  }
+}
+
+TEST(Pool, ASilentConnectionGetsNoLongTurn) {
+  House house;
+  EXPECT_TRUE(house.run(echo(house), [&] {
+    Replicas replicas(house, 1, 2ms);
+    replicas.call_for(3s, 32);
+    replicas.frozen_connections = {3};
+    EXPECT_GE(replicas.call_for(4s, 32), 1900);
+    replicas.stop();
+  }));
+}
+
 }  // namespace
 }  // namespace perdure::http::test
