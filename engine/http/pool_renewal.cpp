@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/knob.h"
 #include "engine/base/probe.h"
 #include "engine/http/pool.h"
 
@@ -18,9 +19,6 @@ namespace {
 
 using Condition = ClientConnection::Condition;
 
-// At a high rate, a connection takes the calls of this long in a row, so that they share writes.
-// That is a short turn, which TurnLength extends.
-constexpr Duration connection_turn = std::chrono::milliseconds(10);
 // From that many calls in a turn on, a server that keeps up with them gets several turns in a row.
 constexpr std::uint64_t long_turn_calls_min = 10;
 constexpr std::uint64_t turns_in_a_row_max = 10;
@@ -35,6 +33,12 @@ constexpr std::size_t open_calls_per_spread_connection = 4;
 constexpr std::size_t pending_spares_max = 4;
 // Long calls keep retired connections open. With this many, only failing ones are replaced.
 constexpr std::size_t renewed_connections_max = 128;
+
+// At a high rate, a connection takes the calls of this long in a row, so that they share writes.
+// TurnLength extends it. The knob makes it longer, since simulated deployments get few calls.
+Duration short_turn() {
+  return Duration(std::chrono::seconds(1)) / knob("http.turns_per_second", 100);
+}
 
 }  // namespace
 
@@ -60,7 +64,7 @@ bool Pool::is_old(const Member& member) const {
 }
 
 bool Pool::is_good(const Member* member) {
-  return member != nullptr && member->connection->has_room() &&
+  return member != nullptr && member->connection != nullptr && member->connection->has_room() &&
          member->connection->condition() == Condition::good;
 }
 
@@ -81,7 +85,8 @@ Pool::Member* Pool::next_in_turn() const {
   if (turn_taken_ < turn_calls_) return current_;
   if (turn_calls_ == 1) return nullptr;
   if (last_call_at_ == context_.fibers.now() &&
-      turn_taken_ < std::min(burst_turns_max * turn_calls_, burst_calls_max))
+      turn_taken_ <
+          std::min(burst_turns_max * turn_calls_, knob("http.burst_calls", burst_calls_max)))
     return current_;
   if (turn_calls_ >= long_turn_calls_min && turn_taken_ < turns_in_a_row_max * turn_calls_ &&
       current_->connection->calls_without_response() < turn_calls_)
@@ -89,7 +94,7 @@ Pool::Member* Pool::next_in_turn() const {
   if (turn_taken_ >= turn_length_.short_turns() * turn_calls_) return nullptr;
   const bool has_answered = current_->connection->calls_without_response() < current_taken_;
   Member* const member = has_answered ? current_ : stand_in();
-  const auto usual_turns = static_cast<std::uint64_t>(turn_length_.usual_call() / connection_turn);
+  const auto usual_turns = static_cast<std::uint64_t>(turn_length_.usual_call() / short_turn());
   const std::uint64_t backlog_max = 2 * (1 + usual_turns) * turn_calls_;
   return member->connection->calls_without_response() < backlog_max ? member : nullptr;
 }
@@ -167,7 +172,8 @@ void Pool::review() {
   next_review_ = now + review_period;
   if (const Duration period = now - measured_at_; period >= rate_period) {
     const std::uint64_t calls = calls_ - std::exchange(calls_at_measurement_, calls_);
-    turn_calls_ = 1 + calls / static_cast<std::uint64_t>(period / connection_turn);
+    turn_calls_ =
+        1 + static_cast<std::uint64_t>(short_turn() * static_cast<std::int64_t>(calls) / period);
     measured_at_ = now;
   }
   Census census = retire_unfit();

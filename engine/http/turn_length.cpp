@@ -36,7 +36,8 @@ void TurnLength::call_ended(Instant began, Instant now) {
   total_ += std::min(now - began, sampled_duration_max);
   const Duration mean = total_ / calls_;
   // At first, only the quick calls have ended.
-  if (calls_ >= knob("http.sampled_calls", sampled_calls_min) && now - entered_at_ >= std::max(sampled_period_min, 3 * mean))
+  if (calls_ >= knob("http.sampled_calls", sampled_calls_min) &&
+      now - entered_at_ >= std::max(sampled_period_min, 3 * mean))
     evaluate(mean, now);
 }
 

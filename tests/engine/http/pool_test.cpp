@@ -426,17 +426,25 @@ class Replicas {
   void stop() { listening_.stop(); }
 
   int changes_of_connection = 0;
-  std::set<int> frozen_connections;
+  // The first connection that then gets a call after a second without any answers no more.
+  Instant freezes_from = io::never;
 
  private:
   void serve(io::Stream& stream, Duration each_call) {
     const int number = connections_++;
     Instant& free_at = free_at_[static_cast<std::size_t>(number) % free_at_.size()];
+    Instant last_call = house_.in(0s);
+    bool is_frozen = false;
     io::Group answers(house_.loop.fibers);
     scripted(house_, no_settings(), [&](std::uint32_t id) {
       changes_of_connection += std::exchange(last_connection_, number) != number;
-      if (frozen_connections.contains(number)) return std::string();
-      free_at = std::max(free_at, house_.in(0s)) + each_call;
+      const Instant now = house_.in(0s);
+      if (now - std::exchange(last_call, now) > 1s && now >= freezes_from) {
+        is_frozen = true;
+        freezes_from = io::never;
+      }
+      if (is_frozen) return std::string();
+      free_at = std::max(free_at, now) + each_call;
       answers.start("answer", [&, id, at = free_at] {
         if (house_.loop.fibers.sleep_until(at)) write_all(house_, stream, ok(id));
       });
@@ -476,9 +484,20 @@ TEST(Pool, ASilentConnectionGetsNoLongTurn) {
   House house;
   EXPECT_TRUE(house.run(echo(house), [&] {
     Replicas replicas(house, 1, 2ms);
+    replicas.freezes_from = house.in(4s);
+    EXPECT_GE(replicas.call_for(8s, 32), 3900);
+    EXPECT_EQ(replicas.freezes_from, io::never);
+    replicas.stop();
+  }));
+}
+
+TEST(Pool, LongTurnsGoOnWhileANewConnectionIsBeingOpened) {
+  House house;
+  EXPECT_TRUE(house.run(echo(house), [&] {
+    Replicas replicas(house, 1, 2ms);
     replicas.call_for(3s, 32);
-    replicas.frozen_connections = {3};
-    EXPECT_GE(replicas.call_for(4s, 32), 1900);
+    house.pipes.unreachable = true;
+    EXPECT_GE(replicas.call_for(11s, 32), 5400);
     replicas.stop();
   }));
 }
