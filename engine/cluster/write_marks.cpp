@@ -38,6 +38,16 @@ bool has_lost_marks(const WriteMarks& published, const StreamMarks& stream) {
   return stream.held.count_of(stream.stream) > published.count_of(stream.stream) + 1;
 }
 
+// All streams of a cluster together publish at most one mark in 150 ms.
+Duration mark_interval(const membership::Nodes& nodes) {
+  std::uint32_t streams = 0;
+  for (const membership::NodeEntry& node : nodes.nodes) {
+    if (node.state != membership::NodeState::gone && node.has(membership::NodeRole::log))
+      streams += node.streams;
+  }
+  return std::max(streams, 2U) * std::chrono::milliseconds(150);
+}
+
 // The chain may no longer list the loglet, or even its successor, but every later one begins after
 // all that was committed in it.
 std::optional<Lsn> replaced_from(const log::Chain& chain, LogletId loglet, Lsn applied) {

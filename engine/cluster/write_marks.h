@@ -16,7 +16,9 @@
 #include <vector>
 
 #include "engine/base/ids.h"
+#include "engine/base/time.h"
 #include "engine/log/chain.h"
+#include "engine/membership/nodes.h"
 #include "engine/wire/codec.h"
 
 namespace perdure::cluster {
@@ -59,6 +61,9 @@ std::optional<WriteMark> missing_mark(const StreamMarks& stream, const WriteMark
 
 // Whether the metadata store has lost a mark that it had acknowledged.
 bool has_lost_marks(const WriteMarks& published, const StreamMarks& stream);
+
+// The pause between two marks of a stream. Writes within it can be lost unnoticed.
+Duration mark_interval(const membership::Nodes& nodes);
 
 // A record of `loglet` shows that its writer had applied the log through `applied`. Returns the LSN
 // from which `chain` has replaced some of those records, if it has.

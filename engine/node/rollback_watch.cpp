@@ -5,6 +5,7 @@
 #include "engine/base/probe.h"
 #include "engine/cluster/bootstrap.h"
 #include "engine/cluster/loss_reports.h"
+#include "engine/cluster/lost_records.h"
 #include "engine/cluster/rollback_files.h"
 #include "engine/metadata/metadata_update.h"
 #include "engine/node/opening.h"
@@ -16,10 +17,9 @@
 namespace perdure::node {
 namespace {
 
+using cluster::LostRecords;
 using cluster::WriteMarks;
 
-// All streams of a cluster together publish at most one mark in this time.
-constexpr Duration mark_interval_per_stream = std::chrono::milliseconds(150);
 constexpr Duration publish_timeout = std::chrono::seconds(30);
 constexpr Duration rollback_retry_pause = std::chrono::seconds(1);
 // Of the end of a loglet, in search of a record that its leader has proposed.
@@ -115,15 +115,6 @@ Result<void> publish_mark(Shard::Rooms& r, std::uint32_t stream, std::uint64_t c
   return {};
 }
 
-Duration mark_interval(const membership::Nodes& nodes) {
-  std::uint32_t streams = 0;
-  for (const membership::NodeEntry& node : nodes.nodes) {
-    if (node.state != membership::NodeState::gone && node.has(membership::NodeRole::log))
-      streams += node.streams;
-  }
-  return std::max(streams, 2U) * mark_interval_per_stream;
-}
-
 // Returns when it is cancelled, or when the disk has failed.
 Result<void> keep_publishing_marks(Shard::Rooms& r, std::uint32_t stream) {
   while (r.state->nodes().features < wire::release_7)
@@ -137,18 +128,12 @@ Result<void> keep_publishing_marks(Shard::Rooms& r, std::uint32_t stream) {
     while (!publish_mark(r, stream, count))
       TRY_VOID(fibers.sleep_until(fibers.now() + rollback_retry_pause));
     if (count == inherited) continue;
-    TRY_VOID(fibers.sleep_until(fibers.now() + mark_interval(r.state->nodes())));
+    TRY_VOID(fibers.sleep_until(fibers.now() + cluster::mark_interval(r.state->nodes())));
     while (wal.records_appended() == records) TRY_VOID(wal.wait_durable(wal.durable()));
   }
 }
 
 // --- records that the cluster has lost -----------------------------------------------------------
-
-struct LostRecords {
-  LogletId loglet;
-  Epoch epoch;
-  Lsn first, last;
-};
 
 // A record that cannot be read proves nothing, so it ends the search.
 std::optional<wire::SelfProducer> last_proposal(wal::Wal& wal, const wal::LogletState& held) {
@@ -161,12 +146,6 @@ std::optional<wire::SelfProducer> last_proposal(wal::Wal& wal, const wal::Loglet
     if (const auto* leader = std::get_if<wire::SelfProducer>(&record->producer)) return *leader;
   }
   return std::nullopt;
-}
-
-bool is_within(const log::Chain& chain, const wal::LogletState& held) {
-  const auto listed = std::ranges::find(chain.loglets, held.loglet, &log::Loglet::id);
-  return listed != chain.loglets.end() &&
-         !cluster::replaced_from(chain, held.loglet, log::lsn_of(*listed, held.last));
 }
 
 // Reports what it finds.
@@ -190,18 +169,17 @@ Result<std::vector<LostRecords>> find_lost_records(Shard::Rooms& r) {
     const log::Chain& chain =
         std::next(chains.begin(), std::distance(partitions.begin(), partitions.find(partition)))
             ->chain;
-    if (is_within(chain, held)) continue;
+    if (cluster::is_within(chain, held.loglet, held.last)) continue;
     const auto leader = last_proposal(*r.wals.at(r.layout.stream_of(partition)), held);
     if (!leader) continue;
-    const std::optional<Lsn> first = cluster::replaced_from(chain, held.loglet, leader->applied);
-    if (!first) continue;
-    lost.push_back(
-        {.loglet = held.loglet, .epoch = leader->epoch, .first = *first, .last = leader->applied});
+    const auto found = cluster::lost_records(chain, held.loglet, leader->epoch, leader->applied);
+    if (!found) continue;
+    lost.push_back(*found);
     TRY_VOID(cluster::report_loss(
         r.world, *r.metadata,
         "partition " + std::to_string(partition.raw()) +
-            " has lost the acknowledged records from LSN " + std::to_string(first->raw()) +
-            " to at least " + std::to_string(leader->applied.raw()) + ", which node " +
+            " has lost the acknowledged records from LSN " + std::to_string(found->first.raw()) +
+            " to at least " + std::to_string(found->last.raw()) + ", which node " +
             r.options.node_name +
             " had stored: another node's data directory must be an old copy"));
   }
@@ -215,7 +193,7 @@ Result<bool> are_in_tables(Shard::Rooms& r, const LostRecords& lost) {
   TRY(family, r.world.tables.open(name));
   TRY(bytes, family->get(tables::partition_row_key().str()));
   TRY(row, wire::decode<tables::PartitionRow>(bytes.value_or("")));
-  return row.epoch <= lost.epoch && row.applied >= lost.first;
+  return cluster::has_applied(lost, row.epoch, row.applied);
 }
 
 // A node that was cut off or frozen learns of the loss without a restart. It has applied the lost
@@ -228,8 +206,8 @@ Result<void> watch_for_lost_records(Shard::Rooms& r) {
       const auto replica = r.replicas->all().find(log::partition_of(lost.loglet));
       const processor::Partition* const partition =
           replica == r.replicas->all().end() ? nullptr : replica->second->partition();
-      if (partition == nullptr || partition->epoch() > lost.epoch ||
-          partition->applied() < lost.first)
+      if (partition == nullptr ||
+          !cluster::has_applied(lost, partition->epoch(), partition->applied()))
         continue;
       r.failure_watch.failed(
           {Code::failed,

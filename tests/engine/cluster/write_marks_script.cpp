@@ -2,8 +2,11 @@
 //
 //   check stream=1 first=0 streams=2 held=0,7 known=3,8
 //   replaced ids=3,5 bases=1,40 loglet=3 applied=40       a chain, and what a record shows
+//   within ids=3,5 bases=1,40 loglet=3 last=39            a chain, and what a node holds
+//   replica ids=3,5 bases=1,40 loglet=3 applied=45 epoch=2 at=42 in=2    and where a replica stands
 #include "engine/cluster/write_marks.h"
 
+#include "engine/cluster/lost_records.h"
 #include "tests/support/script_fields.h"
 
 namespace perdure::cluster {
@@ -18,14 +21,24 @@ WriteMarks marks_of(const tests::Command& c, const std::string& field) {
 }
 
 std::string decide_about_marks(const tests::Command& c) {
+  log::Chain chain;
+  for (const LogletId id : tests::numbers<LogletId>(c, "ids")) {
+    chain.loglets.push_back(
+        {.id = id, .base = tests::numbers<Lsn>(c, "bases").at(chain.loglets.size())});
+  }
+  const LogletId loglet(tests::number(c, "loglet"));
+  const Lsn applied(tests::number(c, "applied"));
+  if (c.verb == "within")
+    return tests::yes_or_no(is_within(chain, loglet, Offset(tests::number(c, "last"))));
+  if (c.verb == "replica") {
+    const auto lost = lost_records(chain, loglet, Epoch(tests::number(c, "epoch")), applied);
+    if (!lost) return "nothing is lost\n";
+    return has_applied(*lost, Epoch(tests::number(c, "in")), Lsn(tests::number(c, "at")))
+               ? "must stop\n"
+               : "goes on\n";
+  }
   if (c.verb == "replaced") {
-    log::Chain chain;
-    for (const LogletId id : tests::numbers<LogletId>(c, "ids")) {
-      chain.loglets.push_back(
-          {.id = id, .base = tests::numbers<Lsn>(c, "bases").at(chain.loglets.size())});
-    }
-    const auto from = replaced_from(chain, LogletId(tests::number(c, "loglet")),
-                                    Lsn(tests::number(c, "applied")));
+    const auto from = replaced_from(chain, loglet, applied);
     return from ? "from " + std::to_string(from->raw()) + "\n" : "no\n";
   }
   if (c.verb != "check") return "unknown command\n";
