@@ -15,7 +15,7 @@ jobs:
     outputs:
       parts: ${{ steps.list.outputs.parts }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - id: list
@@ -37,23 +37,23 @@ jobs:
       PART: ${{ matrix.part }}
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates curl git zstd
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0  # Some parts build earlier releases.
           persist-credentials: false
       - run: git config --global --add safe.directory '*'
-      - uses: actions/cache/restore@v4  # CI saves it.
+      - uses: actions/cache/restore@v6  # CI saves it.
         with:
           path: ${{ env.CCACHE_DIR }}
           key: ccache-${{ startsWith(matrix.part, 'asan') && 'asan' || 'check' }}-${{ github.sha }}
           restore-keys: ccache-${{ startsWith(matrix.part, 'asan') && 'asan' || 'check' }}-
       - if: matrix.part == 'package' || matrix.part == 'kube'
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: ./dev nightly "$PART"
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: nightly-${{ matrix.part }}
           path: |
