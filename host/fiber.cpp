@@ -23,7 +23,6 @@ namespace {
 
 namespace context = boost::context::detail;
 
-constexpr std::size_t guard_bytes = 4096;
 constexpr int madv_guard_install = 102;  // Linux 6.13; not in Debian 12's headers
 constexpr std::uint64_t canary = 0x6e6f7065'64656570;
 
@@ -32,10 +31,13 @@ constexpr std::uint64_t canary = 0x6e6f7065'64656570;
 constexpr int protected_max = 30'000;
 std::atomic<int> protected_count = 0;
 
+// One page, which has up to 64 KiB on arm64.
+std::size_t guard_bytes() { return static_cast<std::size_t>(::getpagesize()); }
+
 bool guard(std::byte* page) {
-  if (::madvise(page, guard_bytes, madv_guard_install) == 0) return true;
+  if (::madvise(page, guard_bytes(), madv_guard_install) == 0) return true;
   if (protected_count.fetch_add(1) < protected_max) {
-    if (::mprotect(page, guard_bytes, PROT_NONE) == 0) return true;
+    if (::mprotect(page, guard_bytes(), PROT_NONE) == 0) return true;
   }
   protected_count.fetch_sub(1);
   return false;
@@ -122,7 +124,7 @@ void tsan_destroy([[maybe_unused]] void* fiber) {
 StackPool::~StackPool() {
   for (const auto* lists : {&unused_, &without_pages_}) {
     for (const StackMemory& stack : std::views::join(*lists)) {
-      ::munmap(stack.bottom - guard_bytes, stack.bytes + guard_bytes);
+      ::munmap(stack.bottom - guard_bytes(), stack.bytes + guard_bytes());
     }
   }
 }
@@ -136,15 +138,15 @@ StackMemory StackPool::take(io::Stack size) {
     return stack;
   }
   const std::size_t bytes = size == io::Stack::large ? large_stack_bytes : normal_stack_bytes;
-  void* const memory = ::mmap(nullptr, guard_bytes + bytes, PROT_READ | PROT_WRITE,
+  void* const memory = ::mmap(nullptr, guard_bytes() + bytes, PROT_READ | PROT_WRITE,
                               MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_STACK, -1, 0);
   const bool there_is_memory_for_a_stack = memory != MAP_FAILED;
   CHECK(there_is_memory_for_a_stack);
   // Neighbouring stacks look like one big mapping: a huge page would give 2 MiB to each.
-  ::madvise(memory, guard_bytes + bytes, MADV_NOHUGEPAGE);
+  ::madvise(memory, guard_bytes() + bytes, MADV_NOHUGEPAGE);
   auto* const lowest = static_cast<std::byte*>(memory);
   ++mapped_;
-  StackMemory stack = {.bottom = lowest + guard_bytes, .bytes = bytes, .size = size};
+  StackMemory stack = {.bottom = lowest + guard_bytes(), .bytes = bytes, .size = size};
   stack.guarded = guard(lowest);
   if (!stack.guarded) canary_of(stack) = canary;
   return stack;

@@ -30,7 +30,7 @@ bool is_nested_deeper(std::string_view text, int levels_max) {
   for (std::size_t i = 0; i < text.size(); ++i) {
     const char c = text[i];
     if (c == '}' || c == ']') --depth;
-    if (depth > levels_max && c > ' ') return true;
+    if (depth > levels_max && static_cast<unsigned char>(c) > ' ') return true;
     if (c == '{' || c == '[') ++depth;
     if (c != '"') continue;
     for (++i; i < text.size() && text[i] != '"'; ++i) {

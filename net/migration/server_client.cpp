@@ -110,7 +110,7 @@ class RowSplitter {
       follow(c);
       if (std::max(before, depth_) >= row_depth) {
         row_ += c;
-      } else if (is_in_string_ || (c != ',' && c > ' ')) {
+      } else if (is_in_string_ || (c != ',' && static_cast<unsigned char>(c) > ' ')) {
         frame_ += c;
       }
       if (before != row_depth || depth_ >= row_depth) continue;
