@@ -257,10 +257,7 @@ Offset<void> schema(FlatBufferBuilder& builder, const Answer& answer,
 // Structs of two numbers each, which flatbuffers stores inline.
 template <class Pair>
 flatbuffers::uoffset_t pairs(FlatBufferBuilder& builder, const std::vector<Pair>& all) {
-  builder.ForceVectorAlignment(all.size(), sizeof(Pair), 8);
-  builder.StartVector(all.size(), sizeof(Pair));
-  builder.PushBytes(reinterpret_cast<const std::uint8_t*>(all.data()), all.size() * sizeof(Pair));
-  return builder.EndVector(all.size());
+  return builder.CreateVectorOfStructs(all.data(), all.size()).o;
 }
 
 Offset<void> record_batch(FlatBufferBuilder& builder, std::size_t rows, const Body& body,

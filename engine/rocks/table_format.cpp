@@ -3,6 +3,7 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
+#include <rocksdb/version.h>
 
 #include <utility>
 
@@ -22,6 +23,8 @@ rocksdb::BlockBasedTableOptions whole_table_options(const Options& options) {
   table.checksum = rocksdb::kXXH3;  // Debian's CRC32C is the slow one
   table.format_version = 5;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(bloom_bits));
+  // The default from RocksDB 9.2 on trusts malloc_usable_size(), which is false in the simulator.
+  table.optimize_filters_for_memory = false;
   table.cache_index_and_filter_blocks = true;
   table.metadata_cache_options = {
       .top_level_index_pinning = rocksdb::PinningTier::kAll,
@@ -42,13 +45,19 @@ class SwitchingTableFactory final : public rocksdb::TableFactory {
  public:
   SwitchingTableFactory(const rocksdb::BlockBasedTableOptions& whole,
                         std::function<bool()> may_partition)
-      : whole_(rocksdb::NewBlockBasedTableFactory(whole)),
+      : options_(whole),
+        whole_(rocksdb::NewBlockBasedTableFactory(whole)),
         partitioned_(rocksdb::NewBlockBasedTableFactory(with_partitions(whole))),
         may_partition_(std::move(may_partition)) {}
 
   const char* Name() const override { return whole_->Name(); }
   const rocksdb::Customizable* Inner() const override { return whole_.get(); }
   bool IsDeleteRangeSupported() const override { return whole_->IsDeleteRangeSupported(); }
+#if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 908
+  std::unique_ptr<rocksdb::TableFactory> Clone() const override {
+    return std::make_unique<SwitchingTableFactory>(options_, may_partition_);
+  }
+#endif
 
   using rocksdb::TableFactory::NewTableReader;
   rocksdb::Status NewTableReader(const rocksdb::ReadOptions& read,
@@ -66,6 +75,7 @@ class SwitchingTableFactory final : public rocksdb::TableFactory {
   }
 
  private:
+  const rocksdb::BlockBasedTableOptions options_;
   const std::unique_ptr<rocksdb::TableFactory> whole_, partitioned_;
   const std::function<bool()> may_partition_;
 };

@@ -4,6 +4,7 @@
 #include <mimalloc.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <memory>
@@ -21,6 +22,14 @@
 
 namespace perdure::net {
 namespace {
+
+// The options that delay the return of freed pages to the system.
+#if MI_MALLOC_VERSION >= 212
+constexpr std::array page_delay_options = {mi_option_purge_delay};
+#else
+constexpr std::array page_delay_options = {mi_option_decommit_delay,
+                                           mi_option_segment_decommit_delay};
+#endif
 
 // The second number of statm counts the resident pages. Returns 0 if /proc is not mounted.
 std::uint64_t resident_in_statm(const Fd& statm) {
@@ -49,11 +58,14 @@ MemoryGuard::System MemoryGuard::this_process() {
                 .keep_freed_pages = [](bool) {},
                 .return_freed_pages = [] {}};
   if (&mi_collect == nullptr) return system;
-  static const long page_delay_ms = mi_option_get(mi_option_decommit_delay);
-  static const long segment_delay_ms = mi_option_get(mi_option_segment_decommit_delay);
+  static const auto usual_delays_ms = [] {
+    std::array<long, page_delay_options.size()> delays{};
+    std::ranges::transform(page_delay_options, delays.begin(), mi_option_get);
+    return delays;
+  }();
   system.keep_freed_pages = [](bool keeps) {
-    mi_option_set(mi_option_decommit_delay, keeps ? page_delay_ms : 0);
-    mi_option_set(mi_option_segment_decommit_delay, keeps ? segment_delay_ms : 0);
+    for (std::size_t i = 0; i < page_delay_options.size(); ++i)
+      mi_option_set(page_delay_options.at(i), keeps ? usual_delays_ms.at(i) : 0);
   };
   system.return_freed_pages = [] { mi_collect(/*force=*/true); };
   return system;
