@@ -1,5 +1,5 @@
-// Decides whether a node holds acknowledged records that its cluster has lost, and whether it may go
-// on. engine/node/rollback_watch.h does the I/O.
+// Decides whether a node holds acknowledged records that its cluster has lost, and whether it may
+// go on. engine/node/rollback_watch.h does the I/O.
 //
 // A leader's own records say how far it had applied the log, and it applies only what is committed.
 // If a later loglet begins at or before that LSN, the cluster has replaced committed records.
