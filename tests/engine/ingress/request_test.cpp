@@ -464,7 +464,8 @@ RC_GTEST_PROP(route, survives_any_path, ()) {
                                      "/restate/call/G/echo", "/restate/workflow/W/key/attach");
   for (const std::string& word : words) target += "/" + word;
   const auto split = ingress::split_target(target);
-  RC_ASSERT(target.starts_with(split.path));
+  const std::size_t slashes = std::min(target.find_first_not_of('/'), target.size());
+  RC_ASSERT(target.substr(slashes > 1 ? slashes - 1 : 0).starts_with(split.path));
   RC_ASSERT(!split.path.contains('?'));
   RC_ASSERT(split.query.has_value() == target.contains('?'));
 
