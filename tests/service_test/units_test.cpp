@@ -1,6 +1,9 @@
 #include <gtest/gtest.h>
 
+#include <set>
+
 #include "sim/tools/service_test/journal.h"
+#include "sim/tools/service_test/process.h"
 #include "sim/tools/service_test/retries.h"
 #include "sim/tools/service_test/text.h"
 #include "sim/tools/service_test/time_translation.h"
@@ -103,6 +106,13 @@ TEST(Calls, ReadsCommentsPausesAndWindowsLineEnds) {
   EXPECT_EQ((*calls)[2].path, "A/c");
   EXPECT_TRUE(parse_calls("calls", "A/b\nsleep long").error().detail.starts_with("calls:2: "));
   EXPECT_FALSE(parse_calls("calls", "sleep 1s\n").has_value());
+}
+
+TEST(FreePort, IsNeverHandedOutByTheKernelOrTwice) {
+  std::set<std::uint16_t> ports;
+  for (int i = 0; i < 50; ++i) ports.insert(free_port().value());
+  EXPECT_EQ(ports.size(), 50U);
+  EXPECT_LT(*ports.rbegin(), 32'768);
 }
 
 TEST(Text, LongValuesAreShownWhereTheyDiffer) {

@@ -226,19 +226,6 @@ bool Process::listener_maps(std::uint16_t port, std::string_view name) const {
   return false;
 }
 
-Result<std::uint16_t> free_port() {
-  const net::Fd probe(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  sockaddr_in address = {};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t size = sizeof address;
-  auto* const generic = reinterpret_cast<sockaddr*>(&address);
-  if (::bind(probe.get(), generic, size) != 0 || ::getsockname(probe.get(), generic, &size) != 0) {
-    return system_failure("find a free port");
-  }
-  return ntohs(address.sin_port);
-}
-
 std::string read_tail(int fd, std::size_t bytes_max) {
   const auto size = static_cast<std::size_t>(std::max<off_t>(::lseek(fd, 0, SEEK_END), 0));
   std::string tail(std::min(size, bytes_max), '\0');

@@ -48,7 +48,7 @@ class Process {
   net::Fd lifeline_;  // The guard process kills the group when this pipe closes.
 };
 
-// A loopback port that is free now. Error: failed.
+// A free loopback port that no other call gets while this process lives. Error: failed.
 Result<std::uint16_t> free_port();
 
 // The last `bytes_max` bytes of an open file.
