@@ -176,8 +176,8 @@ MaybeReply restart_invocation(Call& call) {
   if (!schema) return refused(schema.error());
 
   io::Random& random = call.needs.random;
-  wire::Uuid drawn = wire::ulid(call.needs.clock.wall(), random.draw("admin.restart"),
-                                random.draw("admin.restart"));
+  const std::uint64_t low = random.draw("admin.restart");
+  wire::Uuid drawn = wire::ulid(call.needs.clock.wall(), random.draw("admin.restart"), low);
   if (call.fixed != nullptr) drawn.low = call.fixed->id.low;
   const bool elsewhere = to.newest || to.given;
   const Restart wanted{.id = old,

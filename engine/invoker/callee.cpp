@@ -12,8 +12,8 @@ namespace perdure::invoker {
 namespace {
 
 wire::Uuid new_uuid(const Surroundings& around) {
-  return wire::ulid(around.now, around.random.draw("invoker.callee"),
-                    around.random.draw("invoker.callee"));
+  const std::uint64_t low = around.random.draw("invoker.callee");
+  return wire::ulid(around.now, around.random.draw("invoker.callee"), low);
 }
 
 wire::InvocationId name(const wire::InvocationId& caller, const wire::Target& target,

@@ -51,7 +51,8 @@ admin::OrRefused<admin::Job> Service::create(const admin::JobRequest& request) {
 
   io::Random& random = parts_.world.random;
   const WallTime now = parts_.world.clock.wall();
-  const wire::Uuid ulid = wire::ulid(now, random.draw("jobs.id"), random.draw("jobs.id"));
+  const std::uint64_t low = random.draw("jobs.id");
+  const wire::Uuid ulid = wire::ulid(now, random.draw("jobs.id"), low);
   const StoredJob added{
       .job = {.id = {.high = ulid.high, .low = ulid.low},
               .action = request.action,

@@ -246,8 +246,8 @@ OrSchemaError<Changed> Registry::add(Registration wanted) {
   declared->metadata = wanted.metadata;
 
   const WallTime now = needs_.clock.wall();
-  const wire::DeploymentId fresh{wire::ulid(now, needs_.random.draw("control.deployment"),
-                                            needs_.random.draw("control.deployment"))};
+  const std::uint64_t low = needs_.random.draw("control.deployment");
+  const wire::DeploymentId fresh{wire::ulid(now, needs_.random.draw("control.deployment"), low)};
   Changed changed;
   auto written = change([&](const wire::Schema& schema) -> OrSchemaError<wire::Schema> {
     auto decided = register_deployment(schema, *declared, wanted.options, fresh, now);

@@ -52,8 +52,10 @@ void LeaderTrouble::stop_as_it_promises() {
   Host& any = *hosts[dice_.below(hosts.size())];
   if (any.helper() || !any.up()) return;
   universe_.recorder.count("trouble.promise", 1);
-  any.crash_at_mark(dice_.below(2) == 0 ? Death::power_loss : Death::process_crash, "raft.promised",
-                    1 + dice_.below(30), dice_.below(4 * timeout_));
+  const std::uint64_t restart_after = dice_.below(4 * timeout_);
+  const std::uint64_t nth = 1 + dice_.below(30);
+  const Death death = dice_.below(2) == 0 ? Death::power_loss : Death::process_crash;
+  any.crash_at_mark(death, "raft.promised", nth, restart_after);
 }
 
 void LeaderTrouble::cut_off(Host& leader) {

@@ -40,7 +40,8 @@ void RaftPost::brings(Host& host, const raft::Raft& receiver, const raft::Envelo
   if (tricks_.kills && contradicts(envelope, receiver) && dice_.below(2) == 0) {
     universe_.recorder.count("trouble.contradicted_dies", 1);
     const Death death = dice_.below(2) == 0 ? Death::power_loss : Death::process_crash;
-    host.crash_at_mark(death, "raft.promised", 1 + dice_.below(3), dice_.below(100 * millisecond));
+    const std::uint64_t restart_after = dice_.below(100 * millisecond);
+    host.crash_at_mark(death, "raft.promised", 1 + dice_.below(3), restart_after);
   }
   if (!tricks_.echoes) return;
   std::vector<raft::Envelope>& kept = heard_[envelope.to][envelope.message.index()];
