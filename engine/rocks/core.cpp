@@ -80,6 +80,9 @@ rocksdb::Options database_options_of(const Options& options, rocksdb::Env* env) 
   database.max_bgerror_resume_count = 0;          // no recovery thread: see broken()
   database.skip_stats_update_on_db_open = true;
   database.skip_checking_sst_file_sizes_on_db_open = true;
+  // Nothing reads the OPTIONS file. By newer defaults, a family is created although an error is
+  // returned.
+  database.fail_if_options_file_error = false;
   database.use_adaptive_mutex = false;
   database.db_host_id = "perdure";
   return database;

@@ -152,6 +152,7 @@ Result<void> Core::settle_tombstones(Handle family) {
   for (int attempt = 0; attempt < 4; ++attempt) {
     TRY(spans, tombstone_spans(family));
     if (spans.empty()) return {};
+    PROBE("rocks.tombstones_compacted");
     for (auto& [first, last] : spans) {
       if (attempt > 0) widen_to_last_level(*db_, family, first, last);
       rocksdb::CompactRangeOptions options;

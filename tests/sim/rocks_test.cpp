@@ -1,6 +1,10 @@
 // RocksDB on a simulated disk: one thread, one order, the same bytes for the same seed.
 #include <gtest/gtest.h>
 #include <rocksdb/cache.h>
+#include <rocksdb/version.h>
+#if ROCKSDB_MAJOR >= 8
+#include <rocksdb/advanced_cache.h>
+#endif
 
 #include <algorithm>
 #include <filesystem>
@@ -132,10 +136,13 @@ TEST(RocksOnSimulatedDisk, TheHeapHasNoSayInWhatIsCached) {
   DiskEnv env({.disk = disk, .now = [] { return Nanos(0); }, .queued = [] {}});
   const DiskEnv::Entered here(env);
   const auto cache = rocksdb::NewLRUCache(1 << 20, 0);
-  const auto let_go = [](const rocksdb::Slice&, void*) {};
   const auto cost_of = [&](const std::string& key) {
     const std::size_t before = cache->GetUsage();
-    EXPECT_TRUE(cache->Insert(key, nullptr, 100, let_go).ok());
+#if ROCKSDB_MAJOR >= 8
+    EXPECT_TRUE(cache->Insert(key, nullptr, &rocksdb::kNoopCacheItemHelper, 100).ok());
+#else
+    EXPECT_TRUE(cache->Insert(key, nullptr, 100, [](const rocksdb::Slice&, void*) {}).ok());
+#endif
     return cache->GetUsage() - before;
   };
   EXPECT_EQ(cost_of("short"), cost_of(std::string(1000, 'x')));
