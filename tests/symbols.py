@@ -26,6 +26,8 @@ FORBIDDEN = {
 # Symbols that may stand although they match, each with its reason.
 ALLOWED_UNDEFINED = set()
 ALLOWED_WRITABLE = {r"guard variable for .*", r"DW\.ref\..*"}  # the compiler's, not ours
+# Constants of Boost 1.83 that can cache a std::error_category, for which the engine never asks.
+ALLOWED_WRITABLE.add(r"boost::system::detail::(system|interop|generic)_cat_holder<void>::instance")
 WRITABLE_SECTION = re.compile(r"\.(data|bss|tbss|tdata)(?!\.rel\.ro)(\..*)?")
 
 

@@ -86,6 +86,9 @@ class HeadParser final : private beast::http::basic_parser<is_request> {
     }
     fields_.lines.push_back({view(name), view(value)});
   }
+  // Pure virtual in newer versions of Boost, and absent from older ones, so it has no `override`.
+  // NOLINTNEXTLINE(modernize-use-override)
+  void on_trailer_field_impl(beast::http::field, Text, Text, Failure&) { UNREACHABLE(); }
   void on_header_impl(Failure&) override {}
   void on_finish_impl(Failure&) override {}
   void on_body_init_impl(const boost::optional<std::uint64_t>&, Failure&) override {

@@ -114,7 +114,8 @@ bool serve_export(Shard::Rooms& r, io::Exchange& exchange) {
   const admin::Match match = admin::match_route(request.method, path);
   const auto* const found = std::get_if<admin::Found>(&match);
   if (found == nullptr || found->row->function != admin::export_cluster) return false;
-  if (exchange.read(r.world.fibers.now() + export_read_timeout) != "" || path != request.target) {
+  const auto body = exchange.read(r.world.fibers.now() + export_read_timeout);
+  if (!body || !body->empty() || path != request.target) {
     exchange.respond(
         {.status = 400, .headers = {{"content-type", "application/json"}}},
         R"({"message":"POST /export takes no body and no query","restate_code":null})");

@@ -278,9 +278,8 @@ Result<const RawRows::Row*> LiveInvocations::next_selected() {
   const std::span<const wire::InvocationId> ids = selected_.value();
   while (fetched_.empty() && selected_read_ < ids.size()) {
     std::vector<std::string> keys;
-    for (const wire::InvocationId& id :
-         ids.subspan(selected_read_) | std::views::take(invocations_of_a_fetch))
-      keys.push_back(tables::live_key(id).str());
+    const auto fetched = ids.subspan(selected_read_) | std::views::take(invocations_of_a_fetch);
+    for (const wire::InvocationId& id : fetched) keys.push_back(tables::live_key(id).str());
     TRY(values, reading_.values(partition_, keys));
     selected_read_ += values.size();
     for (std::size_t i = values.size(); i-- > 0;) {

@@ -186,7 +186,8 @@ Result<milliseconds> sum_of_parts(std::string_view text, std::string_view shown)
       return refuse(shown, "has no fixed length: write months and years as days, like 30d");
     }
     // Units below a millisecond, which `one` rounds up, are left to duration_from_text().
-    if (!one || duration_from_text("2" + lowered(unit)) != *one * 2) return not_a_duration(shown);
+    const auto two = duration_from_text("2" + lowered(unit));
+    if (!one || !two || *two != *one * 2) return not_a_duration(shown);
     if (!units.insert(one->count()).second) return not_a_duration(shown);
     const auto length = static_cast<std::uint64_t>(one->count());
     total += number->times(length) + (number->is_exact(length) ? 0 : 1);

@@ -22,7 +22,7 @@ FrameHead frame_head(FrameKind kind, std::string_view body) {
   put_be(text, static_cast<std::uint32_t>(body.size()));
   put_be(text, check_of(kind, body));
   text.push_back(static_cast<char>(kind));
-  FrameHead head;
+  FrameHead head{};
   std::ranges::copy(text, head.begin());
   return head;
 }

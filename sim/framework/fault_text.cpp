@@ -11,8 +11,8 @@ namespace {
 
 namespace pb = google::protobuf;
 
-const pb::FieldDescriptor& field_of(const pb::Message& message, const std::string& name) {
-  const pb::FieldDescriptor* field = message.GetDescriptor()->FindFieldByName(name);
+const pb::FieldDescriptor& field_of(const pb::Message& message, std::string_view name) {
+  const pb::FieldDescriptor* field = message.GetDescriptor()->FindFieldByName(std::string(name));
   CHECK(field != nullptr);  // every field of a fault has its twin in the .proto
   return *field;
 }
@@ -24,7 +24,7 @@ struct Take {
 
   template <class Value, class Get>
   void take(std::string_view name, Value& value, Get get) const {
-    const pb::FieldDescriptor& field = field_of(message, std::string(name));
+    const pb::FieldDescriptor& field = field_of(message, name);
     if (reflection.HasField(message, &field)) value = get(field);
   }
   void operator()(std::string_view name, std::string& value) const {
@@ -52,9 +52,7 @@ struct Put {
   pb::Message& message;
   const pb::Reflection& reflection = *message.GetReflection();
 
-  const pb::FieldDescriptor* field(std::string_view name) const {
-    return &field_of(message, std::string(name));
-  }
+  const pb::FieldDescriptor* field(std::string_view name) const { return &field_of(message, name); }
   void operator()(std::string_view name, const std::string& value) const {
     reflection.SetString(&message, field(name), value);
   }
@@ -108,7 +106,7 @@ Result<faults::Fault> fault_of(const text::Op& op) {
 void put_fault(const faults::Fault& fault, text::Op& op) {
   std::visit(
       [&op](const auto& f) {
-        const pb::FieldDescriptor& field = field_of(op, std::string(f.name));
+        const pb::FieldDescriptor& field = field_of(op, f.name);
         f.fields(f, Put{*op.GetReflection()->MutableMessage(&op, &field)});
       },
       fault);

@@ -115,7 +115,7 @@ void Endpoint::automate(Deployment& deployment) {
 
 bool Endpoint::receive(io::Exchange& exchange, Attempt& attempt, std::string& bytes) {
   const Result<std::string> more = exchange.read(io::never);
-  if (more == "") attempt.request_ended = world_.fibers.now();
+  if (more && more->empty()) attempt.request_ended = world_.fibers.now();
   bytes += more.value_or("");
   std::string_view rest = bytes;
   while (const auto frame = wire::next_frame(rest)) {

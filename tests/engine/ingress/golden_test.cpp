@@ -50,6 +50,18 @@ io::Request request_of(const json& entry) {
   return request;
 }
 
+// nlohmann/json 3.11.3 changed this message.
+std::string with_older_wording(std::string text) {
+  constexpr std::string_view newer =
+      "attempting to parse an empty input; check that your input string or stream contains the "
+      "expected JSON";
+  const std::size_t at = text.find(newer);
+  if (at == std::string::npos) return text;
+  return text.replace(at, newer.size(),
+                      "syntax error while parsing value - unexpected end of input; expected '[', "
+                      "'{', or a literal");
+}
+
 std::string shown(int status, const io::Headers& headers, const std::string& body, bool keep_ids) {
   std::vector<std::string> lines;
   for (const auto& [name, value] : headers) {
@@ -58,7 +70,7 @@ std::string shown(int status, const io::Headers& headers, const std::string& bod
   std::ranges::sort(lines);
   std::string text = std::to_string(status) + "\n";
   for (const std::string& line : lines) text += line;
-  return text + blanked(body, keep_ids);
+  return text + blanked(with_older_wording(body), keep_ids);
 }
 
 TEST(golden, we_answer_as_the_reference_does) {

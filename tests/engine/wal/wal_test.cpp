@@ -403,7 +403,7 @@ TEST(Wal, WhatComesAfterADropThatWasPutOffIsFoundAgain) {
     ASSERT_TRUE(node.write(7, 1, "first life"));
     ASSERT_TRUE(node.write(7, 2, "first life"));
     ASSERT_TRUE(node.wal->trim(LogletId(7), Offset(1)));
-    while (node.wal->trim(LogletId(2), Offset(0)) != Wal::later) {
+    while (node.wal->trim(LogletId(2), Offset(0)).value_or(Position()) != Wal::later) {
       if (node.append(2, offset + 1, record(offset + 1, 100), Admission::reserved)) ++offset;
       ASSERT_TRUE(node.loop->fibers.sleep_until(node.loop->in(milliseconds(5))));
     }

@@ -85,10 +85,10 @@ TEST(Allocator, LiveBlocksNeverOverlap) {
 
 TEST(Allocator, TheCacheOfAClassIsBounded) {
   std::vector<Block> blocks;
-  blocks.reserve(1000);
+  blocks.reserve(100);  // mimalloc 3 no longer shows a thread its full pages, except for two.
   const std::size_t before = blocks_in_use();
-  for (int i = 0; i < 1000; ++i) blocks.emplace_back(1024, 1);
-  ASSERT_GE(blocks_in_use(), before + 1000 - 16);
+  for (int i = 0; i < 100; ++i) blocks.emplace_back(1024, 1);
+  ASSERT_GE(blocks_in_use(), before + 100 - 16);
   for (const Block& block : blocks) block.free();
   EXPECT_LE(blocks_in_use(), before + 16);  // 16 KiB
 }
