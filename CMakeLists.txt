@@ -133,8 +133,8 @@ if(PERDURE_SIMULATOR)
 # The second layer of the simulator: Perdure's simulation.
 room(sim/perdure       ON sim/framework build_info host faults sdk engine/node engine/backup engine/migration engine/processor
                           engine/cluster engine/tables engine/metadata engine/http engine/rocks engine/log engine/s3 engine/serverless
-                          engine/wal engine/raft engine/rpc engine/wire engine/io engine/base net/tools
-                       USES fmt cli11 json rocksdb)  # modules below node: each without the rest of a node
+                          engine/wal engine/raft engine/rpc engine/schedule engine/wire engine/io engine/base net/tools
+                       USES fmt cli11 json rocksdb nghttp2 sqlite zstd lz4)  # modules below node: each without the rest of a node
 texts(${CMAKE_BINARY_DIR}/scenario_texts.cpp scenarios)
 target_sources(sim_perdure PRIVATE ${CMAKE_BINARY_DIR}/scenario_texts.cpp)
 target_link_libraries(sim_perdure INTERFACE -Wl,--undefined=perdure_describe_system)  # see sim/framework/system.h

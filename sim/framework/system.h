@@ -65,6 +65,10 @@ struct SystemUnderTest {
                                           const Fails& fails) = nullptr;
 
   std::string_view focus_table;  // see focus.h; if empty, no seed has a focus
+
+  // The versions of the libraries that can change a run, such as "RocksDB 7.8.3, zstd 1.5.4".
+  // Replay tokens carry a hash of this text, unless it is empty.
+  std::string libraries;
 };
 
 const SystemUnderTest& system_under_test();

@@ -6,6 +6,7 @@
 #include "build_info/build_info.h"
 #include "sim/perdure/check/segment_frames.h"
 #include "sim/perdure/http/shard_http.h"
+#include "sim/perdure/libraries.h"
 #include "sim/perdure/rocks/machine.h"
 #include "sim/perdure/scenarios.h"
 #include "sim/perdure/workloads/clients.h"
@@ -101,6 +102,7 @@ std::unique_ptr<TableEngine> start_rocksdb(Universe& universe, Host& host, Life 
 extern "C" void perdure_describe_system(SystemUnderTest& system) {
   system.commit = build_info().commit;
   system.is_modified = build_info().modified;
+  system.libraries = library_versions();
   system.scenarios = built_in_scenarios();
   system.scenario_files = embedded_scenario_files();
   system.mix = default_mix();

@@ -24,7 +24,8 @@ TEST(CommitToken, NamesTheCommitTheDigestAndTheRun) {
   EXPECT_EQ(token.scenario, "log/torn-tail");
   EXPECT_EQ(token.seed, 77U);
   for (const char* text : {"S2-af70091c2d3e-3fa2c1d0-a-b-1", "S2-af70091c2d3e.modified-none-a-1",
-                           "S2-unknown-3fa2c1d0-a-1"}) {
+                           "S2-unknown-3fa2c1d0-a-1", "S2-af70091c2d3e.7c1e-3fa2c1d0-a-1",
+                           "S2-af70091c2d3e.modified.7c1e-none-a-1", "S2-unknown.7c1e-none-a-1"}) {
     EXPECT_EQ(Token::from_text(text).value().text(), text);
   }
   for (const char* text : {"S2-af70091c2d3e-a-1", "S2-main-3fa2c1d0-a-1", "S2-unknown-none-a"}) {
@@ -55,6 +56,20 @@ TEST(CommitToken, ADifferentRunIsNondeterminismOnlyIfTheCodeIsTheSame) {
   EXPECT_FALSE(compare_with_token(token, "00", other_commit, true).is_nondeterminism);
   EXPECT_FALSE(compare_with_token(token, "00", "af70091c2d3e.modified", true).is_nondeterminism);
   EXPECT_FALSE(compare_with_token(token_from("unknown"), "00", "unknown", true).is_nondeterminism);
+}
+
+TEST(CommitToken, FromOtherLibrariesIsExplained) {
+  Token token = token_from("af70091c2d3e." + libraries_id());
+  EXPECT_EQ(token.source, one_commit);
+  EXPECT_EQ(token.libraries, Token::of_run("a", 1, "").libraries);
+  EXPECT_TRUE(compare_with_token(token, "00", one_commit, true).is_nondeterminism);
+
+  token.libraries = token.libraries == "0000" ? "0001" : "0000";
+  const Comparison other = compare_with_token(token, "00", one_commit, true);
+  EXPECT_FALSE(other.is_nondeterminism);
+  EXPECT_TRUE(other.text.contains("other versions of its libraries. This one has RocksDB "))
+      << other.text;
+  EXPECT_TRUE(compare_with_token(token, "3fa2c1d099", one_commit, true).text.contains("identical"));
 }
 
 TEST(CommitToken, AFailedReplayLeadsWithTheFindingAndStaysShort) {

@@ -7,6 +7,7 @@
 #include "sim/framework/cli/report.h"
 #include "sim/framework/scenario_file.h"
 #include "sim/framework/scenario_texts.h"
+#include "sim/framework/system.h"
 
 namespace perdure::sim::cli {
 
@@ -40,6 +41,13 @@ Comparison compare_with_token(const Token& token, std::string_view digest, std::
   if (token.digest.empty()) return {};
   if (digest.starts_with(token.digest)) {
     return {.text = "this run is identical to the one that printed the token\n"};
+  }
+  if (token.source == source && !token.libraries.empty() && token.libraries != libraries_id()) {
+    return {.text = fmt::format(
+                "this run differs from the one that printed the token: that program was built with "
+                "other versions of its libraries. This one has {}. To repeat the run, use that "
+                "program, or build on the same system\n",
+                system_under_test().libraries)};
   }
   std::string_view why = "the same commit must give the same run, so this is nondeterminism";
   const bool same_code = token.source == source && is_exact(source);

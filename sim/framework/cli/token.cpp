@@ -13,7 +13,7 @@
 namespace perdure::sim::cli {
 namespace {
 
-constexpr std::size_t commit_digits = 12, digest_digits = 8;
+constexpr std::size_t commit_digits = 12, digest_digits = 8, libraries_digits = 4;
 constexpr std::string_view modified_suffix = ".modified";
 constexpr std::string_view unknown_source = "unknown", no_digest = "none";
 
@@ -24,6 +24,18 @@ bool is_hex(std::string_view text, std::size_t digits) {
 std::string_view commit_in(std::string_view source) {
   if (source.ends_with(modified_suffix)) source.remove_suffix(modified_suffix.size());
   return source;
+}
+
+std::string with_libraries(std::string source, std::string_view libraries) {
+  return libraries.empty() ? source : source.append(".").append(libraries);
+}
+
+std::string_view take_libraries(std::string_view& source) {
+  const std::size_t dot = source.rfind('.');
+  if (dot == source.npos || !is_hex(source.substr(dot + 1), libraries_digits)) return {};
+  const std::string_view libraries = source.substr(dot + 1);
+  source = source.substr(0, dot);
+  return libraries;
 }
 
 std::string_view take_part(std::string_view& rest) {
@@ -39,7 +51,8 @@ Token Token::of_run(std::string scenario, std::uint64_t seed, std::string_view d
           .scenario = std::move(scenario),
           .seed = seed,
           .source = source_id(),
-          .digest = std::string(digest.substr(0, digest_digits))};
+          .digest = std::string(digest.substr(0, digest_digits)),
+          .libraries = libraries_id()};
 }
 
 bool Token::looks_like_one(std::string_view text) {
@@ -48,7 +61,8 @@ bool Token::looks_like_one(std::string_view text) {
 
 std::string Token::text() const {
   if (source.empty()) return fmt::format("S1-{}-{}-{}", build, scenario, seed);
-  return fmt::format("S2-{}-{}-{}-{}", source, digest.empty() ? no_digest : digest, scenario, seed);
+  return fmt::format("S2-{}-{}-{}-{}", with_libraries(source, libraries),
+                     digest.empty() ? no_digest : digest, scenario, seed);
 }
 
 Result<Token> Token::from_text(std::string_view text) {
@@ -63,7 +77,9 @@ Result<Token> Token::from_text(std::string_view text) {
   if (take_part(rest) == "S1") {
     token.build = take_part(rest);
   } else {
-    token.source = take_part(rest);
+    std::string_view source = take_part(rest);
+    token.libraries = take_libraries(source);
+    token.source = source;
     const std::string_view digest = take_part(rest);
     if (token.source != unknown_source && !is_exact(commit_in(token.source))) return bad();
     if (digest != no_digest && !is_hex(digest, digest_digits)) return bad();
@@ -93,6 +109,13 @@ std::string source_id() {
   return std::string(info.commit.substr(0, commit_digits))
       .append(info.is_modified ? modified_suffix : "");
 }
+
+std::string libraries_id() {
+  const std::string& libraries = system_under_test().libraries;
+  return libraries.empty() ? "" : fmt::format("{:04x}", hash64(libraries) >> 48);
+}
+
+std::string source_and_libraries_id() { return with_libraries(source_id(), libraries_id()); }
 
 bool is_exact(std::string_view source) { return is_hex(source, commit_digits); }
 

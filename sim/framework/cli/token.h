@@ -1,9 +1,10 @@
 // sim/framework/cli/token.h
 //
-// Names one run, to be pasted: S2-<source>-<digest>-<scenario>-<seed>.
+// Names one run, to be pasted: S2-<source>[.<libraries>]-<digest>-<scenario>-<seed>.
 //
-//     source   12 digits of the commit, with ".modified" if the tree differed from it, or "unknown"
-//     digest   8 digits of the run's digest, or "none" if its process died
+//     source     12 digits of the commit, with ".modified" if the tree differed, or "unknown"
+//     libraries  4 digits of a hash of the libraries' versions (SystemUnderTest::libraries)
+//     digest     8 digits of the run's digest, or "none" if its process died
 //
 // The former S1-<build>-<scenario>-<seed> names a hash of the executable, and is still read.
 #pragma once
@@ -19,8 +20,9 @@ namespace perdure::sim::cli {
 struct Token {
   std::string build, scenario;
   std::uint64_t seed = 0;
-  std::string source = {};  // empty in an S1 token, which has `build` instead
-  std::string digest = {};  // empty if there is none
+  std::string source = {};     // empty in an S1 token, which has `build` instead
+  std::string digest = {};     // empty if there is none
+  std::string libraries = {};  // empty if the token names none
 
   // For a run of this program. `digest` may be whole.
   static Token of_run(std::string scenario, std::uint64_t seed, std::string_view digest);
@@ -33,6 +35,10 @@ struct Token {
 const std::string& build_id();
 // Of this program, as a token names it.
 std::string source_id();
+// Of this program's libraries, as a token names them. Empty if the system under test lists none.
+std::string libraries_id();
+// source_id() and libraries_id(), joined as in a token.
+std::string source_and_libraries_id();
 // True if `source` says exactly which code it is.
 bool is_exact(std::string_view source);
 

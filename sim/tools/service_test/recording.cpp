@@ -150,7 +150,10 @@ std::string without_times(const std::string& detail) {
 
 std::string cause_of_difference(const std::string& recorded_by) {
   const std::string own = cli::source_id();
-  if (recorded_by != own) {
+  if (recorded_by != cli::source_and_libraries_id()) {
+    if (recorded_by.starts_with(own + ".") && !recorded_by.starts_with(own + ".modified")) {
+      return "it is from a perdure-sim that was built with other versions of its libraries";
+    }
     return fmt::format("it is from the perdure-sim of commit {}, and this one is from {}",
                        printable(recorded_by, 40), own);
   }
@@ -238,7 +241,7 @@ Recording record(const Endpoint& endpoint, const Workload& workload, const Plan&
 
 Recording recording_of(const Endpoint& endpoint, const Workload& workload, const Plan& schedule,
                        const Simulated& run, LiveResponses& responses) {
-  return {.source = cli::source_id(),
+  return {.source = cli::source_and_libraries_id(),
           .workload = workload,
           .services = endpoint.services(),
           .schedule = schedule,
@@ -251,7 +254,7 @@ Recording recording_of(const Endpoint& endpoint, const Workload& workload, const
 }
 
 Result<Simulated> replay(const Recording& recording, trace::Story* trace) {
-  const bool is_own = recording.source == cli::source_id();
+  const bool is_own = recording.source == cli::source_and_libraries_id();
   ReplayedResponses responses(recording.responses, is_own);
   ReplayedTest test(recording.test_inputs);
   Simulated run =
