@@ -16,6 +16,7 @@ file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/beast.cpp CONTENT [[
 #include <boost/beast/http/impl/verb.ipp>
 ]])
 add_library(beast STATIC ${CMAKE_BINARY_DIR}/beast.cpp)
-# engine/http/h1_codec.cpp defines the same two macros, and says why.
-target_compile_definitions(beast PRIVATE BOOST_BEAST_SEPARATE_COMPILATION BOOST_NO_CXX11_HDR_SYSTEM_ERROR)
+# engine/http/h1_codec.cpp defines the same macros, and says why.
+target_compile_definitions(beast PRIVATE BOOST_BEAST_SEPARATE_COMPILATION BOOST_NO_CXX11_HDR_SYSTEM_ERROR
+                                         BOOST_DISABLE_PRAGMA_MESSAGE)
 set(LIB_beast beast)

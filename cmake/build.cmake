@@ -9,12 +9,14 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 
 # Include roots by -iquote: our net/ must not be found by <net/if.h>.
-add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -iquote ${CMAKE_SOURCE_DIR})
+add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -iquote ${CMAKE_SOURCE_DIR})
 add_compile_options(-Wno-missing-field-initializers)  # designated initialisers leave defaults out
 add_compile_options(-Wno-restrict)  # g++ 12 sees overlaps in std::string that are not there (GCC bug 105651)
-if(NOT PROJECT_IS_TOP_LEVEL)
-  add_compile_options(-Wno-error)  # The other project's compiler or flags may add warnings.
+if(PERDURE_FATAL_WARNINGS)
+  add_compile_options(-Werror)
 endif()
+# A fused multiply-add rounds differently, so a seed would take another course on a processor that has it.
+add_compile_options(-ffp-contract=off)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2")  # Line tables (-g1) would add a sixth to the compile time.
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 set(CMAKE_CXX_FLAGS_SANITIZE "-Og -g1")  # compiles in two thirds of the time that -O1 takes
@@ -39,7 +41,7 @@ if(CCACHE)  # The settings are for precompiled headers; see with_checksum.
   set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=1 ${CCACHE})
 endif()
 find_program(MOLD mold)
-if(MOLD)
+if(MOLD AND NOT CMAKE_CROSSCOMPILING)
   add_link_options(-fuse-ld=mold)
 endif()
 

@@ -3,7 +3,11 @@
 #
 # It is compiled apart from engine/schedule because it reads files and keeps the loaded zones for the
 # whole process, and the engine's archives do neither (tests/symbols.py).
-set(PERDURE_ZONEINFO /usr/share/zoneinfo CACHE PATH "The compiled time zone database to embed, with its tzdata.zi")
+set(default_zoneinfo /usr/share/zoneinfo)
+if(DEFINED ENV{TZDIR})
+  set(default_zoneinfo $ENV{TZDIR})
+endif()
+set(PERDURE_ZONEINFO ${default_zoneinfo} CACHE PATH "The compiled time zone database to embed, with its tzdata.zi")
 
 function(embed_zones)
   set(index ${PERDURE_ZONEINFO}/tzdata.zi)

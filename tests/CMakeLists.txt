@@ -84,7 +84,7 @@ add_executable(s3_contract s3/contract.cpp io/objects_twins_test.cpp)
 target_link_libraries(s3_contract PRIVATE tests_support net host GTest::gtest_main rapidcheck Threads::Threads)
 compile_as(test s3_contract gtest)
 add_test(NAME s3/radosgw COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/s3/contract.py $<TARGET_FILE:s3_contract>)
-set_tests_properties(s3/radosgw PROPERTIES ${real_processes} TIMEOUT 300)
+set_tests_properties(s3/radosgw PROPERTIES ${real_processes} TIMEOUT 300 SKIP_RETURN_CODE 77)
 
 add_test(NAME install/build_info
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/install/build_info.py ${CMAKE_COMMAND})
@@ -107,7 +107,7 @@ if(NOT PERDURE_SANITIZE)
   set_tests_properties(install/own_simulation PROPERTIES LABELS slow TIMEOUT 600)
   add_test(NAME install/debian_package
            COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/install/debian_package.py ${CMAKE_BINARY_DIR})
-  set_tests_properties(install/debian_package PROPERTIES TIMEOUT 300)
+  set_tests_properties(install/debian_package PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
   add_test(NAME install/test_servers
            COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/install/test_servers.py ${CMAKE_BINARY_DIR})
   set_tests_properties(install/test_servers PROPERTIES ${real_processes} TIMEOUT 300)
@@ -118,6 +118,11 @@ endif()
 if(TARGET perdure-sim)
   file(GLOB_RECURSE scenarios CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/scenarios
        ${CMAKE_SOURCE_DIR}/scenarios/*.txtpb)
+  find_file(ROCKSDB_VERSION_HEADER rocksdb/version.h REQUIRED)
+  file(STRINGS ${ROCKSDB_VERSION_HEADER} is_rocksdb_7 REGEX "define ROCKSDB_MAJOR 7$")
+  if(is_rocksdb_7)
+    set(options_of_found/tombstone_between_older_rows --require probe.rocks.compaction_widened)
+  endif()
   foreach(scenario ${scenarios})
     string(REGEX REPLACE "\\.txtpb$" "" scenario ${scenario})
     set(seeds 4)
@@ -129,7 +134,8 @@ if(TARGET perdure-sim)
       set(seeds_max 150)
     endif()
     add_test(NAME scenarios/${scenario}
-             COMMAND ${gently} $<TARGET_FILE:perdure-sim> run --scenario ${scenario} --seeds ${seeds} --extend-to ${seeds_max})
+             COMMAND ${gently} $<TARGET_FILE:perdure-sim> run --scenario ${scenario} --seeds ${seeds} --extend-to ${seeds_max}
+                     ${options_of_${scenario}})
     set_tests_properties(scenarios/${scenario} PROPERTIES TIMEOUT 600)
   endforeach()
 endif()
@@ -200,7 +206,6 @@ if(NOT PERDURE_SANITIZE)
                      $<TARGET_FILE:perdure> $<TARGET_FILE:backup_bank>)
     set_tests_properties(backup/${script} PROPERTIES ${real_processes} TIMEOUT 600)
   endforeach()
-  set_tests_properties(backup/full_disk PROPERTIES SKIP_RETURN_CODE 77)
   foreach(script repartition refusals recorded_restate)
     add_test(NAME migration/${script}
              COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/migration/${script}.py
@@ -208,6 +213,7 @@ if(NOT PERDURE_SANITIZE)
     set_tests_properties(migration/${script} PROPERTIES ${real_processes} COST 900 TIMEOUT 600
                          ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/backup)
   endforeach()
+  set_tests_properties(backup/disaster backup/full_disk migration/repartition PROPERTIES SKIP_RETURN_CODE 77)
 endif()
 
 add_subdirectory(codec)

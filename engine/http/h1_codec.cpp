@@ -4,6 +4,7 @@
 #define BOOST_BEAST_SEPARATE_COMPILATION
 // Leaves out Boost's unused adapter to std::error_code, which has a mutex and static variables.
 #define BOOST_NO_CXX11_HDR_SYSTEM_ERROR
+#define BOOST_DISABLE_PRAGMA_MESSAGE  // Boost 1.83 takes the line above for C++03, and says so.
 
 #include <algorithm>
 #include <array>

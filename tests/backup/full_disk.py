@@ -213,6 +213,7 @@ if __name__ == "__main__":
     if "--in-namespace" not in sys.argv:
         unshare = ["unshare", "--map-root-user", "--mount"]
         if subprocess.run([*unshare, "mount", "-t", "tmpfs", "tmpfs", "/tmp"], check=False).returncode != 0:
+            print("skipped: this machine allows no mount in a user namespace")
             sys.exit(77)
         os.execvp("unshare", [*unshare, sys.executable, *sys.argv, "--in-namespace"])
     sys.exit(run(purged_payloads, expired_payloads, cleared_state, hidden_quota, one_of_three, all_of_three,

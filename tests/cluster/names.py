@@ -135,6 +135,7 @@ if __name__ == "__main__":
         sys.exit(run(by_name))
     inside = [*NAMESPACES, "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
     if subprocess.run([*inside, "true"], check=False).returncode != 0:
+        print("skipped: this machine allows no user namespaces, or lacks the program ip")
         sys.exit(77)
     sys.exit(subprocess.run([*inside, sys.executable, *sys.argv], env=os.environ | {"IN_OWN_NAMESPACES": "1"},
                             check=False).returncode)

@@ -6,6 +6,7 @@ import gzip
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -65,6 +66,10 @@ def bash_completions(root, line):
 
 
 def main():
+    cache = pathlib.Path(sys.argv[1], "CMakeCache.txt").read_text()
+    if not shutil.which("dpkg-shlibdeps") or not re.search(r"^fmt_DIR:PATH=/usr/", cache, re.M):
+        print("skipped: the Debian package needs dpkg's tools, and a build with the system's libraries")
+        sys.exit(77)
     with tempfile.TemporaryDirectory() as folder:
         scratch = pathlib.Path(folder)
         run("cpack", "-B", scratch / "packages", cwd=sys.argv[1])

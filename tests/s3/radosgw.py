@@ -56,6 +56,7 @@ mon data = {folder}/mon
 mon tick interval = 1
 [osd]
 osd data = {folder}/osd
+osd class dir = {classes}
 osd objectstore = memstore
 memstore device bytes = {capacity}
 osd check max object name len on startup = false
@@ -148,8 +149,11 @@ class Server:
                   "-keyout", "key.pem", "-out", self.certificate)
         frontend = (f"endpoint=127.0.0.1:{self.port} ssl_endpoint=127.0.0.1:{self.tls_port} tcp_nodelay=1 "
                     f"ssl_certificate={self.certificate} ssl_private_key={self.folder}/key.pem")
+        # Debian 13's default for this directory is a relative path.
+        classes = next(pathlib.Path("/usr").glob("lib*/*/rados-classes"), "/usr/lib/rados-classes")
         (self.folder / "ceph.conf").write_text(CONFIG.format(
-            fsid=fsid, folder=self.folder, monitor_port=monitor_port, capacity=capacity, frontend=frontend))
+            fsid=fsid, folder=self.folder, monitor_port=monitor_port, capacity=capacity, frontend=frontend,
+            classes=classes))
         self._run("ceph-authtool", "--create-keyring", "keyring")
         for name, capabilities in CAPABILITIES.items():
             options = [word for daemon, what in capabilities.items() for word in ("--cap", daemon, what)]
@@ -198,9 +202,13 @@ class Server:
 
 @contextlib.contextmanager
 def radosgw(capacity=4 << 30):
-    """Yields a running Server. Objects are kept in memory, up to `capacity` bytes."""
+    """Yields a running Server. Objects are kept in memory, up to `capacity` bytes.
+
+    Exits with 77, which CTest takes for a skipped test, if radosgw is not installed.
+    """
     if not all(shutil.which(program) for program in ("radosgw", "ceph-mon", "ceph-osd")):
-        raise RuntimeError("radosgw is not installed; `./dev test` installs it")
+        print("skipped: radosgw, the S3 server, is not installed; `./dev test` installs it where apt can")
+        sys.exit(77)
     daemons = []
     with tempfile.TemporaryDirectory(prefix="radosgw-") as folder:
         try:

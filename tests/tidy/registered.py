@@ -24,6 +24,7 @@ TOOLS = {
     "tests/focus/learn.py",  # after a campaign; its test imports it
     "tests/plants/score.py",  # These two record the results of mutation testing.
     "tests/plants/table.py",
+    "tests/s3/radosgw.py",  # gives any command a bucket; the tests import it
 }
 # A script builds these folders with a compiler call or a CMake project of their own.
 OWN_BUILDS = ("tests/bench/side_by_side/*", "tests/compat/releases/*", "tests/install/*/*")

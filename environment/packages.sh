@@ -1,0 +1,25 @@
+# shellcheck shell=bash disable=SC2034  # ./dev reads these arrays.
+# What each subcommand of ./dev needs, by the names of Debian's packages.
+
+server_packages=(
+  g++ cmake make ninja-build ccache mold git ca-certificates nodejs npm
+  libboost-dev libboost-context-dev libnghttp2-dev librocksdb-dev
+  libsqlite3-dev libflatbuffers-dev libssl-dev libfmt-dev libspdlog-dev libxxhash-dev nlohmann-json3-dev libcli11-dev
+  libtomlplusplus-dev libpugixml-dev libmimalloc-dev libabsl-dev tzdata zlib1g-dev liblz4-dev libzstd-dev
+)
+simulator_packages=("${server_packages[@]}" protobuf-compiler libprotobuf-dev)
+build_packages=(
+  "${simulator_packages[@]}" python3 curl procps iproute2 dpkg-dev file openssl
+  libgtest-dev librapidcheck-dev libbenchmark-dev
+  librdkafka1 # the producer and mock cluster of tests/kafka
+)
+# For ./dev package. RocksDB's static library needs those of its compressors.
+release_packages=(python3 dpkg-dev file xz-utils libgflags-dev libsnappy-dev libbz2-dev)
+arm64_packages=(g++-aarch64-linux-gnu)
+s3_packages=(radosgw ceph-mon ceph-osd) # the S3 server of tests/s3/radosgw.py
+sdk_packages=(python3-venv golang-go)    # for tests/sdks
+format_packages=(clang-format-19)
+lint_packages=(clang-22 clang-tidy-22 shellcheck python3-venv golang-go)
+
+# conda-forge.txt stands in for these.
+conda_equivalents=("${build_packages[@]}" "${sdk_packages[@]}")
