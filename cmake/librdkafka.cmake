@@ -12,6 +12,11 @@ set(rdkafka_compiler ${CMAKE_C_COMPILER})
 if(CCACHE)
   set(rdkafka_compiler "${CCACHE} ${rdkafka_compiler}")
 endif()
+set(rdkafka_environment "")
+if(CMAKE_CROSSCOMPILING)
+  string(APPEND rdkafka_compiler " --sysroot=${CMAKE_SYSROOT}")
+  set(rdkafka_environment env AR=${CMAKE_AR} RANLIB=${CMAKE_RANLIB} PKG_CONFIG=false)
+endif()
 if(PERDURE_SANITIZE STREQUAL thread)  # Otherwise TSan would not see the library's atomic operations.
   string(APPEND rdkafka_compiler " -fsanitize=thread -g1")
 endif()
@@ -22,7 +27,7 @@ add_custom_command(OUTPUT ${rdkafka_header}
   COMMENT "Downloading the source of librdkafka"
   VERBATIM)
 add_custom_command(OUTPUT ${rdkafka_archive}
-  COMMAND ${rdkafka_scripts}/build ${rdkafka_directory} ${rdkafka_compiler}
+  COMMAND ${rdkafka_environment} ${rdkafka_scripts}/build ${rdkafka_directory} ${rdkafka_compiler}
   DEPENDS ${rdkafka_header} ${rdkafka_scripts}/build
   COMMENT "Building librdkafka"
   VERBATIM)
