@@ -13,6 +13,7 @@ import sys
 from pathlib import Path
 
 import kubernetes_part
+from arm64 import arm64
 from line_coverage import coverage, probes
 from releases import FIRST_RELEASE, PREVIOUS_RELEASE, checkout_of, server_of
 from replay_tokens import tokens
@@ -264,6 +265,13 @@ def chaos(run: Run) -> str:
     return f"{rounds} rounds, {operations} linearizable operations"
 
 
+def power(run: Run) -> str:
+    """Start a server from 100 power cuts each of ext4 and XFS, recorded in a QEMU guest, once. It needs root."""
+    return "".join(f"\n  {line}" for line in run.require(
+        "cuts", sys.executable, ROOT / "tests/guest/power_cuts.py", run.build / "perdure",
+        run.build / "tests/backup_bank", run.directory, "--seed", run.seed).splitlines())
+
+
 def restate_server(run: Run, version: str = RESTATE_VERSION) -> Path:
     """Return its program, which may run only WITHOUT_NETWORK."""
     restate = run.directory / f"restate-{version}"
@@ -387,6 +395,8 @@ PARTS = [
     Part("limits", "5m", "release", ("perdure",), limits),
     Part("busy", "1m", "release", ("perdure", "backup_bank"), busy),
     Part("chaos", "30m", "release", ("perdure",), chaos, packages=("golang-go",)),
+    Part("power", "10m", "release", ("perdure", "backup_bank"), power,
+         packages=("qemu-system-x86", "e2fsprogs", "xfsprogs", "iproute2")),
     Part("sql", "2m", "release", ("perdure",), sql, packages=("npm", "iproute2")),
     Part("kafka", "3m", "release", ("perdure", "kafka_service"), kafka, packages=("maven", "openjdk-17-jdk-headless")),
     Part("upgrade", "5m", "release", ("perdure",), upgrade),
@@ -405,5 +415,6 @@ PARTS = [
     Part("probes", "15m", "release", ("perdure-sim",), probes),
     Part("coverage", "30m", "release", ("perdure-sim-coverage",), coverage),
     Part("tokens", "10m", "release", ("perdure-sim",), tokens),
+    Part("arm64", "10m", "release", ("perdure", "perdure-sim", "backup_bank"), arm64, packages=("qemu-user",)),
     Part("backup", "15m", "release", ("perdure-sim",), backup),
 ]
