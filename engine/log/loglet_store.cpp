@@ -87,6 +87,14 @@ Copy LogletStore::copy(LogletId loglet) const {
   return copy;
 }
 
+std::vector<LogletId> LogletStore::only_in_memory() const {
+  std::vector<LogletId> loglets;
+  for (const auto& [loglet, known] : entries_) {
+    if (!wal_.find(loglet)) loglets.push_back(loglet);
+  }
+  return loglets;
+}
+
 bool LogletStore::knows_later(LogletId loglet) const {
   const std::optional<LogletId> later = wal_.loglet_after(loglet);
   return later && partition_of(*later) == partition_of(loglet);

@@ -26,6 +26,7 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "engine/base/usage.h"
 #include "engine/io/fibers.h"
@@ -86,6 +87,8 @@ class LogletStore {
   Result<void> drop(LogletId loglet, LogletId successor);
 
   Copy copy(LogletId loglet) const;
+  // Loglets that have state in memory but nothing in the WAL, as when their first store was lost.
+  std::vector<LogletId> only_in_memory() const;
 
  private:
   struct Entry;

@@ -8,6 +8,8 @@ namespace {
 
 std::vector<wal::LogletState> loglets_of(const Place& place) {
   std::vector<wal::LogletState> all = place.store.wal().loglets();
+  for (const LogletId loglet : place.store.only_in_memory()) all.push_back({.loglet = loglet});
+  std::ranges::sort(all, {}, &wal::LogletState::loglet);
   std::erase_if(all, [&](const wal::LogletState& state) {
     return partition_of(state.loglet) != place.partition;
   });
@@ -63,6 +65,7 @@ Result<void> Sweeper::sweep() {
 
 Result<void> Sweeper::sweep_one(const Place& place, const Chain& chain) {
   for (const Sweep& sweep : what_to_sweep(chain, loglets_of(place))) {
+    if (sweep.trim_to > Offset(0) && !place.store.wal().find(sweep.loglet)) continue;
     parts_.trace.event(io::Level::info, "log.swept",
                        {{"loglet", sweep.loglet.raw()}, {"trim_to", sweep.trim_to.raw()}});
     if (sweep.trim_to > Offset(0)) {

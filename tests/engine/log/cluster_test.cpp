@@ -489,6 +489,29 @@ TEST(Cluster, WhoWasAwayForLongSweepsWhatNoChainNames) {
   }));
 }
 
+TEST(Sweep, ForgetsALogletOfWhichNoRecordArrived) {
+  LogNodes nodes(1);
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    LogletStore& store = *nodes.at(1).store;
+    const LogletId ended(3);
+    const LogletId open(4);
+    nodes.chains.chains[PartitionId(0)].chain.loglets = {Loglet{.id = open, .base = Lsn(9)}};
+    store.committed(ended, Offset(2));
+    store.committed(open, Offset(2));
+
+    Sweeper sweeper({.places = {{PartitionId(0), store}},
+                     .chains = nodes.chains,
+                     .fibers = nodes.loop.fibers,
+                     .trace = nodes.trace});
+    ASSERT_TRUE(sweeper.sweep());
+    EXPECT_TRUE(store.only_in_memory().empty());
+    EXPECT_TRUE(store.copy(ended).replaced);
+    EXPECT_EQ(store.copy(open).committed, Offset(2));
+    EXPECT_FALSE(store.copy(open).sealed);
+  }));
+}
+
 TEST(Sweep, GoesByWhatTheChainNames) {
   const auto loglet = [](std::uint64_t id, std::uint64_t base) {
     return Loglet{.id = LogletId(id), .base = Lsn(base), .nodeset = {}, .replication = {}};
