@@ -47,7 +47,7 @@ jobs:
           path: ${{ env.CCACHE_DIR }}
           key: ccache-${{ startsWith(matrix.part, 'asan') && 'asan' || 'check' }}-${{ github.sha }}
           restore-keys: ccache-${{ startsWith(matrix.part, 'asan') && 'asan' || 'check' }}-
-      - if: matrix.part == 'package' || matrix.part == 'kube'
+      - if: matrix.part == 'package' || startsWith(matrix.part, 'kube')
         uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
@@ -58,6 +58,8 @@ jobs:
           name: nightly-${{ matrix.part }}
           path: |
             build/nightly/${{ matrix.part }}/*.log
+            build/nightly/${{ matrix.part }}/run/console.log
+            build/nightly/${{ matrix.part }}/run/*/log
             build/nightly/${{ matrix.part }}/*.txtpb
             build/nightly/${{ matrix.part }}/*crash-*
             build/nightly/${{ matrix.part }}/*report*

@@ -96,8 +96,8 @@ def record(machine, site, file_system, chance):
                  mount -t {file_system} /dev/vda /mnt
                  exec perdure serve --data-dir /mnt/n1 --node-name n1 --partitions 4 --shards 2 \\
                    {addresses} {' '.join(SETTINGS)}"""
-    load = Load(log, chance)
-    with machine.running(script, IN_GUEST.ports.values(), *write_log.qemu_options(disk, log)) as qemu:
+    load, network = Load(log, chance), guest.forwarding(IN_GUEST.ports.values())
+    with machine.running(script, network, *write_log.qemu_options(disk, log)) as qemu:
         def wait_for(what, holds):
             wait_until(lambda: qemu.poll() is not None or holds(), HUNG_SECONDS, what)
             assert qemu.poll() is None, "the guest has stopped"
@@ -216,7 +216,7 @@ def main():
         shutil.rmtree(folder, ignore_errors=True)
         folder.mkdir()
         machine = guest.Guest(root, folder)
-        machine.add_program(arguments.server)
+        guest.install_program(arguments.server, machine.root)
         (machine.root / "mnt").mkdir(exist_ok=True)
         with Site(str(arguments.server), folder, handlers=arguments.handlers) as site:
             check(machine, site, file_system, arguments.cuts, random.Random(arguments.seed))

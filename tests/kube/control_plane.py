@@ -1,4 +1,5 @@
 """A real Kubernetes control plane on loopback, and Helm. The programs must be on PATH."""
+import base64
 import json
 import os
 import pathlib
@@ -42,12 +43,7 @@ class ControlPlane:
         self._tls = ssl.create_default_context(cafile=self._certificate)
         self._kubeconfig = folder / "kubeconfig"
         self._kubeconfig.touch(mode=0o600)
-        self._kubeconfig.write_text(json.dumps({
-            "apiVersion": "v1", "kind": "Config", "current-context": "test",
-            "clusters": [{"name": "test", "cluster": {"server": f"https://127.0.0.1:{API_PORT}",
-                                                      "certificate-authority": str(self._certificate)}}],
-            "users": [{"name": "test", "user": {"token": self._token}}],
-            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}))
+        self._kubeconfig.write_text(self.kubeconfig("127.0.0.1"))
         # All clients share one user. The chart's admission policy knows the controllers by this name.
         (folder / "tokens.csv").write_text(f"{self._token},system:kube-controller-manager,test,system:masters\n")
         self._start("etcd", "--data-dir=/run/etcd", "--listen-client-urls=http://127.0.0.1:2379",
@@ -60,8 +56,17 @@ class ControlPlane:
                     "--service-account-issuer=https://kubernetes.default.svc",
                     f"--service-account-key-file={self._certificate}",
                     f"--service-account-signing-key-file={key}", "--disable-admission-plugins=TaintNodesByCondition",
-                    "--feature-gates=PodTopologyLabelsAdmission=true")
+                    "--kubelet-preferred-address-types=InternalIP", "--feature-gates=PodTopologyLabelsAdmission=true")
         wait_for("the API server", self._why_unready)
+
+    def kubeconfig(self, address):
+        """Returns the settings of a client that reaches the API server at this address."""
+        cluster = {"server": f"https://{address}:{API_PORT}", "tls-server-name": API_SERVICE_ADDRESS,
+                   "certificate-authority-data": base64.b64encode(self._certificate.read_bytes()).decode()}
+        return json.dumps({"apiVersion": "v1", "kind": "Config", "current-context": "test",
+                           "clusters": [{"name": "test", "cluster": cluster}],
+                           "users": [{"name": "test", "user": {"token": self._token}}],
+                           "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]})
 
     def start_controllers(self):
         common = [f"--kubeconfig={self._kubeconfig}", "--leader-elect=false", "--secure-port=0"]
@@ -84,19 +89,22 @@ class ControlPlane:
             return f"{error}; see {self.folder}/kube-apiserver.log"
         return None
 
-    def request(self, method, path, body=None, content_type="application/json"):
-        """Returns the response, parsed if it is JSON. A body that is a string is sent as it is."""
+    def open(self, method, path, body=None, content_type="application/json", timeout=60):
+        """Returns the response, unread. A body that is a string is sent as it is."""
         data = None if body is None else (body if isinstance(body, str) else json.dumps(body)).encode()
         request = urllib.request.Request(
             f"https://127.0.0.1:{API_PORT}{path}", data, method=method,
             headers={"authorization": f"Bearer {self._token}", "content-type": content_type})
         try:
-            with urllib.request.urlopen(request, timeout=60, context=self._tls) as response:
-                self.warnings += response.headers.get_all("warning", [])
-                is_json = response.headers.get_content_type() == "application/json"
-                return json.load(response) if is_json else response.read()
+            return urllib.request.urlopen(request, timeout=timeout, context=self._tls)
         except urllib.error.HTTPError as error:
             raise ApiError(error.code, f"{method} {path}: {error.read().decode()}") from None
+
+    def request(self, *arguments):
+        """Takes the arguments of `open`, and returns the body, parsed if it is JSON."""
+        with self.open(*arguments) as response:
+            self.warnings += response.headers.get_all("warning", [])
+            return json.load(response) if response.headers.get_content_type() == "application/json" else response.read()
 
     def items(self, path):
         return self.request("GET", path)["items"]

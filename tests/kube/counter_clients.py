@@ -1,4 +1,4 @@
-"""Light load through a Service: about 30 calls a second.
+"""Light load through a Service: by default, about 30 calls a second.
 
 Each client increments a counter of its own, one call at a time, and repeats a failed call with the
 same idempotency key. Every response must therefore be the next number: a smaller one means that an
@@ -9,13 +9,12 @@ import threading
 import time
 
 CLIENTS = 6
-PAUSE_SECONDS = 0.2
 
 
 class Clients:
-    def __init__(self, connect, headers, earlier):
+    def __init__(self, connect, headers, earlier, pause_seconds):
         """`connect` takes a timeout and returns a connection to the ingress. These continue the `earlier` clients."""
-        self._connect, self._headers = connect, headers
+        self._connect, self._headers, self._pause_seconds = connect, headers, pause_seconds
         self.timeout = 60
         self.reuse_connections = True  # Half of the clients then do, without checking that they are still open.
         self.acknowledged = list(earlier.acknowledged) if earlier else [0] * CLIENTS
@@ -34,7 +33,7 @@ class Clients:
 
     def _run(self, number):
         connection = self._connect(self.timeout)
-        while not self._stop.wait(PAUSE_SECONDS):
+        while not self._stop.wait(self._pause_seconds):
             expected, began = self.acknowledged[number] + 1, time.monotonic()
             connection.timeout = self.timeout
             try:

@@ -12,25 +12,16 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path += [str(HERE.parent / "cluster"), str(HERE.parent / "s3")]
 
 from control_plane import ApiError, ControlPlane, make_certificate  # noqa: E402
+from helm_release import NAME, Release  # noqa: E402
 from kubelet import LAPTOP, MACHINES, Kubelet  # noqa: E402
 from pod_network import DNS_LAG_SECONDS, LOOPBACK_SERVICE_ADDRESS, Network  # noqa: E402
 from radosgw import radosgw  # noqa: E402
-from release import NAME, Release  # noqa: E402
 from sandbox import enter_sandbox  # noqa: E402
 from service import Service  # noqa: E402
 
 SILENCE_SECONDS = 15  # longer than a node waits for silent peers by default
 DNS_CACHE_SECONDS = 30  # how long the usual configuration of CoreDNS may serve a pod's old address
 QUICK_CHECKPOINTS = ("--set", "settings.checkpoint-every=5s")  # Moves of replicas and trims wait for them.
-
-
-def delete_volume(release, name):
-    """The claim goes when its pod does, and the StatefulSet then makes an empty one."""
-    release.api.request("DELETE", f"{release.objects}/persistentvolumeclaims/data-{name}")
-
-
-def wait_until_replaced(release, pods):
-    release.wait_for("the old pods to go", lambda: [pod.name for pod in pods if not pod.is_gone])
 
 
 def cold_start(release, deployment, count, *arguments):
@@ -76,7 +67,7 @@ def restarts(kubelet, deployment):
     with release.step("a rolling restart with stale DNS records removes no node"), release.http2_load():
         kubelet.network.dns_lag = DNS_CACHE_SECONDS
         release.apply("--set", "podAnnotations.restarted=once")
-        wait_until_replaced(release, first_pods.values())
+        release.wait_until_replaced(first_pods.values())
         release.settle(3)
         kubelet.network.dns_lag = DNS_LAG_SECONDS
         assert release.node_ids() == first_ids
@@ -91,12 +82,12 @@ def restarts(kubelet, deployment):
             except ApiError as error:
                 refused.append(error.status)
         assert refused == [429, 429], refused
-        wait_until_replaced(release, pods[:1])
+        release.wait_until_replaced(pods[:1])
         release.settle(3)
     with release.step("scaling to 0 and back removes no node", requests_may_fail=True):
         pods = release.pods().values()
         release.scale(0)
-        wait_until_replaced(release, pods)
+        release.wait_until_replaced(pods)
         release.scale(3)
         release.settle(3)
         assert release.node_ids() == first_ids
@@ -123,9 +114,9 @@ def faults(kubelet, deployment):
         release.settle(3)
     with release.step("a pod that loses its volume replaces its old node", requests_may_fail=True):
         before, victim = release.node_ids(), release.pods()[f"{NAME}-1"]
-        delete_volume(release, victim.name)
+        release.delete_volume(victim.name)
         victim.lose_power()
-        wait_until_replaced(release, [victim])
+        release.wait_until_replaced([victim])
         release.settle(3)
         assert release.node_ids() == before | {victim.name: max(before.values()) + 1}
     with release.step("pod 0 without its volume waits for the silent others", requests_may_fail=True):
@@ -133,10 +124,10 @@ def faults(kubelet, deployment):
         release.settle(4)
         old, first = release.pods(), f"{NAME}-0"
         kubelet.held = set(old) - {first}
-        delete_volume(release, first)
+        release.delete_volume(first)
         for pod in old.values():
             pod.lose_power()
-        wait_until_replaced(release, old.values())
+        release.wait_until_replaced(old.values())
         release.wait_for("pod 0 to say whom it waits for", lambda: not any(
             "node.join.waits_for" in line and f"{NAME}-3." in line
             for pod in release.pods().values() for line in pod.log().splitlines()))
@@ -154,7 +145,7 @@ def faults(kubelet, deployment):
         release.scale(3)
         release.wait_for("the drain to begin", lambda: "node.leave.waits" not in victim.log())
         victim.lose_power()
-        wait_until_replaced(release, [victim])
+        release.wait_until_replaced([victim])
         release.perdure("cluster", "reconfigure", "--partition", frozen, "--unfreeze")
         release.scale(4)
         release.settle(4)
@@ -171,7 +162,7 @@ def upgrade(kubelet, deployment):
     with release.step("a rolling upgrade from 82e8e19"), release.http2_load():
         old, ids = release.pods(), release.node_ids()
         release.apply()
-        wait_until_replaced(release, old.values())
+        release.wait_until_replaced(old.values())
         release.settle(3)
         assert release.node_ids() == ids
         release.wait_for("the new formats to be enabled", lambda: not any(
@@ -197,7 +188,7 @@ def quorum(kubelet, deployment):
             assert highest.is_terminating != is_guarded
             release.wait_for_calls()
             kubelet.network.heal()
-            wait_until_replaced(release, (lowest, middle, highest))
+            release.wait_until_replaced((lowest, middle, highest))
             release.settle(3)
     release.uninstall()
 
@@ -235,13 +226,13 @@ def pools(kubelet, deployment):
         with release.step("stateless pods leave in a rollout"):
             old = ingress_pods()
             release.apply("--set", "pools.ingress.podAnnotations.restarted=once")
-            wait_until_replaced(release, old)
+            release.wait_until_replaced(old)
             assert all("node.leave.done" in pod.log() for pod in old)
             release.settle(8)
         with release.step("the node of a stateless pod that is killed is removed", requests_may_fail=True):
             victim = ingress_pods()[0]
             victim.lose_power()
-            wait_until_replaced(release, [victim])
+            release.wait_until_replaced([victim])
             release.settle(8)
         release.clients.stop()
         assert "created restore point" in release.perdure("backup", "create")

@@ -15,13 +15,14 @@ FAULT_TIMEOUT_SECONDS = 5  # of a request, in steps that may fail requests
 
 
 class Release:
-    def __init__(self, kubelet, namespace, *values, tls=None, token=None):
+    def __init__(self, kubelet, namespace, *values, tls=None, token=None, hung_seconds=400, pause_seconds=0.2):
         """`values` are arguments of Helm. With `tls`, an SSL context, all ports use TLS."""
         self.kubelet, self.api, self.namespace = kubelet, kubelet.api, namespace
         self.objects = f"/api/v1/namespaces/{namespace}"
         self.apps = f"/apis/apps/v1/namespaces/{namespace}"
         self.clients = None
         self._values, self._tls = values, tls
+        self._hung_seconds, self._pause_seconds = hung_seconds, pause_seconds
         self._headers = {"authorization": f"Bearer {token}"} if token else {}
         self._fingerprints = set()
         self.api.create_namespace(namespace)
@@ -39,6 +40,10 @@ class Release:
     def scale(self, replicas):
         """As `kubectl scale` does."""
         self.api.patch(f"{self.apps}/statefulsets/{NAME}/scale", {"spec": {"replicas": replicas}})
+
+    def delete_volume(self, pod_name):
+        """The claim goes when its pod does, and the StatefulSet then makes an empty one."""
+        self.api.request("DELETE", f"{self.objects}/persistentvolumeclaims/data-{pod_name}")
 
     def all_pods(self):
         return [pod for pod in list(self.kubelet.pods.values()) if pod.namespace == self.namespace]
@@ -104,7 +109,7 @@ class Release:
     def continue_load(self):
         """The counters must still be where the earlier clients, if any, left them."""
         self.wait_for("the ingress Service", self._why_unreachable)
-        self.clients = Clients(self.connect_to_service(NAME), self._headers, self.clients)
+        self.clients = Clients(self.connect_to_service(NAME), self._headers, self.clients, self._pause_seconds)
 
     def _why_unreachable(self):
         try:
@@ -127,7 +132,7 @@ class Release:
         assert connections > 1, "no pod sent GOAWAY"
         print(f"    HTTP/2: {calls} calls on {connections} connections")
 
-    def wait_for(self, what, obstacle, seconds=400):
+    def wait_for(self, what, obstacle):
         """Meanwhile no call may be lost, no container may crash, and no second cluster may appear."""
         def checked():
             assert not self.kubelet.errors, self.kubelet.errors[0]
@@ -137,7 +142,10 @@ class Release:
             assert len(self._fingerprints) <= 1, f"there is a second cluster: {self._fingerprints}"
             return obstacle()
 
-        wait_for(what, checked, seconds)
+        wait_for(what, checked, self._hung_seconds)
+
+    def wait_until_replaced(self, pods):
+        self.wait_for("the old pods to go", lambda: [pod.name for pod in pods if not pod.is_gone])
 
     def wait_for_calls(self):
         before = list(self.clients.acknowledged)
