@@ -6,6 +6,7 @@ import hashlib
 import json
 import time
 import zipfile
+from collections.abc import Sequence
 from pathlib import Path
 
 import licenses
@@ -14,7 +15,7 @@ from manual import manual_files
 from release import PROGRAMS, ROOT, Files, Release, below, mode_of, tar_of
 
 # A static program runs with every C library, so the wheel has the oldest tag of each kind.
-WHEEL_PLATFORMS = ("manylinux2014_x86_64", "manylinux_2_17_x86_64", "musllinux_1_1_x86_64")
+WHEEL_PLATFORMS = ("manylinux2014", "manylinux_2_17", "musllinux_1_1")
 
 
 @functools.cache
@@ -23,9 +24,10 @@ def programs(release: Release) -> Files:
 
 
 @functools.cache
-def license_files(release: Release) -> Files:
-    linked = {package for program in PROGRAMS for package in portable.linked_packages(release.build, program)}
-    return {"LICENSE": licenses.own_license(), "THIRD-PARTY-LICENSES.txt": licenses.notices(release.build, linked)}
+def license_files(*releases: Release) -> Files:
+    linked = {package for release in releases for program in PROGRAMS
+              for package in portable.linked_packages(release, program)}
+    return {"LICENSE": licenses.own_license(), "THIRD-PARTY-LICENSES.txt": licenses.notices(releases[0].build, linked)}
 
 
 def _sources(directory: str) -> Files:
@@ -38,22 +40,33 @@ def _write_tar_gz(path: Path, files: Files, release: Release) -> Path:
     return path
 
 
-def tarball(release: Release, out: Path) -> Path:
-    name = f"perdure-{release.version}-linux-x86_64"
-    files = programs(release) | manual_files(release) | below("share/doc/perdure", license_files(release))
+def tarball(release: Release, native: Release, out: Path) -> Path:
+    """The manual comes from the help of the `native` programs."""
+    name = f"perdure-{release.version}-linux-{release.architecture.machine}"
+    files = programs(release) | manual_files(native) | below("share/doc/perdure", license_files(release))
     files |= below("share/perdure/go", _sources("go"))
     return _write_tar_gz(out / f"{name}.tar.gz", below(name, files), release)
 
 
-def npm_package(release: Release, out: Path) -> Path:
-    files = _sources("npm") | programs(release) | license_files(release)
+def npm_package(releases: Sequence[Release], out: Path) -> Path:
+    """One package has all architectures, because a project's lock file names one file for all its machines."""
+    files = _sources("npm") | license_files(*releases)
+    launcher = files.pop("launcher.sh")
+    files |= {f"bin/{program}": launcher for program in PROGRAMS}
+    for release in releases:
+        files |= below(release.architecture.machine, programs(release))
+    release = releases[0]
     manifest = json.loads(files["package.json"]) | {"version": release.version}
     files["package.json"] = json.dumps(manifest, indent=2).encode()
     return _write_tar_gz(out / f"perdure-{release.version}.tgz", below("package", files), release)
 
 
+def _wheel_platforms(release: Release) -> list[str]:
+    return [f"{platform}_{release.architecture.machine}" for platform in WHEEL_PLATFORMS]
+
+
 def _wheel_metadata(release: Release) -> Files:
-    tags = "".join(f"Tag: py3-none-{platform}\n" for platform in WHEEL_PLATFORMS)
+    tags = "".join(f"Tag: py3-none-{platform}\n" for platform in _wheel_platforms(release))
     texts = {
         "METADATA": f"Metadata-Version: 2.1\nName: perdure\nVersion: {release.version}\n"
                     "Summary: The Perdure server and simulator, and a throw-away server for tests\n"
@@ -75,7 +88,7 @@ def wheel(release: Release, out: Path) -> Path:
         record += f"{file},sha256={digest},{len(content)}\n"
     files[f"{name}.dist-info/RECORD"] = f"{record}{name}.dist-info/RECORD,,\n".encode()
 
-    path = out / f"{name}-py3-none-{'.'.join(WHEEL_PLATFORMS)}.whl"
+    path = out / f"{name}-py3-none-{'.'.join(_wheel_platforms(release))}.whl"
     earliest_zip_time = (1980, 1, 1, 0, 0, 0)
     with zipfile.ZipFile(path, "w") as archive:
         for file, content in files.items():

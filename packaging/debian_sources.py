@@ -6,7 +6,7 @@ import dataclasses
 import shutil
 from pathlib import Path
 
-from release import PackagingError, run, say
+from release import PackagingError, Release, run, say
 
 
 @dataclasses.dataclass(frozen=True)
@@ -43,16 +43,17 @@ def _download(source: str, directory: Path) -> Path:
     return next(path for path in directory.iterdir() if path.is_dir())
 
 
-def static_library(name: str, work: Path) -> Path:
+def static_library(name: str, release: Release) -> Path:
     library = LIBRARIES[name]
     source = run("dpkg-query", "-W", "-f", "${source:Package}=${source:Version}", library.package)
-    directory = work / "sources" / source.replace("=", "_")
+    directory = release.work / "sources" / source.replace("=", "_")
     archive = directory / f"lib{name}.a"
     if not archive.exists():
-        say(f"compiling {source}")
+        say(f"compiling {source} for {release.architecture.name}")
         shutil.rmtree(directory, ignore_errors=True)
         directory.mkdir(parents=True)
         tree = _download(source, directory)
-        run(*library.compiler, "-O2", "-DNDEBUG", "-c", *library.sources, cwd=tree)
-        run("ar", "rcs", archive, *(f"{Path(file).stem}.o" for file in library.sources), cwd=tree)
+        compiler, *flags = library.compiler
+        run(*release.tool(compiler), *flags, "-O2", "-DNDEBUG", "-c", *library.sources, cwd=tree)
+        run(*release.tool("ar"), "rcs", archive, *(f"{Path(file).stem}.o" for file in library.sources), cwd=tree)
     return archive

@@ -1,4 +1,4 @@
-"""What all artifacts share: the build that they come from, and how files go into an archive."""
+"""What all artifacts share: the builds that they come from, and how files go into an archive."""
 import dataclasses
 import io
 import os
@@ -37,14 +37,32 @@ def run(*command: str | Path, cwd: Path | None = None) -> str:
 
 
 @dataclasses.dataclass(frozen=True)
+class Architecture:
+    name: str     # in Debian and in container images
+    machine: str  # in `uname -m`, compilers, tarballs and wheels
+
+
+AMD64 = Architecture("amd64", "x86_64")
+ARM64 = Architecture("arm64", "aarch64")
+
+
+def own_architecture() -> Architecture:
+    for architecture in (AMD64, ARM64):
+        if architecture.machine == os.uname().machine:
+            return architecture
+    raise PackagingError(f"there are artifacts for x86_64 and aarch64, but this machine is {os.uname().machine}")
+
+
+@dataclasses.dataclass(frozen=True)
 class Release:
     build: Path  # the CMake build directory, with both programs up to date
+    architecture: Architecture
     version: str
     commit: str  # empty if unknown
     time: int    # of every file in every archive, in seconds since 1970
 
     @staticmethod
-    def of(build: Path) -> "Release":
+    def of(build: Path, architecture: Architecture | None = None) -> "Release":
         info = dict(re.findall(r'\.(\w+) = "(.*)"', (build / "build_info.cpp").read_text()))
         if "SOURCE_DATE_EPOCH" in os.environ:
             time = int(os.environ["SOURCE_DATE_EPOCH"])
@@ -52,7 +70,20 @@ class Release:
             time = int(run("git", "log", "-1", "--format=%ct", info["commit"], cwd=ROOT))
         else:  # `git archive` gives its files the time of the commit.
             time = int((ROOT / "CMakeLists.txt").stat().st_mtime)
-        return Release(build, info["version"], info["commit"], time)
+        return Release(build, architecture or own_architecture(), info["version"], info["commit"], time)
+
+    @property
+    def sysroot(self) -> Path | None:
+        """The libraries of a cross build."""
+        return None if self.architecture == own_architecture() else self.build / "sysroot"
+
+    def tool(self, name: str) -> tuple[str, ...]:
+        """Return the command for g++, ar or another program of the toolchain, as in cmake/arm64.cmake."""
+        if self.sysroot is None:
+            return (name,)
+        triplet = f"{self.architecture.machine}-linux-gnu"
+        options = (f"--sysroot={self.sysroot}", f"-B{self.sysroot}/usr/lib/{triplet}") if name in ("gcc", "g++") else ()
+        return (f"{triplet}-{name}", *options)
 
     @property
     def work(self) -> Path:

@@ -2,11 +2,12 @@
 
     sysroot.py DIRECTORY PACKAGE...
 """
+import re
 import sys
 from pathlib import Path
 
 from debian_root import Packages
-from release import PackagingError, say
+from release import PackagingError, run, say
 
 
 def update(root: Path, names: list[str]) -> None:
@@ -18,6 +19,18 @@ def update(root: Path, names: list[str]) -> None:
         packages.download(names)
         packages.unpack(root)
         record.write_text(versions)
+
+
+def require_installed_version(root: Path, package: str) -> None:
+    """The licence notices, and the sources of debian_sources.py, are those of this machine's packages."""
+    def source_version(version: str) -> str:
+        return re.sub(r"\+b\d+$", "", version)  # Debian may rebuild a package for one architecture.
+
+    unpacked = dict(re.findall(r"^(\S+)=(\S+)$", (root / "packages.txt").read_text(), re.M)).get(package)
+    installed = run("dpkg-query", "-W", "-f", "${Version}", package)
+    if unpacked and source_version(unpacked) != source_version(installed):
+        raise PackagingError(f"the arm64 build has {package} {unpacked}, but this machine has {installed}; "
+                             "upgrade the older one")
 
 
 if __name__ == "__main__":

@@ -14,12 +14,13 @@ import tempfile
 import time
 from pathlib import Path
 
+import arm64
 import containers
 import packages
 import tarball
 from support import ROOT, Place, artifact, run
 
-CHECKS = {check.__name__: check for module in (tarball, packages, containers) for check in module.CHECKS}
+CHECKS = {check.__name__: check for module in (tarball, packages, containers, arm64) for check in module.CHECKS}
 FIRST_RELEASE = ROOT / "build/nightly/releases/82e8e19"
 TOOLS = ("actionlint", "docker-compose", "seaweedfs=4.18")
 

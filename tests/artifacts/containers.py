@@ -14,11 +14,13 @@ GATEWAY = "10.7.0.1"
 class Container:
     """The unpacked image: a read-only root with the declared volumes, its user and its environment."""
 
-    def __init__(self, directory, environment=None, hosts=""):
-        archive = artifact("*-image.tar")
-        self.config = json.loads(run("skopeo", "inspect", "--config", "--raw", f"oci-archive:{archive}"))["config"]
+    def __init__(self, directory, environment=None, hosts="", architecture="amd64"):
         directory.mkdir(exist_ok=True)
-        run("skopeo", "copy", f"oci-archive:{archive}", f"oci:{directory}/layout:image")
+        run("skopeo", f"--override-arch={architecture}", "copy", f"oci-archive:{artifact('*-image.tar')}",
+            f"oci:{directory}/layout:image")
+        described = json.loads(run("skopeo", "inspect", "--config", "--raw", f"oci:{directory}/layout:image"))
+        assert described["architecture"] == architecture, described
+        self.config = described["config"]
         run("umoci", "unpack", "--image", f"{directory}/layout:image", directory / "bundle")
         self.root = directory / "bundle/rootfs"
         (self.root / "etc/hosts").write_text(hosts)
@@ -38,8 +40,9 @@ class Container:
 
 def image(place):
     version = run(BUILD / "perdure", "--version").split()[1]
-    # This is how `docker load` reads the archive.
-    run("skopeo", "copy", f"docker-archive:{artifact('*-image.tar')}:perdure:{version}", f"dir:{place.scratch}/loaded")
+    for tag, architecture in ((version, "amd64"), (f"{version}-arm64", "arm64")):  # as `docker load` reads them
+        run("skopeo", "copy", f"docker-archive:{artifact('*-image.tar')}:perdure:{tag}", f"dir:{place.scratch}/{tag}")
+        assert json.loads(run("skopeo", "inspect", f"dir:{place.scratch}/{tag}"))["Architecture"] == architecture
     container = Container(place.scratch)
     assert container.config["Labels"]["org.opencontainers.image.version"] == version
     assert (container.root / "etc/ssl/certs/ca-certificates.crt").read_text().count("BEGIN CERTIFICATE") > 100

@@ -78,7 +78,7 @@ def wheel(place):
     project = place.scratch
     run(sys.executable, "-m", "venv", project / "venv")
     python = project / "venv/bin/python"
-    run(python, "-m", "pip", "install", "--no-index", artifact("*.whl"))
+    run(python, "-m", "pip", "install", "--no-index", artifact("*x86_64.whl"))
     # The package's sources must not hide the installed one from its own programs.
     with unittest.mock.patch.dict(os.environ, PACKAGES=str(project)):
         runs_the_readme(python.parent)
@@ -95,7 +95,7 @@ def tutorial(place):
     (project / "package.json").write_text('{"private": true}')
     run("npm", "install", "--offline", artifact("*.tgz"), cwd=project)
     run(ROOT / "build/sdks/python/bin/python", "-m", "pip", "install", "--no-index", "--target", project,
-        artifact("*.whl"))
+        artifact("*x86_64.whl"))
     run("env", f"PACKAGES={project}", sys.executable, ROOT / "tests/docs/run_examples.py",
         project / "node_modules/.bin", ROOT / "docs/user/testing_services.md")
 

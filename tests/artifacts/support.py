@@ -86,12 +86,21 @@ def runs_the_readme(programs):
     run(sys.executable, ROOT / "tests/docs/run_examples.py", programs, ROOT / "README.md")
 
 
-def runs_the_readme_in(root, directory, *prefix, chroot_options=()):
-    """The same, for the programs in `directory` of a root file system. The clients stay outside it."""
+def write_script(path, *command):
+    """The script passes its own arguments on to the command."""
+    path.write_text(f'#!/bin/sh\nexec {shlex.join(map(str, command))} "$@"\n')
+    path.chmod(0o755)
+    return path
+
+
+def runs_the_readme_through(launcher, directory):
+    """The same, with the words of `launcher` before each program. The clients run without them."""
     with tempfile.TemporaryDirectory() as folder:
         for program in ("perdure", "perdure-sim"):
-            command = [*prefix, run("sh", "-c", "command -v chroot").strip(), *chroot_options, str(root),
-                       f"{directory}/{program}"]
-            Path(folder, program).write_text(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n')
-            Path(folder, program).chmod(0o755)
+            write_script(Path(folder, program), *launcher, f"{directory}/{program}")
         runs_the_readme(Path(folder))
+
+
+def runs_the_readme_in(root, directory, *prefix, chroot_options=()):
+    """The same, for the programs in `directory` of a root file system."""
+    runs_the_readme_through([*prefix, run("sh", "-c", "command -v chroot").strip(), *chroot_options, root], directory)

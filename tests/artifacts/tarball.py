@@ -15,9 +15,9 @@ MANIFEST = {"protocolMode": "REQUEST_RESPONSE", "minProtocolVersion": 5, "maxPro
             "services": [{"name": "Greeter", "ty": "SERVICE", "handlers": [{"name": "greet"}]}]}
 
 
-def unpack(prefix):
+def unpack(prefix, machine="x86_64"):
     prefix.mkdir(parents=True, exist_ok=True)
-    run("tar", "-xzf", artifact("*-linux-x86_64.tar.gz"), "-C", prefix, "--strip-components=1")
+    run("tar", "-xzf", artifact(f"*-linux-{machine}.tar.gz"), "-C", prefix, "--strip-components=1")
     return prefix
 
 
@@ -33,11 +33,13 @@ def debian_11(place):
 
 
 def checksums_and_licences(place):
-    assert len(run("sha256sum", "--check", "SHA256SUMS", cwd=PACKAGES).splitlines()) == 5
-    notices = (unpack(place.scratch) / "share/doc/perdure/THIRD-PARTY-LICENSES.txt").read_text()
-    for source in ("glibc", "gcc-12", "rocksdb", "openssl", "mimalloc", "protobuf", "libzstd", "cli11"):
-        assert f"\n{source}=" in notices, source
-    assert "GNU LESSER GENERAL PUBLIC LICENSE" in notices
+    assert len(run("sha256sum", "--check", "SHA256SUMS", cwd=PACKAGES).splitlines()) == 7
+    gcc = f"gcc-{run('g++', '-dumpversion').strip()}"
+    for machine, compiler in (("x86_64", gcc), ("aarch64", f"{gcc}-cross")):
+        notices = (unpack(place.scratch, machine) / "share/doc/perdure/THIRD-PARTY-LICENSES.txt").read_text()
+        for source in ("glibc", compiler, "rocksdb", "openssl", "mimalloc", "protobuf", "libzstd", "cli11"):
+            assert f"\n{source}=" in notices, (machine, source)
+        assert "GNU LESSER GENERAL PUBLIC LICENSE" in notices
 
 
 def tarball_in_an_empty_root(place):
@@ -50,19 +52,22 @@ def tarball_on_debian_11(place):
     runs_the_readme_in(root, "/usr/local/bin")
 
 
-def same_digests(place):
-    """The static simulator must replace the same functions of RocksDB as the ordinary one."""
-    root = install_in(place.scratch)
-
+def has_the_ordinary_digests(static_simulator, folder, folder_as_it_sees_it):
+    """A static simulator must replace the same functions of RocksDB as the ordinary one."""
     def results(*simulator, file):
         run(*simulator, "run", "--scenario", scenario, "--seeds", 6, "--rerun-one-in", 0, "--json", file)
-        return [json.loads(line) for line in (root / "results.jsonl").read_text().splitlines()]
+        return [json.loads(line) for line in (folder / "results.jsonl").read_text().splitlines()]
 
     for scenario in ("single_node", "cluster"):
-        static = results("chroot", root, "/usr/local/bin/perdure-sim", file="/results.jsonl")
-        ordinary = results(BUILD / "perdure-sim", file=root / "results.jsonl")
+        static = results(*static_simulator, file=f"{folder_as_it_sees_it}/results.jsonl")
+        ordinary = results(BUILD / "perdure-sim", file=folder / "results.jsonl")
         assert any("RocksDB" in result["drawn"] for result in static), f"no seed of {scenario} used RocksDB"
         assert {r["seed"]: r["digest"] for r in static} == {r["seed"]: r["digest"] for r in ordinary}, scenario
+
+
+def same_digests(place):
+    root = install_in(place.scratch)
+    has_the_ordinary_digests(["chroot", root, "/usr/local/bin/perdure-sim"], root, "")
 
 
 class NameServer(socketserver.BaseRequestHandler):

@@ -1,4 +1,5 @@
 """Lays out the npm package and the wheel from their sources, around the programs of a build."""
+import os
 import shutil
 from pathlib import Path
 
@@ -7,9 +8,11 @@ ROOT = Path(__file__).resolve().parents[2]
 
 def install(project, build):
     """Scripts in `project` can then import both."""
-    for source, package in (("npm", "node_modules/perdure"), ("python/perdure", "perdure")):
+    for source, package, programs in (("npm", "node_modules/perdure", f"{os.uname().machine}/bin"),
+                                      ("python/perdure", "perdure", "bin")):
         shutil.copytree(ROOT / "packaging" / source, project / package)
-        (project / package / "bin").symlink_to(build)
+        (project / package / programs).parent.mkdir(exist_ok=True)
+        (project / package / programs).symlink_to(build)
 
 
 def link_node_modules(project, *sources):

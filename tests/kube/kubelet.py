@@ -16,7 +16,6 @@ from container import Container
 from control_plane import ApiError
 
 MACHINES = {f"machine-{number}": f"zone-{'abc'[number % 3]}" for number in range(6)}
-PLATFORM = {"kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64"}
 LAPTOP = "laptop"  # a machine in no zone, for the pods that tolerate its taint
 POLL_SECONDS = 0.5
 RESTART_PAUSE_SECONDS = 2
@@ -35,8 +34,9 @@ class Kubelet:
         capacity = {"cpu": "16", "memory": "64Gi", "pods": "100"}
         for name in [*MACHINES, LAPTOP]:
             zone = {} if name == LAPTOP else {"topology.kubernetes.io/zone": MACHINES[name]}
+            platform = {"kubernetes.io/os": "linux", "kubernetes.io/arch": "arm64" if name == LAPTOP else "amd64"}
             api.request("POST", "/api/v1/nodes", {
-                "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name, **PLATFORM, **zone}},
+                "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name, **platform, **zone}},
                 "spec": {"taints": [{"key": LAPTOP, "effect": "NoSchedule"}] if name == LAPTOP else []},
                 "status": {"capacity": capacity, "allocatable": capacity,
                            "conditions": [{"type": "Ready", "status": "True"}]}})

@@ -92,7 +92,8 @@ def main():
     monitor = api.items("/apis/monitoring.coreos.com/v1/namespaces/monitored/servicemonitors")[0]
     assert monitor["spec"]["endpoints"][0].get("honorLabels"), monitor
     for pool in api.items("/apis/apps/v1/statefulsets") + api.items("/apis/apps/v1/deployments"):
-        assert pool["spec"]["template"]["spec"].get("nodeSelector", {}).get("kubernetes.io/arch") == "amd64", pool
+        selector = pool["spec"]["template"]["spec"]["nodeSelector"]
+        assert selector["kubernetes.io/os"] == "linux" and "kubernetes.io/arch" not in selector, pool
     for values, expected in REFUSALS.items():
         try:
             api.helm("template", "db", CHART, "--set", values)

@@ -67,7 +67,8 @@ antiAffinity: required
 affinity: {}
 # Replaces the chart's constraint, which spreads the pods evenly over zones.
 topologySpreadConstraints: []
-# The chart adds kubernetes.io/os: linux and kubernetes.io/arch: amd64, unless they are set here.
+# The chart adds kubernetes.io/os: linux. For an image with one architecture, such as one that `docker build` made,
+# add kubernetes.io/arch.
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""

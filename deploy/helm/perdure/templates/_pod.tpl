@@ -128,8 +128,7 @@ spec:
   priorityClassName: {{ quote . }}
   {{- end }}
   {{- $zone := ternary (dict) (dict "topology.kubernetes.io/zone" $pool.zone) (empty $pool.zone) }}
-  {{- $platform := dict "kubernetes.io/os" "linux" "kubernetes.io/arch" "amd64" }}
-  nodeSelector: {{- merge $zone $pool.nodeSelector $platform | toYaml | nindent 4 }}
+  nodeSelector: {{- merge $zone $pool.nodeSelector (dict "kubernetes.io/os" "linux") | toYaml | nindent 4 }}
   {{- with $pool.tolerations }}
   tolerations: {{- toYaml . | nindent 4 }}
   {{- end }}
