@@ -1,10 +1,12 @@
 """The artifacts for arm64, under qemu-user."""
+import json
+import re
 import shutil
 import sys
 
 from containers import Container
 from support import BUILD, artifact, run, runs_the_readme_through, write_script
-from tarball import has_the_ordinary_digests, unpack
+from tarball import unpack
 from test_servers import run_helper_test
 
 ELF_MACHINE_OFFSET = 18
@@ -30,10 +32,23 @@ def require_arm64(directory):
     return directory
 
 
+def tokens_with_rocksdb(report):
+    """Yield a run of the ordinary build for one node, and one for a cluster."""
+    simulate = (BUILD / "perdure-sim", "run", "--rerun-one-in", 0, "--scenario")
+    prefix = re.search(r"replay (S2-[^-]+)-", run(*simulate, "journal_answers_before_sync", "--seeds", 1, status=1))[1]
+    for scenario in ("single_node", "cluster"):
+        run(*simulate, scenario, "--seeds", 6, "--json", report)
+        results = [json.loads(line) for line in report.read_text().splitlines()]
+        shortest = min((result for result in results if "RocksDB" in result["drawn"]), key=lambda each: each["events"])
+        yield f"{prefix}-{shortest['digest'][:8]}-{scenario}-{shortest['seed']}"
+
+
 def arm64_tarball(place):
     programs = require_arm64(unpack(place.scratch, "aarch64") / "bin")
     runs_the_readme_through(emulating(place), programs)
-    has_the_ordinary_digests([*emulating(place), programs / "perdure-sim"], place.scratch, place.scratch)
+    # Emulated, a long seed exceeds the CPU time that `run` allows it. `replay` has no limit.
+    for token in tokens_with_rocksdb(place.scratch / "results.jsonl"):
+        assert "this run is identical" in run(*emulating(place), programs / "perdure-sim", "replay", token), token
 
 
 def arm64_npm_package(place):

@@ -52,22 +52,19 @@ def tarball_on_debian_11(place):
     runs_the_readme_in(root, "/usr/local/bin")
 
 
-def has_the_ordinary_digests(static_simulator, folder, folder_as_it_sees_it):
-    """A static simulator must replace the same functions of RocksDB as the ordinary one."""
+def same_digests(place):
+    """The static simulator must replace the same functions of RocksDB as the ordinary one."""
+    root = install_in(place.scratch)
+
     def results(*simulator, file):
         run(*simulator, "run", "--scenario", scenario, "--seeds", 6, "--rerun-one-in", 0, "--json", file)
-        return [json.loads(line) for line in (folder / "results.jsonl").read_text().splitlines()]
+        return [json.loads(line) for line in (root / "results.jsonl").read_text().splitlines()]
 
     for scenario in ("single_node", "cluster"):
-        static = results(*static_simulator, file=f"{folder_as_it_sees_it}/results.jsonl")
-        ordinary = results(BUILD / "perdure-sim", file=folder / "results.jsonl")
+        static = results("chroot", root, "/usr/local/bin/perdure-sim", file="/results.jsonl")
+        ordinary = results(BUILD / "perdure-sim", file=root / "results.jsonl")
         assert any("RocksDB" in result["drawn"] for result in static), f"no seed of {scenario} used RocksDB"
         assert {r["seed"]: r["digest"] for r in static} == {r["seed"]: r["digest"] for r in ordinary}, scenario
-
-
-def same_digests(place):
-    root = install_in(place.scratch)
-    has_the_ordinary_digests(["chroot", root, "/usr/local/bin/perdure-sim"], root, "")
 
 
 class NameServer(socketserver.BaseRequestHandler):
