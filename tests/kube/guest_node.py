@@ -10,12 +10,10 @@ import pathlib
 import shutil
 import sys
 import tarfile
-import threading
 import time
-import traceback
 
 from control_plane import API_PORT, SERVICE_NETWORK, ApiError
-from sandbox import run, wait_for
+from sandbox import in_background, run, wait_for
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "guest"))
 import guest
@@ -144,7 +142,7 @@ class Node:
         # The guest's clock follows its own work, so a slow machine makes no probe or timeout in it expire.
         with machine.running(SCRIPT, f"tap,ifname={NAME},script=no,downscript=no", "-icount", "shift=2") as qemu:
             wait_for("the node", lambda: self._why_unready(qemu), HUNG_SECONDS)
-            self.in_background(self._follow)
+            in_background(self.errors, self._follow)
             yield
 
     def _why_unready(self, qemu):
@@ -152,15 +150,6 @@ class Node:
         conditions = [each for node in self.api.items("/api/v1/nodes") for each in node["status"]["conditions"]]
         is_ready = any((each["type"], each["status"]) == ("Ready", "True") for each in conditions)
         return not is_ready and f"its conditions are {conditions}"
-
-    def in_background(self, function):
-        def guarded():
-            try:
-                function()
-            except Exception:
-                self.errors.append(traceback.format_exc())
-
-        threading.Thread(target=guarded, daemon=True).start()
 
     def _follow(self):
         """A watch, unlike polling, also shows the last status of a pod that goes."""
@@ -193,7 +182,7 @@ class Pod:
             self.is_ready, self.image = container["ready"], container["image"]
             if "running" in container["state"] and not self._is_logging:
                 self._is_logging = True
-                self._node.in_background(self._copy_log)
+                in_background(self._node.errors, self._copy_log)
             if container["restartCount"]:
                 self.problems.append(f"was restarted after {container['lastState']}")
             if stopped := container["state"].get("terminated"):

@@ -10,10 +10,10 @@ import signal
 import subprocess
 import threading
 import time
-import traceback
 
 from container import Container
 from control_plane import ApiError
+from sandbox import in_background
 
 MACHINES = {f"machine-{number}": f"zone-{'abc'[number % 3]}" for number in range(6)}
 LAPTOP = "laptop"  # a machine in no zone, for the pods that tolerate its taint
@@ -40,16 +40,7 @@ class Kubelet:
                 "spec": {"taints": [{"key": LAPTOP, "effect": "NoSchedule"}] if name == LAPTOP else []},
                 "status": {"capacity": capacity, "allocatable": capacity,
                            "conditions": [{"type": "Ready", "status": "True"}]}})
-        self.in_background(self._follow)
-
-    def in_background(self, function, *arguments):
-        def guarded():
-            try:
-                function(*arguments)
-            except Exception:
-                self.errors.append(traceback.format_exc())
-
-        threading.Thread(target=guarded, daemon=True).start()
+        in_background(self.errors, self._follow)
 
     def _follow(self):
         while True:
@@ -60,7 +51,7 @@ class Kubelet:
                     self.pods[uid].object = pod
                 elif "nodeName" in pod["spec"]:
                     self.pods[uid] = Pod(self, pod)
-                    self.in_background(self.pods[uid].live)
+                    in_background(self.errors, self.pods[uid].live)
             self.network.follow_endpoints()
             time.sleep(POLL_SECONDS)
 
@@ -120,8 +111,8 @@ class Pod:
         container = Container(kubelet.api, self.object, self.address, self.folder, kubelet.volumes, binary)
         self.container = container
         self._report(ready=False)
-        kubelet.in_background(self._probe, container, "readinessProbe", self._on_readiness)
-        kubelet.in_background(self._probe, container, "livenessProbe", self._on_liveness)
+        in_background(kubelet.errors, self._probe, container, "readinessProbe", self._on_readiness)
+        in_background(kubelet.errors, self._probe, container, "livenessProbe", self._on_liveness)
         while container.process.poll() is None and not self.is_terminating:
             time.sleep(0.1)
         if container.process.poll() is None:

@@ -7,7 +7,9 @@ import os
 import signal
 import subprocess
 import sys
+import threading
 import time
+import traceback
 
 MARK = "KUBE_TEST_SANDBOX"
 
@@ -35,6 +37,17 @@ def run(*command, **options):
     if result.returncode != 0:
         raise RuntimeError(f"{' '.join(words)} exited with {result.returncode}:\n{result.stdout}{result.stderr}")
     return result.stdout
+
+
+def in_background(errors, function, *arguments):
+    """Calls the function in a thread. If it raises an exception, the traceback goes to the list `errors`."""
+    def guarded():
+        try:
+            function(*arguments)
+        except Exception:
+            errors.append(traceback.format_exc())
+
+    threading.Thread(target=guarded, daemon=True).start()
 
 
 def wait_for(what, obstacle, seconds=300):
