@@ -53,6 +53,18 @@ void overwrite(DiskStore& disk, const std::string& path, const std::string& byte
   disk.release(file);
 }
 
+// Replaces the files whose paths start with `prefix` by those of `old`.
+void put_back_files(DiskStore& disk, const DiskStore& old, const std::string& prefix) {
+  for (const std::string& path : all_files(disk)) {
+    if (path.starts_with(prefix)) CHECK(disk.remove(path).has_value());
+  }
+  for (const std::string& path : all_files(old)) {
+    if (!path.starts_with(prefix)) continue;
+    disk.release(disk.open(path, io::Open::create).value());
+    overwrite(disk, path, old.bytes(path).value());
+  }
+}
+
 }  // namespace
 
 bool is_serving(Host& host) {
@@ -146,17 +158,8 @@ void VolumeSnapshot::put_back_log(Host& host, std::uint32_t stream) const {
   if (host.up()) host.crash(Death::power_loss);
   DiskStore disk = host.disk();
   const std::string folder = wal::stream_folder(stream);
-  const auto is_put_back = [&folder](const std::string& path) {
-    return path.starts_with(folder + "/") || path == "write-marks";
-  };
-  for (const std::string& path : all_files(disk)) {
-    if (is_put_back(path)) CHECK(disk.remove(path).has_value());
-  }
-  for (const std::string& path : all_files(disk_)) {
-    if (!is_put_back(path)) continue;
-    disk.release(disk.open(path, io::Open::create).value());
-    overwrite(disk, path, disk_.bytes(path).value());
-  }
+  put_back_files(disk, disk_, folder + "/");
+  put_back_files(disk, disk_, "write-marks");
   CHECK(disk.sync_folder(folder) && disk.sync_folder(""));
   host.replace_storage(disk, TableStore(host.tables()));
 }
@@ -171,15 +174,19 @@ void VolumeSnapshot::spoil_one_file(Host& host, Dice dice) const {
   const std::string path = files.at(dice.below(files.size()));
   const std::string bytes = disk.bytes(path).value_or("");
   const std::string old = disk_.bytes(path).value_or(bytes);
+  const std::size_t slash = path.rfind('/');
+  const std::string folder = slash == std::string::npos ? "" : path.substr(0, slash);
   disk.damage(path, 0, {});
   if (old != bytes && dice.below(2) == 0) {
     overwrite(disk, path, old);
+  } else if (path.ends_with(".segment") && dice.below(2) == 0) {
+    // The log is then consistent in itself, so only the write marks show that it is old.
+    put_back_files(disk, disk_, folder + "/");
+    CHECK(disk.sync_folder(folder).has_value());
   } else if (!bytes.empty() && dice.below(2) == 0) {
     overwrite(disk, path, bytes.substr(0, dice.log_between(1, bytes.size()) - 1));
   } else {
-    const std::size_t slash = path.rfind('/');
-    CHECK(disk.remove(path) &&
-          disk.sync_folder(slash == std::string::npos ? "" : path.substr(0, slash)));
+    CHECK(disk.remove(path) && disk.sync_folder(folder));
   }
   host.replace_storage(disk, TableStore(host.tables()));
 }

@@ -44,7 +44,8 @@ class VolumeSnapshot {
   void put_back(Host& host) const;
   // Only that stream of the log and the file of write marks, so other shards find nothing wrong.
   void put_back_log(Host& host, std::uint32_t stream) const;
-  // Makes one file old, missing or shorter. The disk then counts as damaged.
+  // Makes one file old, missing or shorter. An old file of the log may bring its whole stream with
+  // it. The disk then counts as damaged.
   void spoil_one_file(Host& host, Dice dice) const;
 
  private:

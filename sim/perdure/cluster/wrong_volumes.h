@@ -3,7 +3,8 @@
 //     empty      Any number of nodes, at about the same time. Each gets its volume back after some
 //                seconds, unless the cluster has admitted the empty one in its place.
 //     old        The same with a snapshot of the node's own volume.
-//     spoiled    One file is old, missing or cut short for good, which counts as a lost disk.
+//     spoiled    One file is old, missing or cut short for good, or one stream of the log is old.
+//                That counts as a lost disk.
 //
 // No cluster can tell a majority of old copies from its own past, or a copy from the current volume
 // before it has heard of a later write (docs/user/recovery.md). A snapshot is therefore used only
