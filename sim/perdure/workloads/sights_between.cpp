@@ -54,8 +54,16 @@ bool Tour::Tourist::meet() {
   const auto answer =
       call("/Fan/meet", fmt::format("{} {}", good ? "resolve" : "reject", token_), token_);
   if (!answer) return false;
-  if (good) return expect(*answer, "meet", "first-" + token_);
-  return expect_failure(*answer, "meet", "first-" + token_);
+  const auto has_first_completion = [&](const Answered& result) {
+    return good ? expect(result, "meet", "first-" + token_)
+                : expect_failure(result, "meet", "first-" + token_);
+  };
+  if (!has_first_completion(*answer)) return false;
+  // The restart keeps the step that handed out the id, so it must also keep the completion.
+  const auto restarted = begin_anew(answer->invocation, "restart-as-new?from=1&deployment=keep");
+  if (!restarted || restarted->empty()) return restarted.has_value();
+  const auto again = last_word(*restarted);
+  return again && has_first_completion(*again);
 }
 
 // Who is killed takes along whom it called: else that one would hold its object for an hour.

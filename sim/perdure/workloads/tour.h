@@ -19,7 +19,8 @@
 //     never         what was called off before its time does not happen
 //     errand        a handler's delayed send: once, not before its time
 //     attach        a handler asks for the outcome of another's invocation
-//     meet          one handler completes another's awakeable: the first word stands
+//     meet          one handler completes another's awakeable: the first result stays, also in a
+//                   restart
 //     family        who is killed takes along whom it called
 //     patch         an operator replaces the state of an object, in its turn
 //     twice         the same twice is one: the second is told so, and gets what the first gets

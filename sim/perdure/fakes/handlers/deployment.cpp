@@ -171,7 +171,7 @@ bool run_handler(std::string_view service, std::string_view name, Dialogue& dial
   watch.began(dialogue.start().debug_id, service, dialogue.start().key, name,
               handler->type == "EXCLUSIVE");
   // Restarted from within, these draw what the first one drew.
-  const bool may_draw_again = name == "marks" || name == "steps";
+  const bool may_draw_again = name == "marks" || name == "steps" || name == "meet";
   if (!may_draw_again) watch.seeded(dialogue.start().debug_id, dialogue.start().random_seed);
   (void)answer(dialogue, handler->run(dialogue, watch));
   return true;

@@ -228,7 +228,8 @@ Result<std::string> fan_meet(Dialogue& ctx, HandlerWatch&) {
   std::string_view rest = ctx.input();
   const std::string_view verb = word(rest);
   const Dialogue::Awakeable awakeable = ctx.awakeable();
-  TRY_VOID(ctx.send("Fan", "tell", "", fmt::format("{} {} {}", verb, awakeable.id, rest)));
+  TRY(id, ctx.run("id", [&] { return awakeable.id; }));  // A restart has another id.
+  TRY_VOID(ctx.send("Fan", "tell", "", fmt::format("{} {} {}", verb, id, rest)));
   return ctx.await(awakeable);
 }
 Result<std::string> fan_tell(Dialogue& ctx, HandlerWatch&) {
