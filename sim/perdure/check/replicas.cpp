@@ -248,7 +248,11 @@ class Replicas::View final : public processor::Witness {
   bool holds(std::string_view record) {
     if (!durable_ || wipes_ != host_.wipes()) durable_.emplace(host_.disk());
     wipes_ = host_.wipes();
-    return durable_->contains(record);
+    return durable_->contains(record) || (set_aside_ && set_aside_->contains(record));
+  }
+  void set_volume_aside(const DiskStore* volume) {
+    set_aside_.reset();
+    if (volume != nullptr) set_aside_.emplace(*volume);
   }
 
  private:
@@ -326,6 +330,7 @@ class Replicas::View final : public processor::Witness {
   Host& host_;
   std::optional<DurableRecords> durable_;  // of the disk since that many wipes
   std::uint64_t wipes_ = 0;
+  std::optional<DurableRecords> set_aside_;
   std::map<PartitionId, MirrorRows> rows_;
 };
 
@@ -340,6 +345,10 @@ processor::Witness& Replicas::witness(Host& host) {
   std::unique_ptr<View>& view = views_[host.name()];
   if (!view) view = std::make_unique<View>(*this, host);
   return *view;
+}
+
+void Replicas::set_volume_aside(const Host& host, const DiskStore* volume) {
+  views_.at(host.name())->set_volume_aside(volume);
 }
 
 void Replicas::inherit(const Replicas& original, const std::map<PartitionId, Lsn>& cut) {

@@ -98,6 +98,8 @@ class Replicas {
   // The harness has corrupted a log file of this host, which hides the records after that byte.
   // Its disk counts as lost until this is called with nullptr.
   void set_corrupted(const Host* host) { corrupted_ = host; }
+  // The host runs without its intact volume, whose records count until this is called with nullptr.
+  void set_volume_aside(const Host& host, const DiskStore* volume);
 
   // The rows of a host's replica after the last record that it applied. Null if they are unknown.
   const MirrorRows* rows_of(const Host& host, PartitionId partition) const;

@@ -127,17 +127,32 @@ bool VolumeSnapshot::is_outdated_on(Host& host) const {
   });
 }
 
-bool VolumeSnapshot::is_known_as_outdated_by(Host& member) const {
+std::vector<std::uint32_t> VolumeSnapshot::later_streams_on(Host& member) const {
   const std::vector<const node::Shard::Rooms*> shards = rooms_on(member);
-  if (!loglets_ || shards.empty() || !shards.front()->store_of_metadata) return false;
+  if (shards.empty() || !shards.front()->store_of_metadata) return {};
   const metadata::RaftMetadata& store = *shards.front()->store_of_metadata;
+  if (store.raft().durable_last() < store.raft().commit()) return {};
   const auto known =
       wire::decode<cluster::WriteMarks>(store.state().get(cluster::write_marks_key(node_)).value);
-  const auto is_later = [this](const cluster::WriteMark& mark) {
-    return mark.count > marks_.count_of(mark.stream);
-  };
-  return store.raft().durable_last() >= store.raft().commit() &&
-         std::ranges::any_of(known.value().marks, is_later);
+  std::vector<std::uint32_t> streams;
+  for (const cluster::WriteMark& mark : known.value().marks) {
+    if (mark.count > marks_.count_of(mark.stream)) streams.push_back(mark.stream);
+  }
+  return streams;
+}
+
+bool VolumeSnapshot::is_known_as_outdated_by(Host& member) const {
+  return loglets_ && !later_streams_on(member).empty();
+}
+
+bool VolumeSnapshot::has_outdated_log(const std::string& folder,
+                                      std::span<Host* const> hosts) const {
+  if (!loglets_ && !is_from_first_start_) return false;  // Its marks are unknown.
+  return std::ranges::any_of(hosts, [&](Host* member) {
+    return std::ranges::any_of(later_streams_on(*member), [&](std::uint32_t stream) {
+      return wal::stream_folder(stream) == folder;
+    });
+  });
 }
 
 void VolumeSnapshot::put_back(Host& host) const {
@@ -164,7 +179,8 @@ void VolumeSnapshot::put_back_log(Host& host, std::uint32_t stream) const {
   host.replace_storage(disk, TableStore(host.tables()));
 }
 
-void VolumeSnapshot::spoil_one_file(Host& host, Dice dice) const {
+std::string VolumeSnapshot::spoil_one_file(Host& host, std::span<Host* const> hosts,
+                                           Dice dice) const {
   if (host.up()) host.crash(Death::power_loss);
   DiskStore disk = host.disk();
   std::vector<std::string> files = all_files(disk);
@@ -176,19 +192,27 @@ void VolumeSnapshot::spoil_one_file(Host& host, Dice dice) const {
   const std::string old = disk_.bytes(path).value_or(bytes);
   const std::size_t slash = path.rfind('/');
   const std::string folder = slash == std::string::npos ? "" : path.substr(0, slash);
+  const bool is_log = path.ends_with(".segment");
+  const bool may_be_old = !is_log || has_outdated_log(folder, hosts);
   disk.damage(path, 0, {});
-  if (old != bytes && dice.below(2) == 0) {
+  std::string what;
+  if (old != bytes && dice.below(2) == 0 && may_be_old) {
     overwrite(disk, path, old);
-  } else if (path.ends_with(".segment") && dice.below(2) == 0) {
+    what = "an old " + path;
+  } else if (is_log && dice.below(2) == 0 && may_be_old) {
     // The log is then consistent in itself, so only the write marks show that it is old.
     put_back_files(disk, disk_, folder + "/");
     CHECK(disk.sync_folder(folder).has_value());
+    what = "an old " + folder;
   } else if (!bytes.empty() && dice.below(2) == 0) {
     overwrite(disk, path, bytes.substr(0, dice.log_between(1, bytes.size()) - 1));
+    what = "a part of " + path;
   } else {
     CHECK(disk.remove(path) && disk.sync_folder(folder));
+    what = "no " + path;
   }
   host.replace_storage(disk, TableStore(host.tables()));
+  return what;
 }
 
 bool stays_refused(Experiment& experiment, Host& host) {

@@ -5,6 +5,7 @@
 
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "engine/cluster/write_marks.h"
@@ -39,16 +40,23 @@ class VolumeSnapshot {
   std::size_t voters() const { return voters_; }
   // It is of the first node, from before it had a second voter. It is then a cluster by itself.
   bool is_own_cluster() const { return is_own_cluster_; }
+  const DiskStore& disk() const { return disk_; }
 
   // These take the host down.
   void put_back(Host& host) const;
   // Only that stream of the log and the file of write marks, so other shards find nothing wrong.
   void put_back_log(Host& host, std::uint32_t stream) const;
-  // Makes one file old, missing or shorter. An old file of the log may bring its whole stream with
-  // it. The disk then counts as damaged.
-  void spoil_one_file(Host& host, Dice dice) const;
+  // Makes one file old, missing or shorter, and says how. An old file of the log may bring its
+  // whole stream with it. That stream must have a later write mark on one of the cluster's `hosts`:
+  // until then, nothing tells it from a log that lost power earlier. The disk then counts as
+  // damaged.
+  std::string spoil_one_file(Host& host, std::span<Host* const> hosts, Dice dice) const;
 
  private:
+  // The streams of which that running member of the metadata group has stored a later write mark.
+  std::vector<std::uint32_t> later_streams_on(Host& member) const;
+  bool has_outdated_log(const std::string& folder, std::span<Host* const> hosts) const;
+
   DiskStore disk_;
   TableStore tables_;
   std::uint64_t wipes_;

@@ -206,7 +206,7 @@ bool survives_old_files(Experiment& experiment, CheckedCluster& cluster,
     return comes_to_rest(experiment, fleet);
   }
   universe.recorder.count("check.spoiled_files", 1);
-  snapshot.spoil_one_file(host, dice);
+  snapshot.spoil_one_file(host, fleet.hosts(), dice);
   host.restart_after(0);
   return has_all_copies(experiment, fleet);
 }

@@ -314,7 +314,7 @@ class ClusterRun {
                            [this] { lose_a_disk(*experiment_, fleet()); });
     }
     if (accidents_.snapshot_at > Duration()) take_snapshot_after(accidents_.snapshot_at);
-    WrongVolumes wrong_volumes(experiment, fleet(), original_.shape(), wrong_volumes_);
+    WrongVolumes wrong_volumes(experiment, original_, wrong_volumes_);
     small_disks_.emplace(experiment, std::span(fleet().hosts()).first(accidents_.small_disks),
                          options_.segment_bytes);
     const faults::Victims victims = {

@@ -29,12 +29,14 @@ class WrongVolumes::Accident : public std::enable_shared_from_this<Accident> {
     Nanos snapshot_after = 0, begins_after = 0, lasts = 0;
   };
 
-  Accident(Experiment& experiment, Host& host, Plan plan, std::vector<Host*> members,
-           std::shared_ptr<OldCopies> old_copies)
+  Accident(Experiment& experiment, Replicas& replicas, Host& host, Plan plan,
+           std::vector<Host*> members, std::shared_ptr<OldCopies> old_copies)
       : experiment_(experiment),
         universe_(experiment.universe()),
+        replicas_(replicas),
         host_(host),
         plan_(plan),
+        members_(members),
         unaware_(std::move(members)),
         old_copies_(std::move(old_copies)) {
     is_member_ = std::erase(unaware_, &host) > 0;
@@ -49,6 +51,7 @@ class WrongVolumes::Accident : public std::enable_shared_from_this<Accident> {
   // A volume that an operator has replaced meanwhile, or that the cluster has admitted, stays.
   void end() {
     if (std::exchange(is_over_, true) || !current_) return;
+    replicas_.set_volume_aside(host_, nullptr);
     if (plan_.volume == Volume::old && is_member_)
       old_copies_->erase(old_copies_->find(snapshot_->voters()));
     const bool stays = plan_.volume == Volume::empty
@@ -75,9 +78,14 @@ class WrongVolumes::Accident : public std::enable_shared_from_this<Accident> {
     after(plan_.lasts, &Accident::end);
   }
 
+  void take_out_volume() {
+    current_.emplace(VolumeSnapshot::take_out(host_));
+    replicas_.set_volume_aside(host_, &current_->disk());
+  }
+
   void start_empty() {
     if (host_.disk().durable(wal::marker_path) == nullptr) return;
-    current_.emplace(VolumeSnapshot::take_out(host_));
+    take_out_volume();
     host_.wipe();
     restart("empty_start", "empty");
   }
@@ -106,22 +114,24 @@ class WrongVolumes::Accident : public std::enable_shared_from_this<Accident> {
 
   void start_old() {
     if (is_member_) old_copies_->insert(snapshot_->voters());
-    current_.emplace(VolumeSnapshot::take_out(host_));
+    take_out_volume();
     snapshot_->put_back(host_);
     restart("old_start", "from an old snapshot");
   }
 
   void start_spoiled() {
     if (!experiment_.budget().spend(faults::WipeDisk{.host = host_.name()})) return;
-    snapshot_->spoil_one_file(host_, experiment_.dice("accidents.spoiled_file"));
-    restart("spoiled_start", "with a spoiled file");
+    const Dice dice = experiment_.dice("accidents.spoiled_file");
+    restart("spoiled_start", "with " + snapshot_->spoil_one_file(host_, members_, dice));
   }
 
   Experiment& experiment_;
   Universe& universe_;
+  Replicas& replicas_;
   Host& host_;
   const Plan plan_;
-  std::vector<Host*> unaware_;  // members that do not know yet that the snapshot is outdated
+  const std::vector<Host*> members_;  // of the metadata group
+  std::vector<Host*> unaware_;        // members that do not know yet that the snapshot is outdated
   const std::shared_ptr<OldCopies> old_copies_;
   std::optional<VolumeSnapshot> snapshot_, current_;
   Nanos earliest_ = 0;
@@ -129,12 +139,12 @@ class WrongVolumes::Accident : public std::enable_shared_from_this<Accident> {
   bool is_member_ = false, is_over_ = false;
 };
 
-WrongVolumes::WrongVolumes(Experiment& experiment, const Fleet& fleet, const FleetShape& shape,
-                           Counts counts) {
+WrongVolumes::WrongVolumes(Experiment& experiment, CheckedCluster& cluster, Counts counts) {
+  const FleetShape& shape = cluster.shape();
   std::vector<Volume> volumes(counts.empty, Volume::empty);
   volumes.resize(volumes.size() + counts.old, Volume::old);
   volumes.resize(volumes.size() + counts.spoiled, Volume::spoiled);
-  std::vector<Host*> unused = fleet.hosts(), members;
+  std::vector<Host*> unused = cluster.fleet().hosts(), members;
   CHECK(volumes.size() <= unused.size());
   for (std::uint32_t index = 0; index < shape.nodes; ++index) {
     if ((shape.roles_of(index) & std::to_underlying(membership::NodeRole::metadata)) != 0)
@@ -150,7 +160,8 @@ WrongVolumes::WrongVolumes(Experiment& experiment, const Fleet& fleet, const Fle
                         .begins_after = first + dice.log_between(millisecond, 8 * second),
                         .lasts = dice.between(second, 12 * second)};
     if (volume != Volume::empty) plan.snapshot_after = dice.below(plan.begins_after);
-    accidents_.push_back(std::make_shared<Accident>(experiment, *host, plan, members, old_copies));
+    accidents_.push_back(std::make_shared<Accident>(experiment, cluster.replicas(), *host, plan,
+                                                    members, old_copies));
     accidents_.back()->schedule();
   }
 }

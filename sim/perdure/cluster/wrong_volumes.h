@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "sim/framework/scenario.h"
-#include "sim/perdure/cluster/fleet.h"
+#include "sim/perdure/cluster/checked_cluster.h"
 
 namespace perdure::sim {
 
@@ -28,7 +28,7 @@ class WrongVolumes {
   };
 
   // The accidents begin within some seconds. Precondition: each can have a node of its own.
-  WrongVolumes(Experiment& experiment, const Fleet& fleet, const FleetShape& shape, Counts counts);
+  WrongVolumes(Experiment& experiment, CheckedCluster& cluster, Counts counts);
   void end();  // for all of them, now
 
  private:
