@@ -96,10 +96,17 @@ void LogHistory::check_quorum(const log::Loglet& loglet, Lsn lsn, std::string_vi
   // A writer that slept may hear of it when it has been trimmed already.
   if (lsn <= trimmed_up_to(append.partition)) return;
   ++looks_;
+  // A search that fails reads the whole disk, so the holders of the previous record come first.
+  std::set<NodeId>& previous = last_holders_[loglet.id];
+  std::vector<log::Member> members = loglet.nodeset;
+  std::ranges::stable_partition(
+      members, [&previous](const log::Member& member) { return previous.contains(member.node); });
   std::set<NodeId> holders;
-  for (const log::Member& member : loglet.nodeset) {
+  for (const log::Member& member : members) {
+    if (enough(loglet, holders, needless)) break;
     if (on_disk_(member.node, bytes)) holders.insert(member.node);
   }
+  previous = holders;
   if (enough(loglet, holders, needless)) return;
   fail("log-quorum", "record",
        fmt::format("LSN {} of loglet {} {}, but it is durable on only {} disks, which does not "

@@ -106,6 +106,7 @@ class LogHistory {
   const Report report_;
   const OnDisk on_disk_;
   std::map<LogletId, Written> written_;
+  std::map<LogletId, std::set<NodeId>> last_holders_;
   std::map<PartitionId, Partition> partitions_;
   Appends appends_;
   std::map<std::pair<LogletId, Lsn>, Appends::const_iterator> given_;  // the last at that place
