@@ -124,6 +124,16 @@ def take_all_space(node):
     return filler
 
 
+def is_killed_with_ballast(node):
+    """Until a purge has freed its space, a node that takes work may spend the ballast again at any moment."""
+    wait_for_space(node)
+    node.kill()
+    if (pathlib.Path(node.folder) / "ballast").stat().st_size > 0:
+        return True
+    node.start()
+    return False
+
+
 def hidden_quota(binary, folder):
     with Site(preloading(binary, folder, HIDDEN_LIMIT, "_GNU_SOURCE"), folder) as site, \
             small_disk(node := site.node(), 320):
@@ -137,8 +147,7 @@ def hidden_quota(binary, folder):
         node.start()
         yield "it starts with all calls", sql(node, "select count(*) as n from sys_invocation")[0]["n"] >= count
         purge_all(node)
-        wait_for_space(node)
-        node.kill()
+        wait_until(lambda: is_killed_with_ballast(node), PATIENT, "it holds its ballast again")
         take_all_space(node)
         node.start()
         yield "it starts when something else has used up the quota", sql(node, "select 1 as n") == [{"n": 1}]

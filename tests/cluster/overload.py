@@ -45,6 +45,7 @@ class Handlers:
 
     def __init__(self):
         self.released = asyncio.Event()
+        self.held_answers = 0
 
     async def serve(self, reader, writer):
         # RuntimeError: the event loop has ended while the server still held the connection.
@@ -64,6 +65,7 @@ class Handlers:
         value = dict(fields(dict(fields(journal[INPUT]))[14])).get(1, b"")
         if handler == "held":
             await self.released.wait()
+            self.held_answers += 1
             value = b"1"
         if handler == "inflate":
             value = NOISE[:int(value)]
@@ -116,11 +118,15 @@ def status_bytes(pid, name):
     return int(re.search(rf"{name}:\s*(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) << 10
 
 
-async def echoes_again(node, body):
-    for _ in range(200):
+async def echoes_again(node, body, handlers):
+    """A refusal does not count while the server still works off a backlog."""
+    refusals = 0
+    while refusals < 200:
+        answers = handlers.held_answers
         if await Clients(node).one("echo", body) == body:
             return True
         await asyncio.sleep(0.1)
+        refusals += handlers.held_answers == answers
     return False
 
 
@@ -146,7 +152,7 @@ async def overload(node, memory, scale, note, idle_share=0.8):
     multiple = memory // (128 * MIB)
 
     async def check(what, clients, holds):
-        recovered = await echoes_again(node, largest)
+        recovered = await echoes_again(node, largest, handlers)
         peak = peak_bytes(node.process.pid)
         note(f"{what}: statuses {dict(clients.statuses)}, peak {peak // MIB} MiB, "
              f"the largest request works afterwards: {recovered}", holds and recovered and peak <= memory)

@@ -241,7 +241,8 @@ class Command(SimulatorCase):
         failures = xml.etree.ElementTree.parse(self.folder / "out.xml").findall(".//failure")
         self.assertEqual([failure.text.splitlines()[0] for failure in failures],
                          [f"perdure-sim replay found/fail-{seed}.json" for seed in failed])
-        self.expect(0, f"shrink found/fail-{failed[0]}.json --endpoint {self.url} --out small.json", "after:  1 ")
+        self.expect(0, f"shrink found/fail-{failed[0]}.json --endpoint {self.url} --out small.json --budget 3600",
+                    "after:  1 ")
         self.expect(1, "replay small.json")
 
     def test_client_error_names_its_origin_and_stays_text(self):

@@ -71,7 +71,10 @@ class TypeScript(InEachLanguage, SimulatorCase):
         self.finds(f"{self.CANCEL} --no-shrink", "a seat is still held", r"Test/book #\d: is cancelled")
         self.recording().unlink()
         # Seed 4 fails first, but its cancellation comes in a step that only its cut response causes.
-        self.finds(self.CANCEL, "failed with 1 cancellation ", seeds="5:26")
+        self.finds(f"{self.CANCEL} --no-shrink", "a seat is still held", seeds="5:26")
+        # `test` itself would stop shrinking after 30 s, which a slow machine needs for a few restarts.
+        self.expect(0, f"shrink {self.recording()} --run {shlex.quote(self.services)} --budget 3600",
+                    "after:  1 cancellation\n")
 
     def test_corrected_compensation_passes(self):
         self.passes(self.CANCEL, "cancellation")
