@@ -1,6 +1,6 @@
 # Builds Perdure from this source tree:  docker build -t perdure:0.3.0 .
 # `./dev package image` runs only the last stage, on the programs of the local build.
-FROM debian:12 AS build
+FROM debian:13 AS build
 WORKDIR /src
 COPY . .
 RUN ./dev package image-root

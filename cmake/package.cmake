@@ -1,5 +1,6 @@
 # The Debian package: both programs, their man pages and shell completions, a systemd unit and its
-# settings. It uses Debian's shared libraries. packaging/ builds the other artifacts of ./dev package.
+# settings. Plain `cpack` packs the programs of the build, which use Debian's shared libraries.
+# ./dev package puts the static ones in their place (packaging/debian.py).
 function(debian_package)
   set(folder ${CMAKE_SOURCE_DIR}/cmake/package)
   # Left out of `cmake --install`, which is to write below its prefix only.

@@ -30,7 +30,8 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     container:
-      image: debian:12
+      # The artifacts are built on Debian 13. The earlier releases, which other parts run, need Debian 12.
+      image: ${{ matrix.part == 'package' && 'debian:13' || 'debian:12' }}
       options: --init --privileged  # Several parts create namespaces.
     env:
       CCACHE_DIR: /var/cache/ccache

@@ -14,9 +14,9 @@ jobs:
 
   package:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 180
     container:
-      image: debian:12
+      image: debian:13  # The artifacts embed its libraries.
       options: --init --privileged  # buildah and the tests of the artifacts create namespaces.
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates curl git

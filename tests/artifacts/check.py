@@ -2,7 +2,7 @@
 
     check.py CACHE_DIR [CHECK...]
 
-The first run fills CACHE_DIR with two root file systems, three programs from conda-forge, and the first
+The first run fills CACHE_DIR with three root file systems, three programs from conda-forge, and the first
 release's Debian package, which it builds. Each check then runs in namespaces of its own, with no
 network beyond the loopback interface.
 """
@@ -18,25 +18,30 @@ import arm64
 import containers
 import packages
 import tarball
-from support import ROOT, Place, artifact, run
+from support import ROOT, Place, run
 
 CHECKS = {check.__name__: check for module in (tarball, packages, containers, arm64) for check in module.CHECKS}
 FIRST_RELEASE = ROOT / "build/nightly/releases/82e8e19"
 TOOLS = ("actionlint", "docker-compose", "seaweedfs=4.18")
 
 
+def bootstrap(root, *options):
+    run("debootstrap", "--variant=minbase", *options, root.name, root)
+
+
 def build_first_release(package):
+    """It compiles only on Debian 12. That root file system also gets the libraries that the package needs."""
     if not FIRST_RELEASE.exists():
         sys.exit(f"{FIRST_RELEASE} does not exist; ./dev nightly package checks the release out there")
-    shutil.copy(run("./dev", "package", cwd=FIRST_RELEASE).splitlines()[-1], package)
-
-
-def bootstrap_debian_12(root):
-    run("debootstrap", "--variant=minbase", "bookworm", root)
-    run("chroot", root, "apt-get", "update")
-    for package in (artifact("*.deb"), root.parent / "first-release.deb"):
-        depends = run("dpkg-deb", "--field", package, "Depends").strip()
-        run("chroot", root, "apt-get", "satisfy", "--yes", "--no-install-recommends", depends)
+    bookworm = package.with_name("bookworm")
+    run("chroot", bookworm, "apt-get", "update")
+    with tempfile.TemporaryDirectory(dir=package.parent) as builder:
+        run("cp", "-a", f"{bookworm}/.", builder)
+        run("git", "clone", FIRST_RELEASE, f"{builder}/src")
+        output = run("unshare", "--pid", "--kill-child", "--mount-proc", f"--root={builder}", "/src/dev", "package")
+        shutil.copy(builder + output.splitlines()[-1], package)
+    depends = run("dpkg-deb", "--field", package, "Depends").strip()
+    run("chroot", bookworm, "apt-get", "satisfy", "--yes", "--no-install-recommends", depends)
 
 
 def install_tools(prefix):
@@ -48,9 +53,10 @@ def install_tools(prefix):
 def fill(cache):
     steps = {
         "tools": install_tools,
+        "bullseye": lambda root: bootstrap(root, "--foreign"),
+        "bookworm": bootstrap,
+        "trixie": bootstrap,
         "first-release.deb": build_first_release,
-        "bookworm": bootstrap_debian_12,
-        "bullseye": lambda root: run("debootstrap", "--variant=minbase", "--foreign", "bullseye", root),
     }
     for name, make in steps.items():
         if not (cache / f"{name}.done").exists():

@@ -12,22 +12,38 @@ from test_servers import counter_service, run_helper_test
 LINT = ROOT / "tests/lint"
 
 
-def debian_upgrade(place):
-    """Install the first release's package, change its settings, store data, and upgrade."""
+def debian(place, suite):
     root = place.scratch / "root"
-    run("cp", "-a", place.cache / "bookworm", root)
+    run("cp", "-a", place.cache / suite, root)
     (root / "etc/hosts").write_text("127.0.0.1 localhost\n")  # An installer writes it, but debootstrap does not.
     mount_kernel_directories(root)
+    return root
 
-    def install(package):
-        shutil.copy(package, root / "tmp/perdure.deb")
-        return run("chroot", root, "apt-get", "install", "-y", "--no-install-recommends", "/tmp/perdure.deb")
+
+def install(root, package):
+    shutil.copy(package, root / "tmp/perdure.deb")
+    return run("chroot", root, "apt-get", "install", "-y", "--no-install-recommends", "/tmp/perdure.deb")
+
+
+def package_on_debian_13(place):
+    root = debian(place, "trixie")
+    assert " 1 newly installed" in install(root, artifact("*.deb"))
+    assert run("chroot", root, "dpkg", "--verify", "perdure") == ""
+    assert "\nopenssl=" in (root / "usr/share/doc/perdure/THIRD-PARTY-LICENSES.txt").read_text()
+    runs_the_readme_in(root, "/usr/bin")
+    run("chroot", root, "apt-get", "purge", "-y", "perdure")
+    assert (root / "lib").is_symlink(), "the unit's directory took /lib with it"
+
+
+def debian_upgrade(place):
+    """On Debian 12, install the first release's package, change its settings, store data, and upgrade."""
+    root = debian(place, "bookworm")
 
     def service():
         unit = (root / "lib/systemd/system/perdure.service").read_text()
         return serving("chroot", root, *re.search(r"^ExecStart=(.*)$", unit, re.M)[1].split())
 
-    install(place.cache / "first-release.deb")
+    install(root, place.cache / "first-release.deb")
     settings = root / "etc/perdure/perdure.toml"
     changed = settings.read_text() + 'ingress = "127.0.0.1:8181"\n'
     settings.write_text(changed)
@@ -35,7 +51,7 @@ def debian_upgrade(place):
         with service():
             assert post("http://127.0.0.1:9070/deployments", {"uri": url})[0] == 201
             assert post("http://127.0.0.1:8181/Counter/apples/add", 5) == (200, 5)
-        assert "1 upgraded" in install(artifact("*.deb"))
+        assert "1 upgraded" in install(root, artifact("*.deb"))
         assert settings.read_text() == changed
         with service():
             assert post("http://127.0.0.1:8181/Counter/apples/add", 2) == (200, 7)
@@ -100,4 +116,4 @@ def tutorial(place):
         project / "node_modules/.bin", ROOT / "docs/user/testing_services.md")
 
 
-CHECKS = [debian_upgrade, npm_package, wheel, tutorial]
+CHECKS = [package_on_debian_13, debian_upgrade, npm_package, wheel, tutorial]

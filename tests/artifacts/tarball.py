@@ -5,9 +5,10 @@ import http.server
 import json
 import socketserver
 import ssl
+import sys
 import threading
 
-from support import BUILD, PACKAGES, artifact, mount_kernel_directories, post, run, runs_the_readme_in, serving
+from support import BUILD, PACKAGES, ROOT, artifact, mount_kernel_directories, post, run, runs_the_readme_in, serving
 
 CA_BUNDLES = ("etc/ssl/certs/ca-certificates.crt", "etc/pki/tls/certs/ca-bundle.crt",
               "etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "etc/ssl/ca-bundle.pem", "etc/ssl/cert.pem")
@@ -50,6 +51,20 @@ def tarball_on_debian_11(place):
     root = debian_11(place)
     assert "2.31" in run("chroot", root, "getconf", "GNU_LIBC_VERSION")
     runs_the_readme_in(root, "/usr/local/bin")
+
+
+def released_data(place):
+    """The server has a later RocksDB than the releases that wrote the data."""
+    server = unpack(place.scratch) / "bin/perdure"
+    archives = sorted(ROOT.glob("tests/compat/releases/*/*.tar.xz"))
+    assert archives
+    for archive in archives:
+        command = ("env", f"PYTHONPATH={ROOT}/tests/cluster", sys.executable, ROOT / "tests/compat/open_data.py")
+        run(*command, server, archive)
+        if archive.name == "single.tar.xz":
+            run(*command, server, archive, "--without-tables")
+    run("env", f"PYTHONPATH={ROOT}/tests/backup", sys.executable, ROOT / "tests/migration/refusals.py", server,
+        BUILD / "tests/backup_bank")  # It imports the first export format.
 
 
 def same_digests(place):
@@ -154,5 +169,5 @@ def man_pages_and_completions(place):
         assert f"got {expected}" in run("zsh", "-fc", zsh, timeout=60), line
 
 
-CHECKS = [checksums_and_licences, tarball_in_an_empty_root, tarball_on_debian_11, same_digests, names_and_certificates,
-          man_pages_and_completions]
+CHECKS = [checksums_and_licences, tarball_in_an_empty_root, tarball_on_debian_11, released_data, same_digests,
+          names_and_certificates, man_pages_and_completions]

@@ -400,7 +400,7 @@ PARTS = [
     Part("sql", "2m", "release", ("perdure",), sql, packages=("npm", "iproute2")),
     Part("kafka", "3m", "release", ("perdure", "kafka_service"), kafka, packages=("maven", "openjdk-17-jdk-headless")),
     Part("upgrade", "5m", "release", ("perdure",), upgrade),
-    Part("package", "30m", "release", ("perdure", "perdure-sim", "example_counter"), package,
+    Part("package", "30m", "release", ("perdure", "perdure-sim", "example_counter", "backup_bank"), package,
          packages=("debootstrap", "iproute2", "skopeo", "umoci", "python3-venv", "mandoc", "zsh", "fish", "qemu-user")),
     Part("fetch", "15m", "release", ("perdure-sim",), fetch),
     Part("tutorial", "5m", "release", ("sim_framework_api",), tutorial),
