@@ -48,11 +48,33 @@ def _replaced(command: list[str], option: str, value: str) -> list[str]:
     return [*command[:at], value, *command[at + 1:]]
 
 
+def _hot_members(build: Path) -> dict[str, list[str]]:
+    """Return the names of the hot objects, for each of the server's archives."""
+    members: dict[str, list[str]] = {}
+    for command in _hot_commands(build):
+        _, target, *_, name = Path(_value(command, "-o")).parts  # CMakeFiles/TARGET.dir/.../NAME
+        members.setdefault(f"lib{target.removesuffix('.dir')}.a", []).append(name)
+    linked = _commands(build)[-1]
+    return {archive: names for archive, names in members.items() if archive in linked}
+
+
 def link_command(build: Path) -> list[str]:
-    """The archives still have the plain objects, but the linker finds all their symbols defined already."""
-    hot = {_value(command, "-o") for command in _hot_commands(build)}
-    compiler, *rest = (word for word in _commands(build)[-1] if word not in hot)
+    """Precondition: `_link` has made the copies of the archives."""
+    hot, copied = {_value(command, "-o") for command in _hot_commands(build)}, _hot_members(build)
+    compiler, *rest = (f"{FOLDER}/{word}" if word in copied else word for word in _commands(build)[-1]
+                       if word not in hot and "--dependency-file" not in word)
     return _replaced([compiler, HOT_OBJECT, *rest], "-o", f"{FOLDER}/perdure")
+
+
+def _link(build: Path, *options: str) -> None:
+    """Link the server with copies of the archives that lack the plain versions of the hot objects.
+
+    Such an object may define a template function that the optimised code has inlined everywhere. If a library needed
+    that function, the linker would take the whole object, and find its other symbols defined twice.
+    """
+    for archive, members in _hot_members(build).items():
+        run("ar", "ds", shutil.copy(build / archive, build / FOLDER), *members)
+    run(*link_command(build), *options, cwd=build)
 
 
 def _build_hot_object(build: Path, options: tuple[str, ...]) -> None:
@@ -79,7 +101,7 @@ def optimized_server(build: Path) -> Path:
         folder.mkdir()
         say("building the server with instrumentation")
         _build_hot_object(build, INSTRUMENT)
-        run(*link_command(build), *INSTRUMENT, cwd=build)
+        _link(build, *INSTRUMENT)
         say("training it")
         run("env", f"BENCH_PERDURE={folder / 'perdure'}", f"BENCH_DATA={build / 'training'}", sys.executable, TRAINING)
         if not any(folder.glob("*.gcda")):
@@ -87,7 +109,7 @@ def optimized_server(build: Path) -> Path:
         say("building the server with its profile")
         _build_hot_object(build, OPTIMIZE)
         done.touch()
-    run(*link_command(build), cwd=build)
+    _link(build)
     return folder / "perdure"
 
 
