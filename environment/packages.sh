@@ -16,6 +16,7 @@ build_packages=(
 # For ./dev package. RocksDB's static library needs those of its compressors.
 release_packages=(python3 dpkg-dev file xz-utils libgflags-dev libsnappy-dev libbz2-dev)
 arm64_packages=(g++-aarch64-linux-gnu)
+image_packages=(buildah netavark)        # buildah wants its network helper even to copy files.
 s3_packages=(radosgw ceph-mon ceph-osd) # the S3 server of tests/s3/radosgw.py
 sdk_packages=(python3-venv golang-go)    # for tests/sdks
 format_packages=(clang-format-19)
