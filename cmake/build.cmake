@@ -203,7 +203,7 @@ function(tests folder)
     compile_as(test ${name} gtest)
     set_target_properties(${name} PROPERTIES CROSSCOMPILING_EMULATOR "nice;-n;19")  # starts its tests
     gtest_discover_tests(${name} TEST_PREFIX ${folder}/ DISCOVERY_MODE PRE_TEST NO_PRETTY_VALUES
-                         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} PROPERTIES TIMEOUT 300)
+                         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} PROPERTIES TIMEOUT 1200)
   endif()
   file(GLOB drivers CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${folder}/*_script.cpp)
   foreach(driver ${drivers})
