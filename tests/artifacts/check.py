@@ -37,6 +37,7 @@ def build_first_release(package):
     run("chroot", bookworm, "apt-get", "update")
     with tempfile.TemporaryDirectory(dir=package.parent) as builder:
         run("cp", "-a", f"{bookworm}/.", builder)
+        run("chroot", builder, "apt-get", "install", "--yes", "file")  # CPack needs it, but that ./dev omits it.
         run("git", "clone", FIRST_RELEASE, f"{builder}/src")
         output = run("unshare", "--pid", "--kill-child", "--mount-proc", f"--root={builder}", "/src/dev", "package")
         shutil.copy(builder + output.splitlines()[-1], package)
