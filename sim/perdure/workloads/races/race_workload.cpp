@@ -81,11 +81,18 @@ void RaceWorkload::start_reading() {
 bool RaceWorkload::finished() const {
   if (gap_ == Duration()) return true;
   const Nanos now = experiment_.universe().loop.now();
+  // The caller asks after every event, also while it waits for other workloads.
   if (clients_ > 0 || now < next_look_) return false;
+  const std::uint64_t records = timeline_.replicas().records();
+  if (all_ended_after_ == records) return true;
   const bool all_ended = std::ranges::none_of(invocations(), [&](const wire::InvocationId& id) {
     return timeline_.states_since(id, now).back().is_live();
   });
-  if (!all_ended) next_look_ = now + 100 * millisecond;  // the caller asks after every event
+  if (all_ended) {
+    all_ended_after_ = records;
+  } else {
+    next_look_ = now + 100 * millisecond;
+  }
   return all_ended;
 }
 

@@ -58,6 +58,7 @@ class RaceWorkload {
   std::uint32_t clients_ = 0;  // that have not finished
   bool stopping_ = false;
   mutable Nanos next_look_ = 0;
+  mutable std::optional<std::uint64_t> all_ended_after_;  // that many committed records
 };
 
 }  // namespace perdure::sim
