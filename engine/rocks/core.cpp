@@ -8,6 +8,7 @@
 #include <mutex>
 
 #include "engine/base/check.h"
+#include "engine/base/number.h"
 #include "engine/rocks/adapted_env.h"
 #include "engine/rocks/table_format.h"
 
@@ -16,6 +17,26 @@ namespace perdure::rocks {
 namespace {
 
 using rocksdb::Status;
+
+std::optional<std::uint64_t> manifest_number(std::string_view name) {
+  constexpr std::string_view prefix = "MANIFEST-";
+  return name.starts_with(prefix) ? number_in(name.substr(prefix.size())) : std::nullopt;
+}
+
+// An open that cannot switch CURRENT to its new MANIFEST leaves that behind, so retries on a full
+// disk would take all space that is freed. Older ones stay: a power loss may undo the last switch.
+void remove_unused_manifests(rocksdb::Env& env, const std::string& folder,
+                             std::vector<rocksdb::Env::FileAttributes> files) {
+  std::erase_if(files, [](const auto& file) { return !manifest_number(file.name); });
+  std::string line;
+  if (files.size() < 2 || !rocksdb::ReadFileToString(&env, folder + "/CURRENT", &line).ok()) return;
+  const auto current = std::ranges::find(files, line, [](auto& file) { return file.name + '\n'; });
+  if (current == files.end()) return;
+  for (const rocksdb::Env::FileAttributes& file : files) {
+    if (manifest_number(file.name) > manifest_number(current->name))
+      env.DeleteFile(folder + "/" + file.name).PermitUncheckedError();
+  }
+}
 
 // RocksDB begins a write-ahead log at each start, and deletes the old ones only at a flush. The
 // tables never use that log, so they never flush. A crash can also leave a temporary OPTIONS file.
@@ -27,6 +48,7 @@ void remove_files_of_earlier_starts(rocksdb::Env& env, const std::string& folder
     if (is_empty_log || (file.name.starts_with("OPTIONS-") && file.name.ends_with(".dbtmp")))
       env.DeleteFile(folder + "/" + file.name).PermitUncheckedError();
   }
+  remove_unused_manifests(env, folder, std::move(files));
 }
 
 class Silent : public rocksdb::Logger {

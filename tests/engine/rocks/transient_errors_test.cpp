@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <filesystem>
+#include <iterator>
 #include <memory>
 #include <string>
 #include <thread>
@@ -77,6 +78,38 @@ class ManifestEnv final : public rocksdb::EnvWrapper {
     std::atomic<int>& syncs_left_;
   };
 };
+
+// A disk with space for a new MANIFEST, but not for the file that would make it the current one.
+class NearlyFullEnv final : public rocksdb::EnvWrapper {
+ public:
+  NearlyFullEnv() : EnvWrapper(rocksdb::Env::Default()) {}
+
+  rocksdb::Status NewWritableFile(const std::string& path,
+                                  std::unique_ptr<rocksdb::WritableFile>* file,
+                                  const rocksdb::EnvOptions& options) override {
+    return path.ends_with(".dbtmp") ? rocksdb::Status::NoSpace("No space left")
+                                    : target()->NewWritableFile(path, file, options);
+  }
+};
+
+TEST(RocksDatabase, FailedOpensDoNotFillTheDisk) {
+  std::string folder = testing::TempDir() + "perdure_rocks_XXXXXX";
+  ASSERT_TRUE(mkdtemp(folder.data()));
+  const Options options{.data_folder = folder};
+  tests::AtOnce offload;
+  ASSERT_TRUE(Database::open(options).value()->front(offload)->open("p").value()->ingest(
+      {.changes = {{.key = "key", .value = "value"}}}));
+  NearlyFullEnv env;
+  std::vector<std::ptrdiff_t> files;
+  for (int attempt = 0; attempt < 8; ++attempt) {
+    ASSERT_FALSE(Database::open(options, &env));
+    files.push_back(std::ranges::distance(std::filesystem::recursive_directory_iterator(folder)));
+  }
+  EXPECT_EQ(files.back(), files.front());
+  EXPECT_EQ(Database::open(options).value()->front(offload)->open("p").value()->get("key").value(),
+            "value");
+  std::filesystem::remove_all(folder);
+}
 
 // RocksDB would resume on a thread of its own, and then abort at the next ingestion.
 TEST(RocksDatabase, StaysStoppedAfterItsManifestLackedSpace) {
