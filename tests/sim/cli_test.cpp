@@ -79,6 +79,22 @@ TEST(Workers, OneThatNeverAnswersCostsOneSeed) {
   EXPECT_EQ(results[0].check, "harness.timeout");
 }
 
+TEST(Workers, ASecondRunThatTimesOutIsNoNondeterminism) {
+  const std::string program = testing::TempDir() + "slowing_worker";
+  std::filesystem::remove(program + ".ran");
+  std::ofstream(program) << "#!/bin/sh\nulimit -c 0; read seed || exit\n"
+                         << "mkdir \"$0.ran\" || kill -XCPU $$\necho '"
+                         << cli::to_json(cli::SeedResult{.outcome = cli::Outcome::passed})
+                         << "'; read seed\n";
+  std::filesystem::permissions(program, std::filesystem::perms::owner_all);
+  std::vector<std::string> checks;
+  cli::run_seeds({.scenario = "journal", .seeds = {0}, .twins_one_in = 1, .program = program},
+                 [&](const cli::SeedResult& result) { checks.push_back(result.check); });
+  std::filesystem::remove(program);
+  std::filesystem::remove(program + ".ran");
+  EXPECT_EQ(checks, std::vector<std::string>{"harness.timeout"});
+}
+
 TEST(Report, SaysThatAFileCannotBeWritten) {
   EXPECT_FALSE(cli::Report({.json = "/nowhere/at/all"}).can_write());
   cli::Report full({.scenario = "journal", .json = "/dev/full"});

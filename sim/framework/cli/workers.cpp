@@ -16,6 +16,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <deque>
+#include <fstream>
 #include <iostream>
 #include <map>
 #include <memory>
@@ -42,6 +43,13 @@ constexpr std::uint32_t jobs_per_process = 50;
 
 constexpr std::string_view result_prefix = R"({"seed")";
 
+// How long the process has been ready to run without a processor; 0 if the kernel does not say.
+std::chrono::nanoseconds run_queue_time(pid_t process) {
+  std::int64_t running = 0, waiting = 0;
+  std::ifstream(fmt::format("/proc/{}/schedstat", process)) >> running >> waiting;
+  return std::chrono::nanoseconds(waiting);
+}
+
 struct Job {
   std::uint64_t seed = 0;
   bool twin = false;    // the second run of a seed
@@ -64,7 +72,10 @@ class Worker {
   bool perturbed() const { return perturbed_; }
   const std::optional<Job>& job() const { return job_; }
   int answers() const { return from_child_; }
-  WallClock::time_point since() const { return since_; }
+  // The time that its job has run or blocked. A busy machine does not lengthen it.
+  WallClock::duration job_time() const {
+    return WallClock::now() - since_ - (run_queue_time(child_) - queued_before_);
+  }
 
   void give(Job job) {
     if (jobs_ == jobs_per_process) {
@@ -74,6 +85,7 @@ class Worker {
     ++jobs_;
     job_ = job;
     since_ = WallClock::now();
+    queued_before_ = run_queue_time(child_);
     const std::string line = fmt::format("{} {}\n", job.seed, job.blocks ? 1 : 0);
     // A child that is gone shows at its answers' end.
     [[maybe_unused]] const auto written = ::write(to_child_, line.data(), line.size());
@@ -185,6 +197,7 @@ class Worker {
   std::uint32_t jobs_ = 0;  // that this child was given
   std::optional<Job> job_;
   WallClock::time_point since_;
+  std::chrono::nanoseconds queued_before_ = {};
 };
 
 class Crew {
@@ -239,7 +252,7 @@ class Crew {
       std::optional<SeedResult> result;
       if (polls[i].revents != 0) {
         result = worker.read();
-      } else if (job && WallClock::now() - worker.since() > order_.patience) {
+      } else if (job && worker.job_time() > order_.patience) {
         result = worker.time_out();
       }
       if (result && job) finished(*job, worker.perturbed(), *result);
@@ -250,7 +263,8 @@ class Crew {
     if (job.twin) {
       const SeedResult first = twins_.at(job.seed).result;
       twins_.erase(job.seed);
-      if (first.digest != result.digest || first.outcome != result.outcome) {
+      const bool differs = first.digest != result.digest || first.outcome != result.outcome;
+      if (differs && result.check != "harness.timeout") {
         result.outcome = Outcome::nondeterminism;
         result.check = "harness.nondeterminism";
         result.subject = "digest";

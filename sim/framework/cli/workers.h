@@ -41,7 +41,7 @@ struct WorkOrder {
   bool fail_fast = false;
   std::string program = "/proc/self/exe";  // a simulator; this one, or one with a plant
   std::map<std::string, std::string> environment = {};  // of workers, beside our own
-  // Of real time, for one seed: it may wait for a processor.
+  // The real time for one seed, which may block. Waiting for a processor does not count.
   std::chrono::seconds patience = std::chrono::seconds(2 * seconds_per_seed);
 };
 
