@@ -350,7 +350,9 @@ TEST_P(PeersTwins, AQueueIsBounded) {
     ASSERT_FALSE(last);
     EXPECT_EQ(last.error().code, Code::retry_later);
     const auto expected = static_cast<std::size_t>(taken - 1);
-    ASSERT_TRUE(eventually([&] { return two.frames.size() == expected; }));
+    for (std::size_t arrived = 0; arrived < expected; ++arrived)
+      ASSERT_TRUE(eventually([&] { return two.frames.size() > arrived; }));
+    ASSERT_EQ(two.frames.size(), expected);
     send_surely(1, node_2, "goes on");
     EXPECT_TRUE(eventually([&] { return two.count("frame goes on") == 1; }));
   });
