@@ -64,6 +64,8 @@ MemoryGuard::System MemoryGuard::this_process() {
     return delays;
   }();
   system.keep_freed_pages = [](bool keeps) {
+    // Without a delay, newer versions of mimalloc no longer look at the pages that already wait.
+    if (!keeps) mi_collect(/*force=*/true);
     for (std::size_t i = 0; i < page_delay_options.size(); ++i)
       mi_option_set(page_delay_options.at(i), keeps ? usual_delays_ms.at(i) : 0);
   };

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "net/memory/allocator_hook.h"
+#include "net/memory/guard.h"
 
 namespace {
 
@@ -114,6 +115,21 @@ TEST(Allocator, AFlushFreesTheCachedBlocks) {
   const std::size_t before = blocks_in_use();
   perdure::net::flush_block_cache();
   EXPECT_LE(blocks_in_use(), before - 100);
+}
+
+TEST(Allocator, PagesThatWereFreedBeforeMemoryBecameShortAreReturned) {
+  constexpr std::size_t mebibyte = std::size_t{1} << 20;
+  const auto system = perdure::net::MemoryGuard::this_process();
+  const std::uint64_t before = system.resident_bytes();
+  std::vector<Block> blocks;
+  blocks.reserve(128);
+  for (int i = 0; i < 128; ++i) blocks.emplace_back(mebibyte, 1);
+  ASSERT_GE(system.resident_bytes(), before + 64 * mebibyte);
+  for (const Block& block : blocks) block.free();
+  system.keep_freed_pages(false);
+  system.return_freed_pages();
+  EXPECT_LE(system.resident_bytes(), before + 48 * mebibyte);
+  system.keep_freed_pages(true);
 }
 
 TEST(Allocator, ADestructorMayAllocateAfterTheThreadsCacheHasClosed) {
