@@ -156,7 +156,8 @@ room(sim               ON sim/tools/mutation sim/perdure sim/framework build_inf
 endif()
 
 program(perdure     net/main.cpp ON net net/disk net/kafka)
-allocator(perdure)
+include(cmake/mimalloc.cmake)
+use_mimalloc(perdure)
 set(HOTTEST_MODULES engine/processor engine/tables engine/wire engine/invoker engine/ingress engine/http engine/log)
 link_first(perdure ${HOTTEST_MODULES})
 include(cmake/console.cmake)

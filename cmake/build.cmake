@@ -160,21 +160,6 @@ function(program name main)
   target_link_libraries(${name} PRIVATE Threads::Threads)
 endfunction()
 
-# mimalloc instead of the C library's malloc: a fifth less CPU for an invocation.
-function(allocator name)
-  if(PERDURE_SANITIZE)
-    return()
-  endif()
-  # RocksDB asks malloc_usable_size() about blocks from operator new, so mimalloc must replace both.
-  find_library(MIMALLOC mimalloc REQUIRED)
-  execute_process(COMMAND ${CMAKE_NM} --dynamic --defined-only ${MIMALLOC} OUTPUT_VARIABLE symbols ERROR_QUIET)
-  if(symbols MATCHES " malloc_usable_size\n")
-    target_link_libraries(${name} PRIVATE net_allocator mimalloc)
-  else()
-    message(STATUS "${MIMALLOC} does not replace malloc, so ${name} keeps the C library's allocator")
-  endif()
-endfunction()
-
 if(NOT PERDURE_TESTS)  # Only tests use the rest of this file.
   return()
 endif()

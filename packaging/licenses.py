@@ -41,6 +41,9 @@ def notices(build: Path, linked_packages: Iterable[str] = ()) -> bytes:
         if path.exists():
             text += _section(str(path), path.read_text())
     text += _section("librdkafka", (build / "librdkafka/LICENSES.txt").read_text())
+    if (mimalloc := build / "mimalloc/source").exists():  # see cmake/mimalloc.cmake
+        version = (mimalloc.parent / "version").read_text().strip()
+        text += _section(f"mimalloc {version}", (mimalloc / "LICENSE").read_text())
     return (INTRODUCTION + (STATIC_LINKING if linked_packages else "") + text + _console_notices()).encode()
 
 

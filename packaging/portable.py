@@ -74,6 +74,8 @@ def link(release: Release, program: str) -> bytes:
     release.work.mkdir(exist_ok=True)
     compiler = release.tool("g++")
     own, libraries = link_inputs(release, program)
+    if program == "perdure" and not any("mimalloc" in word for word in (*own, *libraries)):
+        raise PackagingError(f"the server was built without mimalloc; `cmake {release.build}` says why")
     archives = {name: debian_sources.static_library(name, release) if name in debian_sources.LIBRARIES
                 else _system_archive(compiler, name) for name in _with_dependencies(libraries)}
     glue = [GLUE / "system.cpp"]

@@ -3,6 +3,7 @@ import contextlib
 import gzip
 import http.server
 import json
+import re
 import socketserver
 import ssl
 import sys
@@ -38,8 +39,9 @@ def checksums_and_licences(place):
     gcc = f"gcc-{run('g++', '-dumpversion').strip()}"
     for machine, compiler in (("x86_64", gcc), ("aarch64", f"{gcc}-cross")):
         notices = (unpack(place.scratch, machine) / "share/doc/perdure/THIRD-PARTY-LICENSES.txt").read_text()
-        for source in ("glibc", compiler, "rocksdb", "openssl", "mimalloc", "protobuf", "libzstd", "cli11"):
+        for source in ("glibc", compiler, "rocksdb", "openssl", "protobuf", "libzstd", "cli11"):
             assert f"\n{source}=" in notices, (machine, source)
+        assert re.findall(r"^mimalloc[= ](\d+)\.", notices, re.MULTILINE) == ["2"], "Debian 13's is an alpha release"
         assert "GNU LESSER GENERAL PUBLIC LICENSE" in notices
 
 
