@@ -312,8 +312,7 @@ void Replica::check_invariants() const {
     CHECK(standing_->log);
     CHECK(partition_->applied() <= standing_->log->committed());
   }
-  if (partition_) partition_->check_invariants();
-  if (standing_ && standing_->store) standing_->store->check_invariants();
+  if (partition_) partition_->check_invariants();  // and its store
   if (standing_ && standing_->log) standing_->log->check_invariants();
 }
 
