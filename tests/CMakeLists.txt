@@ -189,6 +189,9 @@ foreach(script ${cluster_scripts})
                    $<TARGET_FILE:perdure> ${arguments_of_${script}})
   set_tests_properties(cluster/${script} PROPERTIES ${real_processes} TIMEOUT 300)
 endforeach()
+if(TEST cluster/sick_nodes)  # It runs 24 servers that judge each other's speed.
+  set_tests_properties(cluster/sick_nodes PROPERTIES RUN_SERIAL ON)
+endif()
 set_tests_properties(cluster/names PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(cluster/shards PROPERTIES ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/compat)
 add_test(NAME cluster/cluster_of_five

@@ -13,6 +13,7 @@ told by the kernel's table of sockets.  Bytes that are blocked are kept, as retr
 would, and a connection that is made meanwhile is taken and hears nothing.
 """
 import asyncio
+import contextlib
 import os
 
 from carrier import Carrier, reset
@@ -33,10 +34,12 @@ def socket_of(port):
 
 def has_socket(pid, inode):
     folder = f"/proc/{pid}/fd"
-    try:
-        return any(os.readlink(f"{folder}/{fd}") == f"socket:[{inode}]" for fd in os.listdir(folder))
-    except OSError:
-        return False  # it is gone, or closed one meanwhile
+    with contextlib.suppress(OSError):  # The process may be gone.
+        for descriptor in os.listdir(folder):
+            with contextlib.suppress(OSError):  # It may have closed this one meanwhile.
+                if os.readlink(f"{folder}/{descriptor}") == f"socket:[{inode}]":
+                    return True
+    return False
 
 
 class Network(Carrier):
