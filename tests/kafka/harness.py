@@ -16,6 +16,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
 from processes import Node, start_all
 
 WAIT_SECONDS_MAX = 60
+POLL_SECONDS = 0.05
 # A group replaces a dead member sooner. The mock cluster needs a timeout above the three seconds of its first join.
 QUICK_GROUP = {"session.timeout.ms": "4000", "heartbeat.interval.ms": "200", "auto.offset.reset": "earliest"}
 
@@ -37,7 +38,7 @@ def eventually(holds: Callable[[], object], seconds: float = WAIT_SECONDS_MAX) -
         with contextlib.suppress(OSError):
             if holds():
                 return True
-        time.sleep(0.05)
+        time.sleep(POLL_SECONDS)
     return False
 
 
@@ -101,9 +102,20 @@ class Sequences:
         return int(progress)
 
     def arrive(self, node: Any, seconds: float = WAIT_SECONDS_MAX) -> bool:
-        """Return whether all have arrived once and in order.
+        """Return whether all have arrived once and in order. Give up when none has arrived for `seconds`.
 
         One more record per key is written last, so a duplicate of an earlier one cannot still be on its way.
         """
         self.write(1)
-        return eventually(lambda: all(self.received(node, key) == self.length for key in self.keys), seconds)
+        arrived = 0
+
+        def more_have_arrived() -> bool:
+            nonlocal arrived
+            before, arrived = arrived, sum(self.received(node, key) for key in self.keys)
+            return arrived > before
+
+        while arrived < self.length * len(self.keys):
+            if not eventually(more_have_arrived, seconds):
+                return False
+            time.sleep(POLL_SECONDS)
+        return True
