@@ -32,8 +32,11 @@ def parse_seed(text: str) -> int:
 
 
 def prepare(part: Part, root: Path) -> None:
+    environment = os.environ | {"PRESET": part.preset}
+    if part.preset == "asan":  # `./dev check-asan` shares this build, and would compile it all again to add -Werror.
+        environment["STRICT"] = "yes"
     for arguments in (["install", *part.packages], ["build", *part.targets]):
-        if subprocess.run([root / "dev", *arguments], env=os.environ | {"PRESET": part.preset}, check=False).returncode:
+        if subprocess.run([root / "dev", *arguments], env=environment, check=False).returncode:
             raise Failure(f"PRESET={part.preset} ./dev {' '.join(arguments)} failed")
 
 

@@ -7,6 +7,7 @@ import tempfile
 import time
 import unittest
 from pathlib import Path
+from unittest import mock
 
 import nightly
 import parts
@@ -46,6 +47,12 @@ class NightlyTest(unittest.TestCase):
         status, output = self.main(["one", "--budget", "5m"], table)
         self.assertEqual(status, 0)
         self.assertIn("one passed: 5 minutes", output)
+
+    def test_the_asan_build_has_the_flags_of_check_asan(self):
+        self.script("dev", f'[ "$1" != build ] || echo "$PRESET $STRICT" >> {self.root}/calls')
+        with mock.patch.dict("os.environ", STRICT=""):
+            self.main([], [Part(preset, "1s", preset, (), lambda run: "ran") for preset in ("asan", "fuzz")])
+        self.assertEqual((self.root / "calls").read_text(), "asan yes\nfuzz \n")
 
     def test_a_failed_part_or_build_fails_the_run_but_does_not_stop_it(self):
         table = [Part("fails", "1s", "release", (), lambda run: run.require("log", "sh", "-c", "echo why; exit 3")),
