@@ -24,6 +24,7 @@ REFUSED_SHARE_MAX = 0.05  # of the queries that Restate answers
 class Verdict(enum.Enum):
     EQUAL = "answered equally"
     DIFFERENT = "answered differently"
+    INCONSISTENT = "answered equally only after a rewrite for Restate"
     REFUSED = "refused only by Perdure"
     ACCEPTED = "refused only by Restate"
     INVALID = "refused by both"
@@ -74,6 +75,9 @@ def compare(perdure: Server, restate: Server, queries: Iterator[Query], count: i
         query = next(queries)
         ours, theirs = perdure.query(query.sql), restate.query(query.sql)
         verdict = judge(query, ours, theirs)
+        if (verdict is Verdict.DIFFERENT and query.equivalent
+                and judge(query, ours, restate.query(query.equivalent)) is Verdict.EQUAL):
+            verdict = Verdict.INCONSISTENT
         counts[verdict] += 1
         if verdict in shown:
             print(f"{verdict.value}: {query.sql}\n  Perdure: {excerpt(ours, theirs)}\n"
@@ -93,7 +97,9 @@ def main() -> int:
     parser.add_argument("--queries", type=int, default=2000, help="how many queries both servers must answer")
     parser.add_argument("--verbose", action="store_true", help="also print the queries that only one server refuses")
     options = parser.parse_args()
-    shown = {Verdict.DIFFERENT, Verdict.REFUSED, Verdict.ACCEPTED} if options.verbose else {Verdict.DIFFERENT}
+    shown = {Verdict.DIFFERENT, Verdict.INCONSISTENT}
+    if options.verbose:
+        shown |= {Verdict.REFUSED, Verdict.ACCEPTED}
     with (tempfile.TemporaryDirectory() as folder,
           servers.services(Path(folder)) as services_port,
           servers.perdure(options.perdure, Path(folder)) as perdure,

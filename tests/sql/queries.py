@@ -2,6 +2,7 @@
 import dataclasses
 import datetime
 import random
+import re
 from collections.abc import Iterator
 
 from expressions import Columns, Expressions, split
@@ -19,6 +20,7 @@ class Source:
 class Query:
     sql: str
     is_ordered: bool
+    equivalent: str = ""  # has the same rows, and avoids a known mistake of Restate
 
 
 VALUES = """(VALUES
@@ -84,6 +86,15 @@ def moment_near_now(choices: random.Random) -> str:
         "current_timestamp", "now()", f"now() + INTERVAL '{minutes} minutes'", "current_date + 2"])
 
 
+def with_explicit_null_test(sql: str) -> str:
+    """Return an equivalent of a query that ends in NOT IN over a whole source, or else the empty string.
+
+    No source is empty, so NULL never passes that test. Restate lets it pass if it simplifies the value to NULL.
+    """
+    test = re.fullmatch(r".* FROM @from WHERE (.*) NOT IN \(SELECT .* FROM @from\)", sql, re.DOTALL)
+    return f"{sql} AND ({test[1]}) IS NOT NULL" if test else ""
+
+
 def generate(seed: int) -> Iterator[Query]:
     choices = random.Random(seed)
     indexed = IndexedQueries(choices, lambda: moment_near_now(choices))
@@ -98,4 +109,5 @@ def generate(seed: int) -> Iterator[Query]:
             continue
         source, shape = choices.choice(SOURCES), choices.choice(SHAPES)
         sql = Expressions(choices, source.columns, source.key).expand(shape, choices.choice([0, 1, 1, 1, 2, 2]))
-        yield Query(sql.replace("@from", source.relation), "@from ORDER BY" in shape)
+        yield Query(sql.replace("@from", source.relation), "@from ORDER BY" in shape,
+                    with_explicit_null_test(sql).replace("@from", source.relation))
