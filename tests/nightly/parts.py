@@ -37,7 +37,7 @@ TSAN_UNIT_TESTS = "^tests/(host|net|kafka)/"
 # A network namespace with only loopback, because Restate's server makes requests to the internet.
 WITHOUT_NETWORK = ("unshare", "--map-root-user", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
 RESTATE_VERSION = "1.8.1"
-SDK_PACKAGES = ("npm", "python3-venv", "golang-go", "maven", "openjdk-17-jdk-headless")
+SDK_PACKAGES = ("npm", "python3-venv", "golang-go", "maven", "default-jdk-headless")
 
 
 def run_ctest(run: Run, seconds: float, *arguments: str, environment: str = "", must_finish: bool = False) -> int:
@@ -388,7 +388,7 @@ PARTS = [
     Part("cli", "1m", "release", ("perdure",), cli),
     Part("traces", "1m", "release", ("perdure",), traces, packages=("golang-go", "npm")),
     Part("metrics", "1m", "release", ("perdure",), metrics),
-    Part("sdks", "1m", "release", ("perdure",), sdks, packages=("maven", "openjdk-17-jdk-headless", "cargo-web")),
+    Part("sdks", "1m", "release", ("perdure",), sdks, packages=("maven", "default-jdk-headless", "cargo-web")),
     Part("console", "5m", "release", ("perdure", "perdure-sim"), console, packages=("chromium", "nginx-light")),
     Part("mutants", "2h", "release", ("perdure-sim",), mutants),
     Part("sample", "1h", "release", ("perdure-sim",), sample),
@@ -398,7 +398,7 @@ PARTS = [
     Part("power", "10m", "release", ("perdure", "backup_bank"), power,
          packages=("qemu-system-x86", "e2fsprogs", "xfsprogs", "iproute2")),
     Part("sql", "2m", "release", ("perdure",), sql, packages=("npm", "iproute2")),
-    Part("kafka", "3m", "release", ("perdure", "kafka_service"), kafka, packages=("maven", "openjdk-17-jdk-headless")),
+    Part("kafka", "3m", "release", ("perdure", "kafka_service"), kafka, packages=("maven", "default-jdk-headless")),
     Part("upgrade", "5m", "release", ("perdure",), upgrade),
     Part("package", "30m", "release", ("perdure", "perdure-sim", "example_counter", "backup_bank"), package,
          packages=("debootstrap", "iproute2", "skopeo", "umoci", "python3-venv", "mandoc", "zsh", "fish", "qemu-user")),
