@@ -27,9 +27,9 @@ def tokens(run: Run) -> str:
     """Replay runs of the release build in a debug build, which must confirm that they are identical."""
     started = time.monotonic()
     run.require("build", "env", "PRESET=debug", ROOT / "dev", "build", "perdure-sim")
-    deadline = run.deadline + time.monotonic() - started  # The budget does not include building.
     second = ROOT / "build/debug/perdure-sim"
     wanted = new_tokens(run, SEEDS)
+    deadline = run.deadline + time.monotonic() - started  # The budget is for the replays alone.
     replayed = 0
     for token, status in wanted:
         outcome = run.execute("replay", second, "replay", token)
