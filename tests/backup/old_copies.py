@@ -191,7 +191,9 @@ def copy_from_before_others_joined(binary, folder):
         copy_folder(old, a.folder)
         a.launch()
         wait_until(lambda: not a.running(), PATIENT, "the copy stops")
-        yield f"it says why\n{a.log_end(3)}", "from before node N" in a.log_end(3)
+        # When a peer connects, two checks race: that the peer has joined, and that of the write marks it has seen.
+        causes = ("outdated copy, from before node N", "outdated copy: the log in wal/0 ends at write mark")
+        yield f"it says why\n{a.log_end(3)}", any(cause in a.log_end(3) for cause in causes)
         yield "it stays out", is_refused(a, "an earlier start")
         keys |= write(b, "later", 20)
         copy_folder(current, a.folder)
