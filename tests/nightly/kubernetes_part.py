@@ -41,7 +41,7 @@ def kubernetes(run: Run) -> str:
 def kubelet(run: Run) -> str:
     """Run the chart and the release's image under a real kubelet in a QEMU guest, with faults, once. It needs root."""
     python = python_with(run, *TOOLS, *GUEST_TOOLS)
-    image = run.require("package", ROOT / "dev", "package", "image").splitlines()[-1]
+    image = os.environ.get("IMAGE") or run.require("package", ROOT / "dev", "package", "image").splitlines()[-1]
     steps = run.require("guest", *python, ROOT / "tests/kube/real_kubelet.py", image, server_of(run, PREVIOUS_RELEASE),
                         run.directory)
     return "".join(f"\n  {line}" for line in steps.splitlines())
