@@ -14,6 +14,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import urllib.error
 import urllib.request
 from collections import defaultdict
 from collections.abc import Iterator
@@ -30,8 +31,12 @@ Rows = list[dict[str, Any]]
 
 def post(url: str, body: object) -> Any:
     headers = {"content-type": "application/json", "accept": "application/json"}
-    with urllib.request.urlopen(urllib.request.Request(url, json.dumps(body).encode(), headers), timeout=180) as answer:
-        return json.load(answer)
+    request = urllib.request.Request(url, json.dumps(body).encode(), headers)
+    try:
+        with urllib.request.urlopen(request, timeout=180) as answer:
+            return json.load(answer)
+    except urllib.error.HTTPError as error:
+        sys.exit(f"POST {url} with {body} returned {error.code}: {error.read().decode(errors='replace')}")
 
 
 def query(node: Node, sql: str) -> Rows:
