@@ -379,6 +379,32 @@ TEST(Cluster, WhatIsRepairedAfterItsEndStaysSealed) {
   }));
 }
 
+// A trim can overtake a repair. The server then needs only the records after its trim point.
+TEST(Cluster, ARepairSkipsTrimmedRecords) {
+  LogNodes nodes(1);
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    const LogletId loglet(3);
+    LogletStore& store = *nodes.at(1).store;
+    const auto repair = [&](std::vector<std::string> records) {
+      const RepairAsk request{.loglet = loglet,
+                              .first = Offset(1),
+                              .committed = Offset(2),
+                              .records = std::move(records)};
+      return answer_question(store, nodes.loop.fibers, wire::encode(Question{.what = request}));
+    };
+    ASSERT_TRUE(store.seal(loglet, nodes.loop.in(seconds(1))));
+    ASSERT_TRUE(repair({"a", "b"}));
+    ASSERT_TRUE(store.trim(loglet, Offset(2)));
+
+    const auto repaired = repair({"a", "b", "c"});
+    ASSERT_TRUE(repaired) << repaired.error().detail;
+    const IntervalSet held = store.wal().held(loglet, Offset(1), Offset(3));
+    EXPECT_FALSE(held.contains(2));
+    EXPECT_TRUE(held.contains(3));
+  }));
+}
+
 TEST(Cluster, AWipedDiskGetsItsCopiesBack) {
   LogNodes nodes(3);
   nodes.start();
