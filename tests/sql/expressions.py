@@ -44,13 +44,15 @@ LITERALS = {name: split(text) for name, text in {
     "bytes": "x'35' ; x'ff01' ; x''",
     "date": "DATE '2031-01-05' ; DATE '2024-02-29' ; DATE '1969-12-31'",
     "time": "TIMESTAMP {=time_text} ; {=time_text}::timestamp ; to_timestamp({=time_text}) ; to_timestamp(1700000000)",
-    "interval": """INTERVAL '1 HOUR' ; INTERVAL '1 day' ; INTERVAL '90' MINUTE ; INTERVAL '1 month' ; INTERVAL '-2 days'
+    "interval": "INTERVAL '1 HOUR' ; INTERVAL '-90' MINUTE ; INTERVAL '1.5 seconds' ; '25 hours'::interval",
+    # These are never compared: Restate orders them by months, then days, and Perdure by length.
+    "period": """INTERVAL '1 HOUR' ; INTERVAL '1 day' ; INTERVAL '90' MINUTE ; INTERVAL '1 month' ; INTERVAL '-2 days'
                    INTERVAL '1.5 seconds' ; INTERVAL '1 year 2 days 3 hours' ; '25 hours'::interval""",
     "duration": "(TIMESTAMP '2031-01-05 10:00:01.5' - TIMESTAMP '2031-01-05 09:00:00')",
     "json": """'{"n":1.0,"s":"5","items":[null,false,"x"]}' ; '[1,[2],{"n":3}]'""",
     "list": "make_array(1, 2, 3) ; [2, NULL]",
 }.items()}
-TYPES = [name for name in LITERALS if name not in ("json", "list")]
+TYPES = [name for name in LITERALS if name not in ("json", "list", "period")]
 NUMBERS = ["int", "int", "real", "decimal"]
 
 # These yield the type of `{T}`.
@@ -77,7 +79,7 @@ TEMPLATES = {name: split(text) for name, text in {
         abs({int}) ; ({int} & {int}) ; CAST({number} AS {=int_type}) ; TRY_CAST({any} AS {=int_type})
         {bool}::int ; CAST({time} AS BIGINT) ; CAST({duration} AS BIGINT) ; length({text}) ; octet_length({text})
         strpos({text}, {text}) ; ascii({text}) ; date_part('{=part}', {time}) ; date_part('{=part}', {date})
-        date_part('{=span_part}', {duration}) ; date_part('{=span_part}', {interval}) ; to_unixtime({time})
+        date_part('{=span_part}', {duration}) ; date_part('{=span_part}', {period}) ; to_unixtime({time})
         json_get_int({json}, {=key}) ; json_length({json}) ; cardinality({list}) ; array_length({list})
         array_element({list}, {=small}) ; ({date} - {date})""",
     "real": """
@@ -99,17 +101,18 @@ TEMPLATES = {name: split(text) for name, text in {
         split_part({text}, {text}, {=small}) ; repeat({text}, {=small}) ; to_char({time}, {=format})
         ({json} ->> {=key}) ; ({json} -> {=key} ->> {=key}) ; json_get_str({json}, {=key})
         json_get_json({json}, {=key}) ; encode({bytes}, 'hex') ; array_to_string({list}, ',')
-        CASE WHEN {bool} THEN {text} ELSE {number} END ; ifnull({text}, {any})""",
+        CASE WHEN {bool} THEN {text} ELSE {number} END ; ifnull({text}, {any}) ; CAST({period} AS TEXT)""",
     "bytes": "CAST({text} AS BYTEA)",
-    "date": "CAST({time} AS DATE) ; ({date} + {interval}) ; ({date} - {=small}) ; TRY_CAST({text} AS DATE)",
+    "date": "CAST({time} AS DATE) ; ({date} + {period}) ; ({date} - {=small}) ; TRY_CAST({text} AS DATE)",
     "time": """
-        ({time} + {interval}) ; ({time} - {interval}) ; ({time} + {duration}) ; date_trunc({=unit}, {time})
+        ({time} + {period}) ; ({time} - {period}) ; ({time} + {duration}) ; date_trunc({=unit}, {time})
         date_bin(INTERVAL {=stride}, {time}) ; date_bin({=stride}, {time}, TIMESTAMP '2001-01-01 00:00:07')
         CAST({time} AS {=time_type}) ; CAST({date} AS {=time_type}) ; CAST({int} AS {=time_type})
         TRY_CAST({text} AS TIMESTAMP) ; to_timestamp({number}) ; to_timestamp({time}) ; to_timestamp_millis({int})
         to_timestamp_seconds({time}) ; from_unixtime({int}) ; ({time} AT TIME ZONE {=zone})
         coalesce({time}, {=time_text})""",
     "interval": "({interval} + {interval}) ; ({interval} - {interval}) ; (- {interval})",
+    "period": "({period} + {period}) ; ({period} - {period}) ; (- {period})",
     "duration": "({time} - {time}) ; ({duration} + {duration}) ; ({duration} - {duration})",
     "json": "json_get_json({json}, {=key})",
     "list": "make_array({int}, {int})",

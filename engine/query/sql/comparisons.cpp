@@ -41,26 +41,17 @@ Term json_operand(Builder& builder, const Term& term, const DataType& type) {
   });
 }
 
-bool holds(std::string_view sign, std::strong_ordering order) {
-  if (order == 0) return sign == "=" || sign == "<=" || sign == ">=";
-  return sign == "!=" || sign.starts_with(order < 0 ? '<' : '>');
-}
-
-// DataFusion compares months, then days, then nanoseconds, so a duration of 30 hours is less than
-// one day for it. Where that contradicts the lengths, neither answer is safe to give.
-Term interval_comparison(Builder& builder, const std::string& sign, const Terms& operands) {
-  return builder.call("compare" + sign, boolean_type, operands, [sign](Arguments a) {
-    const auto length = [](const Interval& interval) {
-      return (Wide{interval.months} * 30 + interval.days) * nanos_per_day + interval.nanos;
-    };
-    const bool by_fields = holds(sign, a[0].interval <=> a[1].interval);
-    if (by_fields != holds(sign, length(a[0].interval) <=> length(a[1].interval))) {
-      refuse("the comparison of '" + interval_text(a[0].interval) + "' with '" +
-             interval_text(a[1].interval) +
-             "' is ambiguous; write the interval in hours, such as interval '24 hours'");
-    }
-    return integer_datum(by_fields);
-  });
+// Durations and intervals are compared by their lengths. DataFusion compares months, then days,
+// then nanoseconds, so that every duration is less than one day for it.
+Term span_length(Builder& builder, const Term& span) {
+  const DataType type = span.type;
+  Term length =
+      builder.call("span_length", decimal_type(decimal_digits_max, 0), {span}, [type](Arguments a) {
+        return integer_datum(type.is(Kind::interval) ? length_of(a[0].interval)
+                                                     : a[0].integer * tick_of(type));
+      });
+  length.name = span.name;
+  return length;
 }
 
 // Backtracks only to the last %, which is enough, and needs no recursion.
@@ -112,8 +103,14 @@ void make_comparable(Builder& builder, Terms& terms) {
       if (term.type.is(Kind::text)) term = builder.plain(term);
     }
   }
-  builder.unify(terms, Meeting::comparison, "the compared values");
-  for (Term& term : terms) term = unsign_zero(builder, term);
+  const Terms given = terms;
+  const DataType type = builder.unify(terms, Meeting::comparison, "the compared values");
+  for (std::size_t i = 0; i < terms.size(); ++i) {
+    // A duration of more than 292 years does not fit an interval.
+    const Term& span = given[i].type.is(Kind::duration) ? given[i] : terms[i];
+    terms[i] =
+        type.is(Kind::interval) ? span_length(builder, span) : unsign_zero(builder, terms[i]);
+  }
 }
 
 void make_pairs_comparable(Builder& builder, Terms& left, Terms& right) {
@@ -129,9 +126,6 @@ Term comparison(Builder& builder, std::string_view sign, const Term& left, const
   Terms operands = {left, right};
   make_comparable(builder, operands);
   if (sign.starts_with('<') || sign.starts_with('>')) require_order(operands[0].type);
-  if (operands[0].type.is(Kind::interval) && !sign.starts_with("IS")) {
-    return interval_comparison(builder, std::string(sign), operands);
-  }
   return {.sql = "(" + join_sql(operands, " " + std::string(sign) + " ") + ")",
           .type = boolean_type};
 }

@@ -70,6 +70,10 @@ std::optional<Term> conditional_function(Builder& builder, const Call& call) {
   if (call.is("nullif", 2)) {
     Terms terms = call.arguments;
     const DataType type = builder.unify(terms, Meeting::comparison, what);
+    if (type.is(Kind::interval)) {
+      const std::string is_equal = comparison(builder, "=", terms[0], terms[1]).sql;
+      return Term{.sql = "iif(" + is_equal + ", NULL, " + terms[0].sql + ")", .type = type};
+    }
     return Term{.sql = "nullif(" + join_sql(terms) + ")", .type = type};
   }
   return std::nullopt;

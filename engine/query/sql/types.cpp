@@ -12,30 +12,41 @@ namespace perdure::query::sql {
 namespace {
 
 constexpr std::uint64_t top_bit = std::uint64_t{1} << 63;
-constexpr std::uint64_t top_bits_of_halves = top_bit | top_bit >> 32;
+constexpr std::uint32_t top_bit_of_half = std::uint32_t{1} << 31;
 
 // Maps the bits of a double to an integer of the same order. It is its own inverse.
 std::int64_t flip_negative(std::int64_t bits) { return bits < 0 ? bits ^ INT64_MAX : bits; }
 std::int64_t ordered_bits(double real) { return flip_negative(std::bit_cast<std::int64_t>(real)); }
 
-Blob blob_of_halves(std::uint64_t high, std::uint64_t low) {
+Blob encode_wide(Wide number) {
   Blob blob("");
-  put_be(blob.bytes, high);
-  put_be(blob.bytes, low);
+  put_be(blob.bytes, static_cast<std::uint64_t>(number >> 64) ^ top_bit);
+  put_be(blob.bytes, static_cast<std::uint64_t>(number));
   return blob;
 }
 
-Datum decode_halves(std::string_view bytes, const DataType& type) {
+Wide decode_wide(std::string_view bytes) {
   CHECK(bytes.size() == 16);
-  const auto high = get_be<std::uint64_t>(bytes);
-  const auto low = get_be<std::uint64_t>(bytes.substr(8));
-  if (type.is(Kind::decimal)) {
-    return integer_datum(Wide{static_cast<std::int64_t>(high ^ top_bit)} << 64 | low);
-  }
-  const std::uint64_t both = high ^ top_bits_of_halves;
-  return interval_datum({.months = static_cast<std::int32_t>(both >> 32),
-                         .days = static_cast<std::int32_t>(both),
-                         .nanos = static_cast<std::int64_t>(low ^ top_bit)});
+  return Wide{static_cast<std::int64_t>(get_be<std::uint64_t>(bytes) ^ top_bit)} << 64 |
+         get_be<std::uint64_t>(bytes.substr(8));
+}
+
+Blob encode_interval(const Interval& interval) {
+  Blob blob = encode_wide(length_of(interval));
+  put_be(blob.bytes, static_cast<std::uint32_t>(interval.months) ^ top_bit_of_half);
+  put_be(blob.bytes, static_cast<std::uint32_t>(interval.days) ^ top_bit_of_half);
+  return blob;
+}
+
+Interval decode_interval(std::string_view bytes) {
+  CHECK(bytes.size() == 24);
+  const auto field = [bytes](std::size_t at) {
+    return static_cast<std::int32_t>(get_be<std::uint32_t>(bytes.substr(at)) ^ top_bit_of_half);
+  };
+  Interval interval{.months = field(16), .days = field(20)};
+  interval.nanos =
+      static_cast<std::int64_t>(decode_wide(bytes.substr(0, 16)) - length_of(interval));
+  return interval;
 }
 
 std::string unit_name(int scale) {
@@ -113,6 +124,10 @@ Datum bytes_datum(std::string bytes) {
 }
 Datum interval_datum(Interval interval) { return {.interval = interval, .is_null = false}; }
 
+Wide length_of(const Interval& interval) {
+  return (Wide{interval.months} * 30 + interval.days) * nanos_per_day + interval.nanos;
+}
+
 DataType held_type(const Datum& value) {
   if (value.held == Kind::integer) return int64_type;
   return value.held == Kind::real ? float64_type : DataType{.kind = value.held};
@@ -141,14 +156,8 @@ Value encode(Datum value, const DataType& type) {
   const auto low = static_cast<std::uint64_t>(value.integer);
   switch (type.is(Kind::any) ? value.held : type.kind) {
     case Kind::real: return type.is(Kind::any) ? Value(value.real) : ordered_bits(value.real);
-    case Kind::decimal:
-      return blob_of_halves(static_cast<std::uint64_t>(value.integer >> 64) ^ top_bit, low);
-    case Kind::interval: {
-      const auto [months, days, nanos] = value.interval;
-      const std::uint64_t both = std::uint64_t{static_cast<std::uint32_t>(months)} << 32 |
-                                 static_cast<std::uint32_t>(days);
-      return blob_of_halves(both ^ top_bits_of_halves, static_cast<std::uint64_t>(nanos) ^ top_bit);
-    }
+    case Kind::decimal: return encode_wide(value.integer);
+    case Kind::interval: return encode_interval(value.interval);
     case Kind::text:
     case Kind::list:
     case Kind::json: return std::move(value.text);
@@ -166,7 +175,8 @@ Datum decode(Value value, const DataType& type) {
   if (const auto* real = std::get_if<double>(&value)) return real_datum(*real);
   if (auto* text = std::get_if<std::string>(&value)) return text_datum(std::move(*text));
   if (auto* blob = std::get_if<Blob>(&value)) {
-    if (type.is(Kind::decimal) || type.is(Kind::interval)) return decode_halves(blob->bytes, type);
+    if (type.is(Kind::decimal)) return integer_datum(decode_wide(blob->bytes));
+    if (type.is(Kind::interval)) return interval_datum(decode_interval(blob->bytes));
     return bytes_datum(std::move(blob->bytes));
   }
   return {};
@@ -198,7 +208,9 @@ std::strong_ordering compare(const Datum& left, const Datum& right, const DataTy
   }
   switch (type.kind) {
     case Kind::real: return ordered_bits(left.real) <=> ordered_bits(right.real);
-    case Kind::interval: return left.interval <=> right.interval;
+    case Kind::interval:
+      return std::pair(length_of(left.interval), left.interval) <=>
+             std::pair(length_of(right.interval), right.interval);
     case Kind::text:
     case Kind::bytes:
     case Kind::list:

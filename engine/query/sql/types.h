@@ -8,7 +8,8 @@
 //     boolean, integer, date,     INTEGER: the number. UInt64 has its top bit flipped.
 //     timestamp, duration
 //     real                        INTEGER: the bits, in IEEE 754's total order (REAL has no NaN)
-//     decimal, interval           BLOB: 16 bytes, big-endian, with the sign bits flipped
+//     decimal                     BLOB: 16 bytes, big-endian, with the sign bit flipped
+//     interval                    BLOB: its length, like a decimal, and then its months and days
 //     text, json, list            TEXT. A list is a JSON array.
 //     bytes                       BLOB
 //     any                         whatever one of SQLite's own functions returned
@@ -103,6 +104,9 @@ struct Interval {
   std::int64_t nanos = 0;
   auto operator<=>(const Interval&) const = default;
 };
+
+// In nanoseconds. As in PostgreSQL, a day counts as 24 hours and a month as 30 days.
+Wide length_of(const Interval&);
 
 // A value outside of SQLite. Its DataType says which member holds it.
 struct Datum {

@@ -94,6 +94,41 @@ TEST_F(Translation, ComparesTimesHoweverTheyAreWritten) {
                 " FROM sys_invocation");
 }
 
+TEST_F(Translation, ComparesDurationsAndIntervalsByLength) {
+  // One invocation is a second older than seven days, and one is exactly that old.
+  const std::string age = "(now() + INTERVAL '167 hours 1 second' - created_at)";
+  for (const std::string week : {"INTERVAL '7 days'", "INTERVAL '1 week'", "INTERVAL '168 hours'",
+                                 "(INTERVAL '1 month' - INTERVAL '23 days')"}) {
+    for (auto [condition, count] : std::initializer_list<std::pair<std::string, int>>{
+             {"@ > #", 1},
+             {"# <= @", 2},
+             {"@ < #", 3},
+             {"@ = #", 1},
+             {"@ != #", 4},
+             {"@ IS DISTINCT FROM #", 4},
+             {"@ BETWEEN # AND INTERVAL '1 year'", 2},
+             {"@ IN (#, NULL, INTERVAL '1 day')", 1},
+             {"@ IN (SELECT #)", 1},
+             {"@ > ALL (SELECT #)", 1},
+             {"(@, 1) > (#, 0)", 2},
+             {"CASE @ WHEN # THEN true END", 1},
+             {"nullif(@, #) IS NULL", 1},
+             {"@ - # > INTERVAL '0 seconds'", 1},
+             {"greatest(@, #) > INTERVAL '7 days'", 1},
+             {"least(@, #) = INTERVAL '7 days'", 2}}) {
+      condition.replace(condition.find('@'), 1, age);
+      condition.replace(condition.find('#'), 1, week);
+      expect_counts({{condition, count}});
+    }
+  }
+  expect_counts({{"to_timestamp_millis(99999999999999) - created_at > INTERVAL '300 years'", 5}});
+  const std::string spans =
+      " FROM (VALUES (INTERVAL '1 day'), (INTERVAL '30 hours'), (INTERVAL '-1 month'), (INTERVAL "
+      "'-40 days')) t(i)";
+  expect_values({{"max(i)", R"("30 hours")"}, {"min(i)", R"("-40 days")"}}, spans);
+  expect_values({{"i", R"("30 hours")"}}, spans + " ORDER BY i DESC LIMIT 1");
+}
+
 TEST_F(Translation, ComputesWithTimes) {
   expect_values({
       {"TIMESTAMP '2031-01-05 10:07:01.5' - TIMESTAMP '2031-01-05 09:00:00'", R"("PT4021.5S")"},
@@ -242,7 +277,6 @@ TEST_F(Translation, RefusesWhatItCannotAnswerAsRestateDoes) {
       {"SELECT 1 / 0", "division by zero"},
       {"SELECT 9223372036854775807 + 1", "overflow"},
       {"SELECT avg(now() - TIMESTAMP '1800-01-01') FROM state", "overflow"},
-      {"SELECT now() - (now() - INTERVAL '3 days') > INTERVAL '1 day'", "ambiguous"},
       {"SELECT -INTERVAL '1 day 2 hours'", "ambiguous"},
       {"SELECT -(key_length & 1) FROM state", "ambiguous"},
       {"SELECT key FROM state WHERE '6' NOT IN (SELECT value_utf8 FROM state)", "ambiguous"},
