@@ -7,6 +7,7 @@
 #include "engine/kafka/properties.h"
 #include "engine/registry/manifest.h"
 #include "engine/registry/schema_rules.h"
+#include "net/migration/restate_content_types.h"
 #include "net/migration/restate_values.h"
 
 namespace perdure::migration {
@@ -61,15 +62,6 @@ wire::HandlerOptions options_in(const json& object) {
   return options;
 }
 
-// A description is "none", a content type, or "JSON" and the name of a JSON schema.
-std::optional<std::string> content_type_of(std::string_view description) {
-  if (description == "none") return std::nullopt;
-  if (description.starts_with("JSON")) return "application/json";
-  if (description.starts_with("optional ")) description.remove_prefix(description.find(' ') + 1);
-  return description.contains('/') && !description.starts_with("one of") ? std::string(description)
-                                                                         : "*/*";
-}
-
 wire::Handler handler_of(const json& object, const wire::Service& service) {
   const auto schema = [&object](const char* name) {
     return has(object, name) ? object.at(name).dump() : "";
@@ -79,9 +71,9 @@ wire::Handler handler_of(const json& object, const wire::Service& service) {
       .name = object.at("name"),
       .type = type_in<wire::HandlerType>(object),
       .options = options_in(object),
-      .input = {.content_type = content_type_of(text_in(object, "input_description")),
+      .input = {.content_type = described_content_type(text_in(object, "input_description")),
                 .json_schema = schema("input_json_schema")},
-      .output = {content_type_of(output), output.starts_with("optional "),
+      .output = {described_content_type(output), output.starts_with("optional "),
                  schema("output_json_schema")},
       .documentation = text_in(object, "documentation"),
       .metadata = pairs_in(object, "metadata")};
@@ -134,6 +126,8 @@ class SchemaReader {
     }
     TRY(services, admin_.get_json("/services"));
     schema_.services = services_in(services);
+    TRY(hidden, complete_content_types(admin_, schema_));
+    omissions_.insert(omissions_.end(), hidden.begin(), hidden.end());
     TRY_VOID(read_rules());
     TRY(clusters, admin_.get_json("/kafka-clusters"));
     for (const json& each : clusters.at("clusters")) {

@@ -11,6 +11,7 @@ import subprocess
 import sys
 import time
 
+import typed_handlers
 from bank import PATIENT, Site, insist, request, run, sql, wait_until
 from busy_bank import TESTS, BusyBank, Services, wait_for_final_leaders
 from client import MockCluster, Producer
@@ -61,6 +62,12 @@ def to_three_nodes(language):
             site.ask(nodes[0], "cluster", "resume")
             yield from ((f"{language}: {claim}", holds) for claim, holds in bank.finish(nodes[2]))
     return script
+
+
+def content_types(binary, folder):
+    with Site(binary, folder) as site, RestateServer(RESTATE, folder) as restate:
+        typed_handlers.register(restate)
+        yield from typed_handlers.check_move(site, "--from", restate.url("admin"))
 
 
 def not_at_rest(binary, folder):
@@ -166,4 +173,5 @@ def the_guide(binary, folder):
 
 
 if __name__ == "__main__":
-    sys.exit(run(to_three_nodes("typescript"), to_three_nodes("python"), not_at_rest, subscription, the_guide))
+    sys.exit(run(to_three_nodes("typescript"), to_three_nodes("python"), not_at_rest, subscription, the_guide,
+                 content_types))

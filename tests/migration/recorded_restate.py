@@ -8,6 +8,7 @@ import sys
 from bank import Site, run, sql
 from exports import items_of, of_kind
 from restate_replay import recorded, serving
+from typed_handlers import send
 
 RESPONSES = recorded()
 STATUS = "SELECT * FROM sys_invocation_status"
@@ -85,6 +86,34 @@ def omissions(binary, folder):
         yield "a dry run writes nothing", not (site.folder / "export").exists()
 
 
+def content_types(binary, folder):
+    """Gives the handlers of Account a JSON schema, and one of them an entry in the OpenAPI document."""
+    event = "application/cloudevents+json"
+    call = {"operationId": "book", "requestBody": {"content": {event: {}}}}
+
+    def with_schema(fields):
+        is_typed = fields.get("name") in ("book", "freeze")
+        return fields | {"input_description": "JSON object", "input_json_schema": {"type": "object"}} if is_typed \
+            else fields
+
+    def respond(asked):
+        if asked == "/services/Account/openapi":
+            return 200, json.dumps({"paths": {"/restate/call/Account/{key}/book": {"post": call}}})
+        if asked.startswith(("/services", "/deployments")):
+            return 200, json.dumps(json.loads(RESPONSES[asked][1], object_hook=with_schema))
+        return RESPONSES[asked]
+
+    with Site(binary, folder) as site, serving(respond) as source:
+        _, out, err = site.perdure("export", *source, "--to", site.folder / "export")
+        yield f"a hidden content type is named: {out}{err}", \
+            "Account: the API hides the content types of freeze;" in out + err
+        [node] = site.cluster(1, "--import-from", f"{folder}/export", "--start-paused")
+        for handler, content_type, status in (("book", event, 202), ("book", "application/json", 400),
+                                              ("freeze", event, 202)):
+            yield f"{handler} gives {status} for {content_type}", \
+                send(node, f"/Account/a/{handler}", content_type) == status
+
+
 def passing_trouble(binary, folder):
     with Site(binary, folder) as site:
         export(site)
@@ -123,4 +152,4 @@ def refusals(binary, folder):
 
 
 if __name__ == "__main__":
-    sys.exit(run(whole_export, omissions, passing_trouble, refusals))
+    sys.exit(run(whole_export, omissions, content_types, passing_trouble, refusals))

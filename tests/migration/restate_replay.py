@@ -12,13 +12,14 @@ RECORDING = pathlib.Path(__file__).resolve().parent / "restate_responses.json.gz
 
 
 @contextlib.contextmanager
-def serving(respond):
+def serving(respond, content_type="application/json"):
     """Yields the flags of an export from a server whose responses are `respond(path or query)`: (status, text)."""
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             body = self.rfile.read(int(self.headers.get("content-length", 0)))
             status, text = respond(json.loads(body)["query"] if body else self.path)
             self.send_response(status)
+            self.send_header("content-type", content_type)
             self.end_headers()
             self.wfile.write(text.encode())
 
