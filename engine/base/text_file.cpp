@@ -30,10 +30,23 @@ Result<std::string> from_utf16(const std::string& bytes) {
 
 }  // namespace
 
-Result<std::string> text_of_file(std::string bytes) {
+Result<std::string> utf8_of_file(std::string bytes) {
   if (bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF")) return from_utf16(bytes);
   if (bytes.starts_with("\xEF\xBB\xBF")) bytes.erase(0, 3);
   return bytes;
+}
+
+Result<std::string> text_of_file(std::string bytes) {
+  TRY(written, utf8_of_file(std::move(bytes)));
+  std::string text;
+  text.reserve(written.size());
+  std::size_t returns = 0;  // A file that was converted twice has CR CR LF.
+  for (const char c : written) {
+    if (c != '\r') text.append(c == '\n' ? 0 : returns, '\n') += c;
+    returns = c == '\r' ? returns + 1 : 0;
+  }
+  text.append(returns, '\n');
+  return text;
 }
 
 }  // namespace perdure

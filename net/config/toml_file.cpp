@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <sstream>
 
 #define TOML_EXCEPTIONS 0
@@ -64,7 +63,6 @@ Result<std::vector<TomlEntry>> read_toml_file(const std::string& path) {
 Result<std::vector<TomlEntry>> parse_toml_file(const std::string& path, Result<std::string> text) {
   const std::string place = "configuration file '" + path + "': ";
   if (!text) return fail(Code::invalid, place + "cannot read it: " + text.error().detail);
-  if (!text->contains('\n')) std::ranges::replace(*text, '\r', '\n');
   const toml::parse_result parsed = toml::parse(*text);
   if (!parsed) {
     std::ostringstream message;

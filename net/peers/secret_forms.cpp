@@ -10,7 +10,7 @@ namespace {
 // The line of a UTF-16 file was cut at the byte 0x0A, which leaves half a unit in big-endian order.
 std::string text_of_secret(std::string_view secret) {
   if (secret.starts_with("\xFE\xFF") && secret.size() % 2 != 0) secret.remove_suffix(1);
-  std::string text = text_of_file(std::string(secret)).value_or(std::string(secret));
+  std::string text = utf8_of_file(std::string(secret)).value_or(std::string(secret));
   text.erase(0, text.find_first_not_of(" \t\r"));
   text.erase(text.find_last_not_of(" \t\r") + 1);
   return text;

@@ -21,9 +21,8 @@ Result<std::string> read_pem(const std::string& path) {
   const Result<std::string> text = read_text_file(path);
   if (!text) return fail(Code::failed, "it is missing or not readable: " + text.error().detail);
   std::string pem;
-  const char line_end = text->contains('\n') ? '\n' : '\r';
   for (std::string_view rest = *text; !rest.empty();) {
-    std::string_view line = rest.substr(0, rest.find(line_end));
+    std::string_view line = rest.substr(0, rest.find('\n'));
     rest.remove_prefix(std::min(line.size() + 1, rest.size()));
     if (line.starts_with("\xEF\xBB\xBF")) line.remove_prefix(3);
     line.remove_prefix(std::min(line.find_first_not_of(" \t"), line.size()));

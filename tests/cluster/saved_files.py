@@ -14,7 +14,7 @@ ENCODINGS = {"plain": "utf-8", "bom": "utf-8-sig", "powershell": "utf-16"}
 
 def saved(folder, name, text, encoding="utf-8"):
     path = pathlib.Path(folder, name)
-    path.write_bytes(text.replace("\n", "\n" if encoding == "utf-8" else "\r\n").encode(encoding))
+    path.write_bytes(text.replace("\n", {"utf-8": "\n", "mac-roman": "\r"}.get(encoding, "\r\n")).encode(encoding))
     path.chmod(0o600)
     return str(path)
 
@@ -62,7 +62,7 @@ def keys(binary, folder):
             f"--{flag}={saved(folder, name, pathlib.Path(authority.folder, name).read_text(), encoding)}"
             for flag, name in names.items()))
 
-    for encoding in ENCODINGS.values():
+    for encoding in (*ENCODINGS.values(), "mac-roman"):
         code, text = check(encoding)
         yield f"PEM files in {encoding} load: {text}", code == 0
     for flag in ("tls-key", "admin-tls-key", "request-identity-private-key-pem-file"):
@@ -73,7 +73,7 @@ def keys(binary, folder):
 
 def env_files(binary, folder):
     text = '# settings\nexport PERDURE_CLUSTER_NAME="orders" # ours\n\nPERDURE_DRAIN = 7s\n'
-    for encoding in ENCODINGS.values():
+    for encoding in (*ENCODINGS.values(), "mac-roman"):
         shown = perdure(binary, "config", "show", "--config", saved(folder, "a.env", text, encoding))[1].split()
         yield f"a .env file in {encoding} is read", "orders" in shown and "7s" in shown
     for line, words in (("PERDURE_DRAIN=soon", "PERDURE_DRAIN"), ("PERDURE_DRAINS=1s", "closest match"),

@@ -1,15 +1,17 @@
 // perdure-sim coverage: which marks a campaign reached, from its --json file.
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <fstream>
 #include <iostream>
 #include <map>
+#include <sstream>
 
 #include <fmt/format.h>
 
+#include "engine/base/text_file.h"
 #include "sim/framework/cli/report.h"
 #include "sim/framework/cli/verbs.h"
 #include "sim/framework/scenario_file.h"
+#include "sim/framework/trace/story_file.h"
 #include "sim/framework/world/probes.h"
 
 namespace perdure::sim::cli {
@@ -37,7 +39,13 @@ class Coverage final : public Verb {
     std::uint64_t seeds = 0;
     std::map<std::string, Reached> marks;
     for (const std::string& file : files_) {
-      std::ifstream in(file);
+      Result<std::string> text = trace::read_file(file);
+      if (text) text = text_of_file(*std::move(text));
+      if (!text) {
+        std::cerr << file << ": " << text.error().detail << "\n";
+        return bad_usage;
+      }
+      std::istringstream in(*text);
       for (std::string line; std::getline(in, line);) {
         const auto result = from_json(line);
         if (!result) {

@@ -9,6 +9,7 @@
 #include <iterator>
 #include <set>
 
+#include "engine/base/text_file.h"
 #include "sim/tools/mutation/mutant.pb.h"
 #include "sim/tools/mutation/relaxed_syntax.h"
 
@@ -170,7 +171,8 @@ Result<Plants> load_plants(const std::filesystem::path& where) {
   std::set<std::string> ids;
   for (const auto& file : files) {
     const auto plant = [&]() -> Result<Plant> {
-      TRY(text, read_file(file));
+      TRY(bytes, read_file(file));
+      TRY(text, text_of_file(std::move(bytes)));
       TRY(read, parse_plant(text));
       if (!ids.insert(read.id).second) {
         return fail(
