@@ -21,13 +21,14 @@ set(COLD_CODE
   sim/perdure sim/perdure/cluster sim/perdure/contract sim/perdure/fakes/kafka sim/perdure/fakes/s3 sim/perdure/fakes/serverless
   sim/perdure/workloads sim/perdure/workloads/backup sim/perdure/workloads/components sim/perdure/workloads/flow
   sim/perdure/workloads/generator sim/perdure/workloads/races sim/perdure/workloads/rehearsal sim/perdure/workloads/scripts
-  sim/tools/mutation sim/tools/service_test sim/tools/upgrade_check tests/support)
+  sim/tools/mutation sim/tools/service_test sim/tools/upgrade_check host/input tests/support)
 
 # What the server and the simulation framework share. It needs nothing of either.
 room(engine/base       USES xxhash)
 room(engine/io         ON engine/base)
 room(faults            ON engine/base engine/io)
 room(host              ON engine/base engine/io USES context)
+room(host/input        ON engine/base USES cli11)
 room(net/loop          ON engine/base engine/io host)
 room(net/disk          ON engine/base engine/io net/loop)
 room(net/sockets       ON engine/base engine/io net/loop)
@@ -38,7 +39,7 @@ room(net/runner        ON engine/base engine/io net/loop net/disk net/sockets ne
 if(PERDURE_SIMULATOR)
 proto(sim_text sim/framework/scenario.proto)
 proto(sim_trace_file sim/framework/trace/trace_file.proto)
-room(sim/framework     ON engine/base engine/io host faults USES fmt cli11 json sim_text sim_trace_file)
+room(sim/framework     ON engine/base engine/io host host/input faults USES fmt cli11 json sim_text sim_trace_file)
 room(sim/framework/api ON sim/framework engine/base engine/io faults USES fmt dl)
 # The page's parts go into the program as they are (sim/framework/trace/page.h).
 set(page ${CMAKE_SOURCE_DIR}/sim/framework/trace)
@@ -124,7 +125,7 @@ room(net/migration     ON engine/base engine/io engine/wire engine/tables engine
                           engine/registry engine/migration USES crypto json fmt)
 room(net               ON build_info host net/tools engine/node engine/backup engine/console engine/query engine/http engine/rocks engine/s3 engine/wire engine/io engine/base
                           engine/serverless engine/telemetry engine/schedule engine/migration net/migration
-                          net/loop net/disk net/sockets net/random
+                          net/loop net/disk net/sockets net/random host/input
                        USES fmt spdlog cli11 tomlplusplus json ssl)
 room(net/allocator     ON net)
 room(net/kafka         ON net net/loop engine/io engine/wire engine/base USES rdkafka)

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "engine/query/table.h"
+#include "host/input/arguments.h"
 #include "net/config/arguments.h"
 #include "net/config/commands.h"
 #include "net/config/sources.h"
@@ -224,10 +225,8 @@ Result<Command> parse_command(std::span<const std::string> arguments,
                               std::span<const std::string> environment, std::string_view version) {
   Grammar grammar(version);
   if (arguments.size() == 1 && arguments.front() == "help") return Print{help_text(grammar.app)};
-  const std::vector<std::string> words = standard_arguments(arguments);
-  std::vector<std::string> backwards(words.rbegin(), words.rend());  // as CLI11 takes them
   try {
-    grammar.app.parse(backwards);
+    TRY_VOID(host::parse_arguments(grammar.app, standard_arguments(arguments), environment));
   } catch (const CLI::CallForVersion& call) {
     return Print{std::string(call.what()) + "\n"};
   } catch (const CLI::CallForHelp&) {

@@ -178,7 +178,7 @@ set(arguments_of_cluster --seconds 22 --seed 1)
 set(arguments_of_service_limit --seed 1)
 set(arguments_of_log_servers --seconds 10 --seed 1)
 set(cluster_scripts separate_nodes cluster cluster_verbs moved_server one_list operator_verbs log_verbs log_servers tls
-                    access monitoring schedules scrub leaving service_limit waiters shards saved_files names)
+                    access monitoring schedules scrub leaving service_limit waiters shards saved_files names arguments)
 if(NOT PERDURE_SANITIZE)  # These measure or limit the server's memory, which a sanitizer multiplies.
   list(APPEND cluster_scripts host_limits overload)
   list(APPEND cluster_scripts sick_nodes)  # It preloads a library, which a sanitizer does not allow.
@@ -192,6 +192,8 @@ endforeach()
 if(TEST cluster/sick_nodes)  # It runs 24 servers that judge each other's speed.
   set_tests_properties(cluster/sick_nodes PROPERTIES RUN_SERIAL ON)
 endif()
+add_test(NAME sim/arguments COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/cluster/arguments.py $<TARGET_FILE:perdure-sim>)
+add_test(NAME sim/saved_files COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/sim/saved_files.py $<TARGET_FILE:perdure-sim>)
 set_tests_properties(cluster/names PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(cluster/shards PROPERTIES ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/compat)
 add_test(NAME cluster/cluster_of_five

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "engine/wire/values.h"
+#include "host/input/arguments.h"
 #include "net/config/addresses.h"
 #include "net/config/sources.h"
 
@@ -12,6 +13,10 @@ namespace {
 
 bool is_switch(const Option* option) {
   return option != nullptr && option->placeholder == "true|false";
+}
+
+bool starts_with_dash(std::string_view word) {
+  return word.starts_with('-') || word.starts_with("–") || word.starts_with("—");
 }
 
 // True if the shell may have split one value of `option` into several words.
@@ -42,7 +47,7 @@ std::vector<std::string> standard_arguments(std::span<const std::string> argumen
   std::vector<std::string> words;
   for (std::size_t i = 0; i < arguments.size(); ++i) {
     const std::string& argument = arguments[i];
-    if (!argument.starts_with("--")) {
+    if (!host::is_long_flag(argument)) {
       words.push_back(argument);
       continue;
     }
@@ -50,7 +55,7 @@ std::vector<std::string> standard_arguments(std::span<const std::string> argumen
     std::string name = wire::keyword_of(argument.substr(2, equals - 2));
     std::string value = argument.substr(equals);  // with its '='
     const auto word_follows = [&] {
-      return i + 1 < arguments.size() && !arguments[i + 1].starts_with('-');
+      return i + 1 < arguments.size() && !starts_with_dash(arguments[i + 1]);
     };
     const Option* const option = takes_settings ? find_option(name) : nullptr;
     if (is_switch(option) && value.empty() && !word_follows()) {

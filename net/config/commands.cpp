@@ -8,8 +8,9 @@
 
 #include "engine/wire/json.h"
 #include "engine/wire/values.h"
+#include "host/input/variables.h"
 #include "net/access/access.h"
-#include "net/config/environment.h"
+#include "net/config/env_file.h"
 #include "net/config/restate.h"
 #include "net/config/review.h"
 #include "net/config/text_file.h"
@@ -112,7 +113,11 @@ Result<std::string> config_translate(std::string path, std::span<const std::stri
       file = std::move(entries);
     }
   }
-  variables.insert(variables.end(), environment.begin(), environment.end());
+  // Of the process's variables, only Restate's are being moved.
+  std::ranges::copy_if(environment, std::back_inserter(variables), [&](const std::string& entry) {
+    return entry.starts_with(host::literal_values_variable) ||
+           (is_read_by_restate(entry) && entry != std::string(variable) + path);
+  });
   const std::string text = translate_restate(file, variables);
   return text.empty() ? "# No settings of Restate were found.\n" : text;
 }

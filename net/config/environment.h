@@ -8,8 +8,6 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/base/result.h"
-
 namespace perdure::net {
 
 // The process's variables, each as NAME=VALUE.
@@ -17,14 +15,8 @@ std::vector<std::string> process_environment();
 // Empty if it is not set.
 std::string environment_value(std::string_view name);
 
-struct EnvEntry {
-  std::size_t line = 0;
-  std::string entry;  // NAME=VALUE
-};
-
-// Whether a configuration file is a .env file, by its name or its first setting.
-bool is_env_file(std::string_view path, std::string_view text);
-// Error: invalid, which names the line but does not quote it.
-Result<std::vector<EnvEntry>> parse_env_file(std::string_view text);
+std::string_view without_spaces(std::string_view text);
+// The text before the '=', without a byte order mark, spaces and the word "export".
+std::string_view variable_name(std::string_view written);
 
 }  // namespace perdure::net

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 
 #include "engine/wire/json.h"
 #include "engine/wire/values.h"
+#include "host/input/variables.h"
 #include "net/config/addresses.h"
 #include "net/config/sources.h"
 
@@ -47,7 +49,7 @@ constexpr Counterpart counterparts[] = {
     {"location", "region", Conversion::region},
     {"location", "zone", Conversion::zone},
     {"shutdown-timeout", "drain"},
-    {"log-filter", "log-level", Conversion::log_filter},
+    {"log-filter", "log-level", Conversion::log_filter, "Perdure has one level for all modules"},
     {"log-format", "log-format"},
     {"bind-port", "node", Conversion::port},
     {"bind-ip", "node", Conversion::host},
@@ -103,12 +105,29 @@ constexpr Counterpart counterparts[] = {
     {"worker.invoker.no-proxy", "no-proxy"},
 };
 
-// Perdure reads these from the environment, so their values are never printed.
-constexpr std::pair<std::string_view, std::string_view> aws_variables[] = {
-    {"worker.snapshots.aws-access-key-id", "AWS_ACCESS_KEY_ID"},
-    {"worker.snapshots.aws-secret-access-key", "AWS_SECRET_ACCESS_KEY"},
-    {"worker.snapshots.aws-session-token", "AWS_SESSION_TOKEN"},
-    {"worker.snapshots.aws-profile", "AWS_PROFILE"},
+// What to do about the keys that contain these words. Their values may be secret, and are never
+// printed. TLS is not translated, because Perdure would accept more certificates than Restate.
+constexpr std::pair<std::string_view, std::string_view> replacements[] = {
+    {"aws-access-key-id", "set the variable AWS_ACCESS_KEY_ID"},
+    {"aws-secret-access-key", "set the variable AWS_SECRET_ACCESS_KEY"},
+    {"aws-session-token", "set the variable AWS_SESSION_TOKEN"},
+    {"aws-profile", "set the variable AWS_PROFILE"},
+    {"additional-request-headers", "register each deployment with additional_headers"},
+    {"kafka-clusters", "use POST /kafka-clusters"},
+    {"tls.cert-file", "set tls-cert"},
+    {"tls.key-file", "set tls-key"},
+    {"tls.ca-files", "set tls-ca, which admits every certificate of that CA,"},
+    {"total-memory-size", "set memory, the budget of the whole process,"},
+    {"tracing-endpoint", "set the variable OTEL_EXPORTER_OTLP_ENDPOINT"},
+    {"tracing-services-endpoint", "set the variable OTEL_EXPORTER_OTLP_ENDPOINT"},
+    {"tracing-headers", "set the variable OTEL_EXPORTER_OTLP_HEADERS"},
+};
+
+// These override Restate's own variables. It also reads the proxy variables, as Perdure does.
+constexpr std::pair<std::string_view, std::string_view> unprefixed_variables[] = {
+    {"RUST_LOG=", "log-filter"},
+    {"AWS_EXTERNAL_ID=", "aws-assume-role-external-id"},
+    {"MEMORY_LIMIT=", "rocksdb-total-memory-size"},
 };
 
 // Keys of Restate's server start with one of these. The variables of its CLI and SDKs do not.
@@ -134,6 +153,22 @@ bool is_restate_key(std::string_view key) {
                              [key](std::string_view prefix) { return key.starts_with(prefix); });
 }
 
+// Unlike a key in a file, a RESTATE_* variable cannot be a misspelt setting of ours.
+bool configures_server(std::string_view key) {
+  constexpr std::string_view prefixes[] = {"additional-request-headers",
+                                           "aws-",
+                                           "bootstrap-",
+                                           "hlc-",
+                                           "http2-",
+                                           "initialization-",
+                                           "process-",
+                                           "storage-",
+                                           "tls",
+                                           "tokio-"};
+  return is_restate_key(key) || key == "config" || key.contains('.') ||
+         std::ranges::any_of(prefixes, [key](auto prefix) { return key.starts_with(prefix); });
+}
+
 // RESTATE_WORKER__INVOKER__ABORT_TIMEOUT is the key worker.invoker.abort-timeout.
 RestateValues restate_variables(std::span<const std::string> environment) {
   constexpr std::string_view prefix = "RESTATE_";
@@ -144,7 +179,7 @@ RestateValues restate_variables(std::span<const std::string> environment) {
     std::string key = wire::keyword_of(entry.substr(prefix.size(), equals - prefix.size()));
     for (std::size_t at = 0; (at = key.find("--", at)) != std::string::npos;)
       key.replace(at, 2, ".");
-    if (!is_restate_key(key) && key != "config") continue;
+    if (!configures_server(key)) continue;
     values[key] = {.shown = entry.substr(0, equals), .text = entry.substr(equals + 1)};
   }
   return values;
@@ -205,34 +240,93 @@ std::string loopback_warnings(const std::map<std::string, std::string>& translat
          lines;
 }
 
-}  // namespace
+// A key or a value may have several lines, and TOML allows no control character in a comment.
+std::string comment_line(std::string text) {
+  std::ranges::replace_if(text, [](unsigned char c) { return c < ' ' || c == 0x7F; }, ' ');
+  return "# " + text + "\n";
+}
 
-std::string translate_restate(const std::vector<TomlEntry>& file,
-                              std::span<const std::string> environment) {
+RestateValues all_restate_values(const std::vector<TomlEntry>& file,
+                                 std::span<const std::string> environment) {
   RestateValues values = restate_variables(environment);
-  values.erase("config");
+  for (const std::string& entry : environment) {
+    for (const auto& [start, key] : unprefixed_variables) {
+      if (!entry.starts_with(start)) continue;
+      values[std::string(key)] = {.shown = entry.substr(0, start.size() - 1),
+                                  .text = entry.substr(start.size())};
+    }
+  }
   for (const TomlEntry& entry : file) {
     values.emplace(entry.key, RestateValue{.shown = entry.key, .text = entry.text.value_or("")});
   }
+  return values;
+}
 
+// Returns false if the value has no part for this row.
+Result<bool> apply_counterpart(const Counterpart& row, const std::string& value,
+                               const host::VariableCheck& variables, Settings& settings) {
+  if (value.empty()) return fail(Code::invalid, "it has no value");
+  if (const std::string variable(variables.find(value)); !variable.empty()) {
+    return fail(Code::invalid, "'" + variable + "' was not expanded");
+  }
+  const Option* const option = find_option(row.ours);
+  const auto text = converted(row, value, option->get(settings));
+  if (!text && row.conversion == Conversion::zone) return false;
+  if (!text) return fail(Code::invalid, "that is not an s3:// URL");
+  TRY_VOID(option->set(settings, *text));
+  return true;
+}
+
+std::string settings_without_counterpart(const RestateValues& values) {
+  std::string lines;
+  for (const auto& [key, value] : values) {
+    if (counterpart_of(key) != nullptr) continue;
+    lines += comment_line("  " + value.shown);
+    if (key == "config") lines += comment_line("    translate the file that it names too");
+    for (const auto& [words, advice] : replacements) {
+      if (key.contains(words)) lines += comment_line("    " + std::string(advice) + " instead");
+    }
+  }
+  return lines.empty() ? "" : "\n# Perdure has no setting for:\n" + lines;
+}
+
+std::string other_variables(const RestateValues& values, std::span<const std::string> environment) {
+  std::set<std::string> names;
+  for (const std::string& entry : environment) names.insert(entry.substr(0, entry.find('=')));
+  for (const auto& [key, value] : values) names.erase(value.shown);
+  std::string lines;
+  for (const std::string& name : names) lines += comment_line("  " + name);
+  return lines.empty() ? "" : "\n# These other variables are not translated:\n" + lines;
+}
+
+}  // namespace
+
+bool is_read_by_restate(std::string_view entry) {
+  return entry.starts_with("RESTATE_") ||
+         std::ranges::any_of(unprefixed_variables,
+                             [entry](const auto& each) { return entry.starts_with(each.first); });
+}
+
+std::string translate_restate(const std::vector<TomlEntry>& file,
+                              std::span<const std::string> environment) {
+  const RestateValues values = all_restate_values(file, environment);
+  const host::VariableCheck variables(environment);
   Settings settings;
   std::map<std::string, std::string> comments;  // by our setting
   std::string refused;
   for (const Counterpart& row : counterparts) {
     const auto given = values.find(std::string(row.theirs));
-    if (given == values.end() || given->second.text.empty()) continue;
-    const Option* const option = find_option(row.ours);
-    const auto text = converted(row, given->second.text, option->get(settings));
-    if (!text) continue;
-    if (const Result<void> set = option->set(settings, *text); !set) {
-      refused +=
-          "# " + given->second.shown + " is our " + option->name + ", but " + set.error().detail;
-      refused += '\n';
-      continue;
+    if (given == values.end()) continue;
+    const std::string ours(row.ours);
+    std::string line = given->second.shown;
+    const Result<bool> applied = apply_counterpart(row, given->second.text, variables, settings);
+    if (!applied) {
+      refused += comment_line(line.append(" is our " + ours + ", but " + applied.error().detail));
+    } else if (*applied) {
+      if (comments.contains(ours) && row.conversion == Conversion::same)
+        line += ", which overrides the above";
+      comments[ours] += comment_line(line.append(row.note.empty() ? "" : ": ").append(row.note));
     }
-    std::string& comment = comments[option->name];
-    comment.append("# ").append(given->second.shown);
-    comment.append(row.note.empty() ? "" : ": ").append(row.note).append("\n");
   }
 
   std::string out;
@@ -243,17 +337,8 @@ std::string translate_restate(const std::vector<TomlEntry>& file,
     out += '\n';
   }
   if (!refused.empty()) out += "\n" + refused;
-  out += loopback_warnings(comments);
-  std::string others;
-  for (const auto& [key, value] : values) {
-    if (counterpart_of(key) == nullptr) others += "#   " + value.shown + "\n";
-    for (const auto& [theirs, variable] : aws_variables) {
-      if (key == theirs)
-        others.append("#     set the variable ").append(variable).append(" instead\n");
-    }
-  }
-  if (!others.empty()) out += "\n# Perdure has no setting for:\n" + others;
-  return out;
+  return out + loopback_warnings(comments) + settings_without_counterpart(values) +
+         other_variables(values, environment);
 }
 
 std::string restate_file_hint(const std::vector<TomlEntry>& file) {
@@ -278,6 +363,9 @@ std::vector<std::string> restate_variable_warnings(std::span<const std::string> 
   for (const auto& [key, value] : restate_variables(environment)) {
     const Counterpart* const row = counterpart_of(key);
     std::string advice = "Perdure has no such setting";
+    for (const auto& [words, replacement] : replacements) {
+      if (key.contains(words)) advice = std::string(replacement) + " instead";
+    }
     if (row != nullptr) advice = "the corresponding setting is " + variable_of(row->ours);
     if (key == "config") advice = "'perdure config translate' converts the file for PERDURE_CONFIG";
     warnings.push_back(value.shown + " is ignored; " + advice);

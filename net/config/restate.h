@@ -4,6 +4,7 @@
 
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "net/config/toml_file.h"
@@ -11,9 +12,12 @@
 namespace perdure::net {
 
 // Returns a configuration file of ours with the settings that correspond to `file` and to the
-// RESTATE_* variables, which override the file. Comments list the others, without their values.
+// RESTATE_* variables, which override the file. Comments name every other key and variable.
 std::string translate_restate(const std::vector<TomlEntry>& file,
                               std::span<const std::string> environment);
+
+// Whether Restate takes a setting from this entry of the environment.
+bool is_read_by_restate(std::string_view entry);
 
 // Returns lines that name our setting for each key of `file` that only Restate has, or "" if
 // there is no such key.

@@ -3,8 +3,12 @@
 #include <sys/stat.h>
 
 #include <set>
+#include <sstream>
 
+#include "engine/wire/values.h"
+#include "host/input/variables.h"
 #include "net/config/addresses.h"
+#include "net/config/text_file.h"
 #include "net/sockets/address.h"
 
 namespace perdure::net {
@@ -61,6 +65,26 @@ void warn_of_readable_secrets(const Settings& settings, std::vector<std::string>
     struct stat facts = {};
     if (::stat(path.c_str(), &facts) != 0 || (facts.st_mode & S_IROTH) == 0) continue;
     warnings.push_back("'" + path + "' holds a secret and is world-readable; run chmod o-r on it");
+  }
+}
+
+// Such a secret is easy to guess. It is not refused, because other nodes and clients may use it.
+void warn_of_unexpanded_secrets(const Settings& settings, std::vector<std::string>& warnings) {
+  for (const std::string& path : std::set{settings.secret_file, settings.access.ingress.tokens,
+                                          settings.access.admin.tokens}) {
+    struct stat facts = {};  // A pipe can be read only once.
+    if (::stat(path.c_str(), &facts) != 0 || !S_ISREG(facts.st_mode)) continue;
+    std::istringstream lines(read_text_file(path).value_or(""));
+    std::string line;
+    for (std::size_t number = 1; std::getline(lines, line); ++number) {
+      line.resize(std::min(line.find('#'), line.size()));
+      const std::string_view text = wire::bare_value(line);
+      const std::string_view last_word =
+          wire::bare_value(text.substr(text.find_last_of(" \t") + 1));
+      if (!host::is_only_a_variable(text) && !host::is_only_a_variable(last_word)) continue;
+      warnings.push_back("the secret in line " + std::to_string(number) + " of '" + path +
+                         "' is a variable that was not expanded; write its value");
+    }
   }
 }
 
@@ -147,6 +171,7 @@ std::vector<std::string> warnings_about(const Serve& serve) {
     if (!exposure.empty()) warnings.push_back(exposure);
   }
   warn_of_readable_secrets(serve.settings, warnings);
+  warn_of_unexpanded_secrets(serve.settings, warnings);
   return warnings;
 }
 

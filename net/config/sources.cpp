@@ -5,7 +5,8 @@
 #include <vector>
 
 #include "engine/wire/values.h"
-#include "net/config/environment.h"
+#include "host/input/variables.h"
+#include "net/config/env_file.h"
 #include "net/config/restate.h"
 #include "net/config/text_file.h"
 #include "net/config/toml_file.h"
@@ -48,7 +49,7 @@ Result<GivenValues> from_environment(std::span<const std::string> environment) {
     if (!entry.starts_with(variable_prefix)) continue;
     const std::string variable = entry.substr(0, entry.find('='));
     if (!names.contains(variable)) {
-      if (is_of_a_service(variable, entry)) continue;
+      if (is_of_a_service(variable, entry) || variable == host::literal_values_variable) continue;
       return fail(Code::invalid, "unknown environment variable " + variable +
                                      " (closest match: " + nearest(variable, variables) + ")");
     }
@@ -109,9 +110,10 @@ Result<GivenValues> from_env_file(const std::string& path, const std::string& te
   const auto entries = parse_env_file(text);
   if (!entries) return fail(Code::invalid, place + entries.error().detail);
   GivenValues values;
-  for (const auto& [number, entry] : *entries) {
+  for (const auto& [number, entry, is_literal] : *entries) {
     const std::string line = "line " + std::to_string(number) + ": ";
-    if (!entry.starts_with(variable_prefix) || entry.starts_with("PERDURE_CONFIG=")) {
+    if (!entry.starts_with(variable_prefix) || entry.starts_with("PERDURE_CONFIG=") ||
+        entry.starts_with(host::literal_values_variable)) {
       return fail(Code::invalid,
                   place + line + entry.substr(0, entry.find('=')) +
                       (entry.starts_with("RESTATE_")
@@ -122,7 +124,8 @@ Result<GivenValues> from_env_file(const std::string& path, const std::string& te
     if (!given) return fail(Code::invalid, place + line + given.error().detail);
     const std::string origin = (path + ": ").append(line);
     for (const auto& [name, value] : *given)
-      values[name] = {.origin = origin + value.origin, .text = value.text};
+      values[name] = {
+          .origin = origin + value.origin, .text = value.text, .is_literal = is_literal};
   }
   return values;
 }
@@ -176,7 +179,14 @@ Result<Serve> resolve_settings(const GivenValues& flags, std::span<const std::st
   GivenValues values = flags;  // merge() keeps the values that are already there
   TRY(variables, from_environment(environment));
   values.merge(variables);
+  host::VariableCheck unexpanded(environment);
+  const auto check = [&](const std::string& name, const GivenValue& value) -> Result<void> {
+    if (value.is_literal || flags.contains(name))
+      return {};  // Flags are checked as they are parsed.
+    return unexpanded.check(value.origin, value.text);
+  };
   if (const auto file = values.find("config"); file != values.end()) {
+    TRY_VOID(check("config", file->second));
     TRY(written, from_file(file->second.text));
     values.merge(written);
   }
@@ -184,11 +194,16 @@ Result<Serve> resolve_settings(const GivenValues& flags, std::span<const std::st
   for (const Option& option : all_options()) {
     const auto given = values.find(option.name);
     if (given == values.end()) continue;
+    TRY_VOID(check(option.name, given->second));
     const Result<void> set = option.set(serve.settings, given->second.text);
     if (!set) return fail(Code::invalid, given->second.origin + ": " + set.error().detail);
     serve.origins[option.name] = given->second.origin;
   }
   serve.warnings = restate_variable_warnings(environment);
+  for (const std::string& entry : environment) {
+    if (host::is_shared_variable(entry)) unexpanded.warn_of(entry);
+  }
+  std::ranges::copy(unexpanded.warnings(), std::back_inserter(serve.warnings));
   TRY_VOID(apply_memory(serve, available_memory()));
   return serve;
 }

@@ -16,6 +16,7 @@ namespace perdure::net {
 struct GivenValue {
   std::string origin;  // "--shards", "PERDURE_SHARDS" or "p.toml: shards"
   std::string text;
+  bool is_literal = false;  // What looks like a variable in `text` is meant as it is written.
 };
 using GivenValues = std::map<std::string, GivenValue>;  // by the setting's name
 

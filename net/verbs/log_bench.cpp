@@ -318,7 +318,8 @@ void add_log_bench(CLI::App& log, const Chosen& chosen) {
                    "Directory in which to create the temporary data. Default: the system's "
                    "temporary directory.")
       ->type_name("DIR");
-  made->add_option("--folder", told->folder)->group("");  // The former name of --dir.
+  // The former name of --dir.
+  made->add_option("--folder", told->folder)->type_name("DIR")->group("");
   made->add_flag("--json", told->json, "Print JSON instead of text.");
   made->callback([=] { chosen([=] { return bench(*told); }); });
 }

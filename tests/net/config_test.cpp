@@ -1,11 +1,16 @@
 // Checks the spellings of settings in flags, variables and files, and `perdure config`.
 #include <gtest/gtest.h>
 
+#include <filesystem>
 #include <fstream>
 
 #include "net/config/commands.h"
+#include "net/config/env_file.h"
 #include "net/config/sources.h"
+#include "net/config/text_file.h"
+#include "net/objects/aws_config.h"
 #include "net/options.h"
+#include "net/verbs/pause_file.h"
 #include "tests/net/temporary_folder.h"
 
 namespace perdure::net::config_test {
@@ -27,8 +32,8 @@ std::string value_of(const std::string& name, const Words& arguments,
 }
 
 struct Config : testing::Test {
-  std::string file(std::string_view text) const {
-    std::string path = folder.path() + "/p.toml";
+  std::string file(std::string_view text, const std::string& name = "p.toml") const {
+    std::string path = folder.path() + "/" + name;
     std::ofstream(path) << text;
     return path;
   }
@@ -246,6 +251,113 @@ TEST_F(Config, TheVariablesOfARestateClusterAreTranslated) {
   EXPECT_EQ(value_of("node", arguments), "10.0.0.1:5122");
   EXPECT_EQ(value_of("ingress", arguments), "10.0.0.1:81");
   EXPECT_EQ(value_of("admin", arguments), "10.0.0.2:9070");
+}
+
+TEST_F(Config, NoSourceOfAnySettingTakesAnUnexpandedVariable) {
+  const auto expect_refused = [this](const std::string& name, const std::string& value) {
+    const std::string entry = variable_of(name) + "=" + value;
+    for (const std::string& said :
+         {value_of(name, {}, {entry}), value_of(name, {"--config", file(entry)}),
+          value_of(name, {"--config", file((name + " = '").append(value).append("'"))})}) {
+      EXPECT_TRUE(said.contains("was not expanded")) << entry << ": " << said;
+    }
+  };
+  for (const Option& option : all_options()) expect_refused(option.name, "${VOLUME}/x");
+  for (const char* value :
+       {"/$v", "${V:-/a}", "$(pwd)/a", "`pwd`", "%DATA%\\a", "{{ .Values.a }}", "${V"}) {
+    expect_refused("data-dir", value);
+  }
+  expect_refused("http-proxy", "http://me:${PASSWORD}@proxy:1");
+  expect_refused("http-proxy", "http://me:word@$PROXY:1");
+}
+
+TEST_F(Config, ValuesMayLookLikeVariables) {
+  for (const std::string value : {"c$/a", "5$ or $5", "caf%C3%A9", "100%", "a~/b", "-1", "-",
+                                  "http://me:pa$Word@proxy:1", "me:$ecret@proxy:1"}) {
+    EXPECT_EQ(value_of("http-proxy", {"--http-proxy", value}), value);
+  }
+  EXPECT_EQ(value_of("zone", {"--zone=--region"}), "--region");
+  EXPECT_EQ(value_of("zone", {"--zone", "$a"}, {"PERDURE_LITERAL_VALUES=Yes"}), "$a");
+  for (const char* line : {"PERDURE_ZONE='$a'", R"(PERDURE_ZONE="\$a")", R"(PERDURE_ZONE=\$a)"}) {
+    EXPECT_EQ(value_of("zone", {"--config", file(line)}), "$a");
+  }
+}
+
+TEST_F(Config, VariablesThatMayBeInUseGetAWarning) {
+  const auto check = [](const std::string& entry) {
+    return config_check(serve({}, {entry}).value(), {}).value();
+  };
+  EXPECT_TRUE(check("PERDURE_ZONE=~/a").contains("not as your home"));
+  std::filesystem::create_directory(folder.path() + "/${V}");
+  for (const std::string& entry :
+       Words{"PERDURE_DATA_DIR=" + folder.path() + "/${V}/data", "AWS_REGION=$R",
+             "OTEL_EXPORTER_OTLP_HEADERS=authorization=Bearer ${T}",
+             "PERDURE_SECRET_FILE=" + file("$(openssl rand -hex 32)", "s"),
+             "PERDURE_ADMIN_TOKENS_FILE=" + file("ci admin ${THE_TOKEN_OF_THE_PIPELINE}", "t")}) {
+    EXPECT_TRUE(check(entry).contains("was not expanded")) << entry;
+  }
+  for (const std::string& entry :
+       Words{"AWS_SECRET_ACCESS_KEY=a$B", "AWS_CONFIG_FILE=~/a", "PS1=$PWD",
+             "PERDURE_SECRET_FILE=" + file("0123456789$abcdef", "s")}) {
+    EXPECT_FALSE(check(entry).contains("was not expanded")) << entry;
+  }
+}
+
+TEST_F(Config, EnvFilesHaveEscapesAndValuesOfSeveralLines) {
+  for (const auto& [written, value] :
+       std::map<std::string, std::string>{{R"("[\"a\"]" # b)", R"(["a"])"},
+                                          {R"("a\\\n\d")", "a\\\n\\d"},
+                                          {"\"a\n# b\nC=d\"", "a\n# b\nC=d"},
+                                          {"'a\n\\n'", "a\n\\n"},
+                                          {R"('it'\''s')", "it's"},
+                                          {R"('it\'s')", "it's"},
+                                          {R"('C:\')", "C:\\"},
+                                          {"C:\\", "C:\\"},
+                                          {"a,\\\nb", "a,b"},
+                                          {" a#b # c", "a#b"},
+                                          {" # c", ""},
+                                          {"1\nexport A", "1"}}) {
+    const auto entries = parse_env_file("export\tA=" + written + "\nB=1").value();
+    ASSERT_EQ(entries.size(), 2U) << written;
+    EXPECT_EQ(entries[0].entry, "A=" + value);
+    EXPECT_EQ(entries[1].line, 2 + static_cast<std::size_t>(std::ranges::count(written, '\n')));
+  }
+  for (const char* text :
+       {"\nA=\"a\nB=\"b\"", "\nexport A=1 RESTATE_ROLES=a", "\n- RESTATE_ROLES=a"}) {
+    EXPECT_TRUE(parse_env_file(text).error().detail.starts_with("line 2: ")) << text;
+  }
+}
+
+TEST_F(Config, TheTranslationNamesAllThatItLeavesOut) {
+  const Words left_out = {
+      "database_url=hunter2",         "RESTATE_TLS__KEY_FILE=k",
+      "RESTATE_AWS_PROFILE=p",        "RESTATE_ADDITIONAL_REQUEST_HEADERS={a=hunter2}",
+      "RESTATE_OF_A_LATER_RELEASE=1", "RESTATE_BASE_DIR=${VOLUME}",
+      "RESTATE_NODE_NAME=",           "RESTATE_ROLES",
+      "RESTATE_CLUSTER_NAME='a\nb'",  "RESTATE_WORKER__SNAPSHOTS__AWS_REGION=r",
+      "RESTATE_CONFIG=other.toml",    "MEMORY_LIMIT=1G"};
+  std::string text;
+  for (const std::string& line : left_out) text += line + "\n";
+  for (const char* name : {".env.production", "restate"}) {
+    const std::string ours =
+        config_translate(file(text + "RUST_LOG=warn", name), Words{"RESTATE_NEW=1", "HOME=/"})
+            .value();
+    for (const std::string& line : left_out)
+      EXPECT_TRUE(ours.contains(line.substr(0, line.find('=')))) << line;
+    EXPECT_TRUE(ours.contains("RESTATE_NEW"));
+    EXPECT_FALSE(ours.contains("hunter2") || ours.contains("HOME")) << ours;
+    EXPECT_EQ(value_of("log-level", {"--config", file(ours)}), "warn");
+  }
+}
+
+TEST_F(Config, EveryReaderOfTextTakesAnyLineEnds) {
+  const std::string path = file("vq_1\rvq_2\r\nvq_3\r\r\nvq_4\n\r");
+  EXPECT_EQ(read_text_file(path).value(), "vq_1\nvq_2\nvq_3\nvq_4\n\n");
+  EXPECT_EQ(read_credentials_file(path).value(), read_text_file(path).value());
+  EXPECT_EQ(read_pause_file(path).value().size(), 4U);
+  for (const char* text : {"# a\rzone = 'z'\n", "# a\rPERDURE_ZONE=z\n"}) {
+    EXPECT_EQ(value_of("zone", {"--config", file(text)}), "z");
+  }
 }
 
 TEST_F(Config, OtherSubcommandsAcceptTheSameSpellings) {

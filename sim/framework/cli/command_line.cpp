@@ -1,11 +1,13 @@
 #include "sim/framework/cli/command_line.h"
 
+#include <unistd.h>
+
 #include <CLI/CLI.hpp>
-#include <algorithm>
 #include <iostream>
 #include <memory>
 #include <utility>
 
+#include "host/input/arguments.h"
 #include "sim/framework/cli/extension.h"
 #include "sim/framework/cli/report.h"
 #include "sim/framework/cli/self.h"
@@ -106,9 +108,13 @@ int run_command_line(const Program& program, std::vector<std::string> given) {
     parsed.push_back({.command = command, .verb = entry.make(*command)});
     if (extension().wrap) extension().wrap(*command, parsed.back().verb);
   }
+  std::vector<std::string> environment;
+  for (char** each = environ; *each != nullptr; ++each) environment.emplace_back(*each);
   try {
-    std::ranges::reverse(*arguments);  // CLI11 takes arguments from the back
-    app.parse(*arguments);
+    if (const Result<void> valid = host::parse_arguments(app, *arguments, environment); !valid) {
+      std::cerr << valid.error().detail << "\n";
+      return bad_usage;
+    }
   } catch (const CLI::ParseError& error) {
     if (app.get_subcommands().empty() && error.get_exit_code() != 0 && !given.empty()) {
       std::cerr << "unknown subcommand '" << given.front() << "'; `" << command_text({"--help"})
