@@ -1,20 +1,12 @@
 // The interface of @restatedev/restate-sdk-testcontainers, on a throw-away Perdure server. index.d.cts documents it.
 "use strict";
 const { readState, replaceState } = require("./admin.cjs");
+const { RestateContainer } = require("./container.cjs");
 const { listen } = require("./listen.cjs");
-const { startServer } = require("./server.cjs");
 
 /** @typedef {import("./index.cjs").Serde<unknown>} Serde */
 
 const SDK = "@restatedev/restate-sdk";
-const FLAGS = new Map([
-  ["RESTATE_WORKER__INVOKER__INACTIVITY_TIMEOUT", "--inactivity-timeout"],
-  ["RESTATE_WORKER__INVOKER__ABORT_TIMEOUT", "--abort-timeout"],
-  ["RESTATE_DEFAULT_RETRY_POLICY__INITIAL_INTERVAL", "--retry-initial-interval"],
-  ["RESTATE_DEFAULT_RETRY_POLICY__MAX_INTERVAL", "--retry-max-interval"],
-  ["RESTATE_DEFAULT_RETRY_POLICY__MAX_ATTEMPTS", "--retry-max-attempts"],
-  ["RESTATE_DEFAULT_RETRY_POLICY__ON_MAX_ATTEMPTS", "--retry-on-max-attempts"],
-]);
 
 /** @type {Serde} */
 const JSON_SERDE = {
@@ -28,33 +20,6 @@ const JSON_SERDE = {
  */
 async function loadSdk() {
   return require.cache[require.resolve(SDK)] ? require(SDK) : import(SDK);
-}
-
-class RestateContainer {
-  /** @type {Map<string, string>} */
-  flags = new Map();
-
-  /** @param {Record<string, string>} variables @returns {this} */
-  withEnvironment(variables) {
-    for (const [name, value] of Object.entries(variables)) {
-      const flag = FLAGS.get(name);
-      if (!flag) throw new Error(`${name} has no counterpart here; pass flags of \`perdure serve\` as the option 'args'`);
-      this.flags.set(flag, value);
-    }
-    return this;
-  }
-
-  /** @returns {this} */
-  alwaysReplay() {
-    this.flags.set("--inactivity-timeout", "0ms");
-    return this;
-  }
-
-  /** @returns {this} */
-  disableRetries() {
-    this.flags.set("--retry-max-attempts", "1").set("--retry-on-max-attempts", "kill");
-    return this;
-  }
 }
 
 class StateProxy {
@@ -92,10 +57,11 @@ class StateProxy {
 class RestateTestEnvironment {
   #server;
 
-  /** @param {import("node:http2").Http2Server} services @param {import("./index.cjs").Server} server */
-  constructor(services, server) {
+  /** @param {import("node:http2").Http2Server} services @param {import("./container.cjs").StartedRestateContainer} container */
+  constructor(services, container) {
     this.startedRestateHttpServer = services;
-    this.#server = server;
+    this.startedRestateContainer = container;
+    this.#server = container.server;
   }
 
   /**
@@ -109,13 +75,13 @@ class RestateTestEnvironment {
     if (options.alwaysReplay) settings.alwaysReplay();
     if (options.disableRetries) settings.disableRetries();
     const { server: services, url } = await listen((await loadSdk()).createEndpointHandler(options));
-    let server;
+    let container;
     try {
-      server = await startServer({ args: [...Array.from(settings.flags).flat(), ...(options.args ?? [])] });
-      await server.register(url);
-      return new RestateTestEnvironment(services, server);
+      container = await settings.start(options.args);
+      await container.server.register(url);
+      return new RestateTestEnvironment(services, container);
     } catch (error) {
-      await server?.stop();
+      await container?.stop();
       services.close();
       throw error;
     }
@@ -143,4 +109,4 @@ class RestateTestEnvironment {
   }
 }
 
-module.exports = { RestateContainer, RestateTestEnvironment, StateProxy };
+module.exports = { RestateTestEnvironment, StateProxy };

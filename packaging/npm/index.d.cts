@@ -8,6 +8,8 @@ export const simulatorPath: string;
 export interface ServerOptions {
   /** More arguments for `perdure serve`, such as `["--inactivity-timeout", "0ms"]`. */
   args?: readonly string[];
+  /** More environment variables for the server. */
+  env?: Record<string, string>;
   /** How long the server may take to start, in milliseconds. The default is 60,000. */
   timeoutMs?: number;
 }
@@ -109,8 +111,29 @@ export class RestateContainer {
   flags: Map<string, string>;
   alwaysReplay(): this;
   disableRetries(): this;
-  /** Takes Restate's variables for the invoker's timeouts and the default retry policy. It throws for others. */
+  /**
+   * Converts Restate's variables as `perdure config translate` does, and passes on all others. A process warning names
+   * those that have no effect. It throws for a value that the corresponding setting refuses.
+   */
   withEnvironment(variables: Record<string, string>): this;
+  /** The ports 8080 and 9070 are always mapped. It throws for others. */
+  withExposedPorts(...ports: number[]): this;
+  withStartupTimeout(timeoutMs: number): this;
+  /** `args` go to `perdure serve`, and override `flags`. */
+  start(args?: readonly string[]): Promise<StartedRestateContainer>;
+}
+
+export interface StartedRestateContainer {
+  readonly server: Server;
+  getHost(): string;
+  /** The port of the ingress for 8080, and of the admin API for 9070. */
+  getMappedPort(port: number): number;
+  /** A stream of the lines that the server has logged so far. */
+  logs(): Promise<AsyncIterable<string>>;
+  /** Kills the server at once, whatever the options, and starts it again with the same data and ports. */
+  restart(options?: object): Promise<void>;
+  /** Kills the server at once, whatever the options, and deletes its data. */
+  stop(options?: object): Promise<void>;
 }
 
 /** The state of one object or workflow. Values are JSON unless a `serde` is given. */
@@ -127,6 +150,7 @@ export class StateProxy<State = Record<string, unknown>> {
 /** A server as from `startServer`, in which services of this process are registered. */
 export class RestateTestEnvironment {
   static start(options: TestEnvironmentOptions, container?: () => RestateContainer): Promise<RestateTestEnvironment>;
+  readonly startedRestateContainer: StartedRestateContainer;
   /** The URL of the ingress. */
   baseUrl(): string;
   adminAPIBaseUrl(): string;

@@ -36,7 +36,8 @@ class TestServer {
   #finalLog;
 
   /** @param {import("./index.cjs").ServerOptions} options */
-  constructor({ args = [], timeoutMs = 60_000 }) {
+  constructor({ args = [], env = {}, timeoutMs = 60_000 }) {
+    Object.assign(this.#settings, env);
     this.#args = args;
     this.#timeoutMs = timeoutMs;
     fs.writeFileSync(this.#logPath, "");

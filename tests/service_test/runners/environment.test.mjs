@@ -1,5 +1,7 @@
 // The npm package's counterpart of @restatedev/restate-sdk-testcontainers. ../runners.py runs it.
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { text } from "node:stream/consumers";
 import { serde } from "@restatedev/restate-sdk";
 import { connect } from "@restatedev/restate-sdk-clients";
 import { RestateContainer, RestateTestEnvironment } from "perdure";
@@ -32,5 +34,29 @@ test("retries are disabled and replays forced, by options or by the container", 
     assert.match(service.inactivity_timeout, /^0/);
     await environment.stop();
   }
-  assert.throws(() => new RestateContainer().withEnvironment({ RESTATE_ROLES: "" }), /RESTATE_ROLES has no counterpart/);
+});
+
+test("Restate's variables apply or are named, and the container restarts", async () => {
+  const unused = { RESTATE_ROCKSDB_TOTAL_MEMORY_SIZE: "32 MB", RESTATE_DISABLE_TELEMETRY: "true", RESTATE_BIND_PORT: "0", RESTATE_NEW: "1" };
+  const warned = once(process, "warning");
+  const container = new RestateContainer().withExposedPorts(8080, 9070).withStartupTimeout(120_000).withEnvironment({
+    ...unused,
+    RESTATE_DEFAULT_NUM_PARTITIONS: "1",
+    RESTATE_DEFAULT_JOURNAL_RETENTION: "3h",
+    RESTATE_LOG_FILTER: "restate=warn",
+    PERDURE_LOG_FORMAT: "json",
+  });
+  assert.deepEqual((await warned)[0].message.match(/RESTATE_\w+/g), Object.keys(unused));
+  assert.equal(container.flags.get("--partitions"), "1");
+  const environment = await RestateTestEnvironment.start({ ...options, args: ["--log-level=debug"] }, () => container);
+  const started = environment.startedRestateContainer;
+  const client = connect({ url: environment.baseUrl() }).objectClient(counter, "a");
+  await client.add(1);
+  await started.restart();
+  assert.equal(await client.add(1), 2);
+  const service = await (await fetch(`http://${started.getHost()}:${started.getMappedPort(9070)}/services/Timed`)).json();
+  assert.equal(service.journal_retention, "3h");
+  assert.match(await text(await started.logs()), /^\{"/m);
+  await environment.stop();
+  assert.throws(() => container.withEnvironment({ RESTATE_DEFAULT_NUM_PARTITIONS: "many" }), /RESTATE_DEFAULT_NUM_PARTITIONS.*'many'/);
 });

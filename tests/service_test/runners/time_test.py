@@ -53,6 +53,13 @@ def test_the_harness_disables_retries():
         assert "no total" in client.post("/Timed/a/broken", timeout=None).text
 
 
+def test_the_harness_takes_a_configuration_and_restarts():
+    with perdure.RestateTestHarness(app, perdure.TestConfiguration(always_replay=True)) as harness:
+        harness.restate.get_wrapped_container().restart()
+        with harness.restate.get_admin_client() as admin:
+            assert admin.get("/services/Timed", timeout=None).json()["inactivity_timeout"].startswith("0")
+
+
 class InAnEventLoop(unittest.IsolatedAsyncioTestCase):
     @perdure.simulated_async(app=app, time="manual")
     async def test_a_stalled_service_changes_no_timer(self, sim):
