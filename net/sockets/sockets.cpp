@@ -6,10 +6,12 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdint>
 #include <system_error>
 
+#include "net/sockets/address_race.h"
 #include "net/sockets/listener.h"
 #include "net/sockets/stream.h"
 
@@ -143,46 +145,65 @@ Result<std::unique_ptr<io::Stream>> SocketStreams::connect(std::string_view text
   return std::move(stream);
 }
 
-// The addresses of the family that the resolver prefers take turns, because each may be a replica.
-// Those that have failed lately come last.
+// The addresses of a family take turns, because each may be a replica, and those that have failed
+// lately come last. The families alternate (RFC 8305, section 4), starting with that of the
+// resolver's first address that has not failed.
 void SocketStreams::put_in_turn(const std::string& name, std::vector<std::string>& hosts) {
   if (rotations_.size() >= rotations_max) rotations_.clear();
   Rotation& rotation = rotations_[name];
   std::erase_if(rotation.failed_at, [this](const auto& each) {
     return loop_.clock.steady() - each.second >= failed_address_avoided;
   });
-  const auto failed = std::ranges::stable_partition(
-      hosts, [&rotation](const std::string& host) { return !rotation.failed_at.contains(host); });
-  const bool prefers_v6 = hosts.front().contains(':');
-  const auto others = std::stable_partition(
-      hosts.begin(), failed.begin(),
-      [prefers_v6](const std::string& host) { return host.contains(':') == prefers_v6; });
-  const auto count = static_cast<std::size_t>(others - hosts.begin());
-  if (count == 0) return;
-  std::sort(hosts.begin(), others);
-  std::rotate(hosts.begin(),
-              hosts.begin() + static_cast<std::ptrdiff_t>(rotation.connects++ % count), others);
+  const auto works = [&](const std::string& host) { return !rotation.failed_at.contains(host); };
+  std::ranges::stable_partition(hosts, works);
+  std::array<std::vector<std::string>, 2> families;
+  for (const std::string& host : hosts)
+    families.at(host.contains(':') == hosts.front().contains(':') ? 0 : 1).push_back(host);
+  for (std::vector<std::string>& family : families) {
+    const auto failed = std::ranges::partition_point(family, works);
+    if (failed == family.begin()) continue;
+    const auto turn = static_cast<std::ptrdiff_t>(rotation.connects) % (failed - family.begin());
+    std::sort(family.begin(), failed);
+    std::rotate(family.begin(), family.begin() + turn, failed);
+  }
+  ++rotation.connects;
+  for (std::size_t rank = 0, next = 0; next < hosts.size(); ++rank) {
+    for (const std::vector<std::string>& family : families) {
+      if (rank < family.size()) hosts[next++] = family[rank];
+    }
+  }
 }
 
 Result<std::unique_ptr<SocketStream>> SocketStreams::open(std::string_view text, Instant deadline) {
   TRY(where, parse_host_port(text));
   if (where.port == 0) return fail(Code::invalid, "'" + std::string(text) + "' has no port");
   TRY(hosts, names_.resolve(where.host, deadline));
-  Result<std::unique_ptr<SocketStream>> last =
-      fail(Code::not_found, "no IP address found for " + where.host);
+  const auto address_of = [&](const std::string& host) {
+    return SocketAddress::literal(host, where.port);
+  };
+  std::erase_if(hosts, [&](const std::string& host) { return !address_of(host); });
+  if (hosts.empty()) return fail(Code::not_found, "no IP address found for " + where.host);
+  if (hosts.size() == 1) return connect_to(*address_of(hosts.front()), deadline);
+
   const std::string name(text);
-  if (hosts.size() > 1) put_in_turn(name, hosts);
-  auto left = static_cast<std::int64_t>(hosts.size());
-  for (const std::string& host : hosts) {
-    const Instant now = loop_.clock.steady();
-    const Instant its_share = now + (deadline - now) / left--;  // who is silent leaves the rest
-    const std::optional<SocketAddress> address = SocketAddress::literal(host, where.port);
-    if (!address) continue;
-    last = connect_to(*address, its_share);
-    if (last || last.error().code == Code::cancelled) break;
-    if (hosts.size() > 1) rotations_[name].failed_at[host] = loop_.clock.steady();
-  }
-  return last;
+  put_in_turn(name, hosts);
+  std::vector<std::unique_ptr<SocketStream>> streams(hosts.size());
+  std::size_t tried = 0;
+  const Result<std::size_t> winner =
+      race_addresses(loop_.scheduler, hosts, deadline, [&](std::size_t index) -> Result<void> {
+        tried = std::max(tried, index + 1);
+        TRY(stream, connect_to(*address_of(hosts[index]), io::never));
+        streams[index] = std::move(stream);
+        return {};
+      });
+  if (!winner && winner.error().code == Code::cancelled) return std::unexpected(winner.error());
+  // An address that has lost despite its head start counts as failed.
+  auto& failed_at = rotations_[name].failed_at;
+  for (std::size_t i = 0; i < winner.value_or(tried); ++i)
+    failed_at[hosts[i]] = loop_.clock.steady();
+  if (!winner) return std::unexpected(winner.error());
+  failed_at.erase(hosts[*winner]);
+  return std::move(streams[*winner]);
 }
 
 Result<std::unique_ptr<SocketStream>> SocketStreams::connect_to(const SocketAddress& to,

@@ -116,37 +116,64 @@ TEST(Names, KnowLocalhostAndSayWhenThereIsNoSuchName) {
   });
 }
 
-// A name with two addresses, of which the first belongs to a host that says nothing.
-struct TwoAddresses final : io::Names {
-  Result<std::vector<std::string>> resolve(std::string_view, Instant) override {
-    return std::vector<std::string>{"127.0.0.2", "127.0.0.1"};
-  }
+// Gives every name the same addresses.
+struct FixedAddresses final : io::Names {
+  Result<std::vector<std::string>> resolve(std::string_view, Instant) override { return hosts; }
+  std::vector<std::string> hosts;
 };
 
-TEST(Sockets, ASilentAddressLeavesTimeForTheNext) {
+// A listener whose queue is full, so that the kernel drops further connections without a response.
+std::vector<Fd> silent_listener(const SocketAddress& address) {
+  std::vector<Fd> sockets;
+  sockets.emplace_back(::socket(address.family(), SOCK_STREAM, 0));
+  EXPECT_EQ(::bind(sockets.front().get(), address.raw(), address.size()), 0);
+  EXPECT_EQ(::listen(sockets.front().get(), 0), 0);
+  for (int i = 0; i < 4; ++i) {
+    sockets.emplace_back(::socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK, 0));
+    (void)::connect(sockets.back().get(), address.raw(), address.size());
+  }
+  return sockets;
+}
+
+TEST(Sockets, ASilentAddressIsOvertakenAndThenAvoided) {
   Ports ports;
   Shard shard(ports);
   run_on(shard.loop, [&] {
-    const auto listener = shard.streams.listen("127.0.0.1:0");
+    const auto listener = shard.streams.listen("127.0.0.3:0");
     ASSERT_TRUE(listener);
     const std::string address = (*listener)->address();
     const std::uint16_t port = parse_host_port(address)->port;
-    // Its queue is full, and nobody accepts: the kernel drops who comes.
     const SocketAddress silent = *SocketAddress::literal("127.0.0.2", port);
-    const Fd deaf(::socket(AF_INET, SOCK_STREAM, 0));
-    ASSERT_EQ(::bind(deaf.get(), silent.raw(), silent.size()), 0);
-    ASSERT_EQ(::listen(deaf.get(), 0), 0);
-    std::vector<Fd> queue;
-    for (int i = 0; i < 4; ++i) {
-      queue.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0));
-      (void)::connect(queue.back().get(), silent.raw(), silent.size());
-    }
-    TwoAddresses names;
+    std::vector<Fd> sockets = silent_listener(silent);
+    FixedAddresses names;
+    names.hosts = {"127.0.0.2", "127.0.0.3"};
     SocketStreams streams(shard.loop, names, ports);
-    const auto stream =
-        streams.connect("twice:" + std::to_string(port), shard.loop.clock.steady() + 2s);
+    const Instant start = shard.loop.clock.steady();
+    for (int i = 0; i < 3; ++i) {
+      const auto stream = streams.connect("twice:" + std::to_string(port), start + 2min);
+      ASSERT_TRUE(stream) << stream.error().detail;
+      EXPECT_EQ((*stream)->peer(), address);
+      ASSERT_EQ(::listen(sockets.front().get(), SOMAXCONN), 0);  // From now on it would answer.
+    }
+    EXPECT_LT(shard.loop.clock.steady() - start, 1min);
+  });
+}
+
+// The IPv6 addresses are mapped IPv4 ones, because the loopback interface has only one of its own.
+TEST(Sockets, TheOtherFamilyIsTriedSecond) {
+  Ports ports;
+  Shard shard(ports);
+  run_on(shard.loop, [&] {
+    const auto listener = shard.streams.listen("127.0.0.4:0");
+    ASSERT_TRUE(listener);
+    const std::uint16_t port = parse_host_port((*listener)->address())->port;
+    const auto silent = silent_listener(*SocketAddress::literal("127.0.0.2", port));
+    FixedAddresses names;
+    names.hosts = {"::ffff:127.0.0.2", "::ffff:127.0.0.4", "127.0.0.4"};
+    SocketStreams streams(shard.loop, names, ports);
+    const auto stream = streams.open("both:" + std::to_string(port), shard.soon());
     ASSERT_TRUE(stream) << stream.error().detail;
-    EXPECT_EQ((*stream)->peer(), address);
+    EXPECT_EQ((*stream)->peer_address().family(), AF_INET);
   });
 }
 
