@@ -293,9 +293,18 @@ void H2Client::ping() {
   submit_ping();
 }
 
+// A GOAWAY promises to finish the accepted streams. Hypercorn sends nothing more, and closes the
+// connection only at the next frame that it receives. The PING waits for a pause, because it would
+// make a server that has just closed its socket drop the responses that are still on their way.
+Instant H2Client::ping_due() const {
+  constexpr Duration ping_after_goaway = std::chrono::milliseconds(100);
+  const bool is_in_doubt = last_stream_accepted() != confirmed_goaway_;
+  return last_heard_ + (is_in_doubt ? ping_after_goaway : client_.limits.ping_after);
+}
+
 // An early PING does not shorten the time that open calls wait for a busy server.
 Instant H2Client::ping_deadline() const {
-  const Instant due = open_ == 0 ? ping_sent_ : last_heard_ + client_.limits.ping_after;
+  const Instant due = open_ == 0 ? ping_sent_ : ping_due();
   return std::max(ping_sent_, due) + client_.limits.ping_answer;
 }
 
@@ -307,7 +316,7 @@ Instant H2Client::next_deadline() {
   if (streams() == 0) {
     return std::min(idle_since_ + client_.limits.idle, now + client_.limits.ping_after);
   }
-  return std::max(now, last_heard_ + client_.limits.ping_after);
+  return std::max(now, ping_due());
 }
 
 void H2Client::deadline_passed() {
@@ -322,7 +331,7 @@ void H2Client::deadline_passed() {
     }
   } else if (streams() == 0) {
     if (now >= idle_since_ + client_.limits.idle) terminate(H2Error::no_error);
-  } else if (now >= last_heard_ + client_.limits.ping_after) {
+  } else if (now >= ping_due()) {
     ping();
   }
 }
@@ -330,7 +339,9 @@ void H2Client::deadline_passed() {
 void H2Client::heard() {
   last_heard_ = context_.fibers.now();
   unanswered_ = false;
-  if (std::exchange(ping_sent_, io::never) != io::never) pool_.room_came();
+  if (std::exchange(ping_sent_, io::never) == io::never) return;
+  confirmed_goaway_ = last_stream_accepted();
+  pool_.room_came();
 }
 
 }  // namespace perdure::http

@@ -9,8 +9,8 @@
 //     failed        anything else
 //
 // A connection takes no new calls while a PING is unanswered, or after its last stream id. The
-// pool then opens another. A PING is sent after long silence with calls open, and when a call is
-// abandoned during silence.
+// pool then opens another. A PING is sent after long silence with calls open, after brief silence
+// that follows a GOAWAY, and when a call is abandoned during silence.
 #pragma once
 
 #include <functional>
@@ -65,6 +65,7 @@ class H2Client final : public H2Connection, public ClientConnection {
   bool awaits_settings() const;
   void note_refusal(CallStream& stream);
   void ping();
+  Instant ping_due() const;
   Instant ping_deadline() const;
   void send_head(CallStream& stream);
   void let_go(CallStream& stream);
@@ -83,6 +84,7 @@ class H2Client final : public H2Connection, public ClientConnection {
   Instant waiting_since_;              // for any response; never: no call was opened since the last
   Instant blocked_since_ = io::never;  // by the connection's flow control
   std::size_t without_response_ = 0;   // of the open calls
+  std::int32_t confirmed_goaway_ = 0;  // last_stream_accepted() when a PING was last answered
   bool has_last_call_failed_ = false;
   bool is_retired_ = false;
 };

@@ -111,5 +111,90 @@ TEST(H2Client, ACallThatWasNotSaidToItsEndIsReset) {
   EXPECT_EQ(said, "HEADERS(1) DATA(1) RST(1,cancel)");
 }
 
+// One open call, whose server the test plays frame by frame.
+class ScriptedCall {
+ public:
+  explicit ScriptedCall(House& house)
+      : house_(house),
+        listener_(house.pipes.listen("127.0.0.1:0").value()),
+        call_(house.http
+                  .call({.scheme = "http",
+                         .authority = listener_->address(),
+                         .version = io::HttpVersion::http2},
+                        {.method = "POST", .target = "/"}, house.in(5s))
+                  .value()),
+        server_(listener_->accept(house.in(5s)).value()) {
+    call_->finish();
+    receive_for(100ms);
+    send(frame(settings, 0, 0));
+    receive_for(100ms);
+  }
+
+  void send(std::string_view bytes) {
+    while (!bytes.empty())
+      bytes.remove_prefix(server_->write(as_bytes(bytes), house_.in(1s)).value());
+  }
+  void send_goaway(std::uint32_t last_stream) {
+    send(frame(goaway, 0, 0, number(last_stream) + number(0)));
+  }
+  void close() { server_->finish(); }
+  std::string receive_for(Duration span) {
+    std::string received;
+    std::byte buffer[4096];
+    const Instant deadline = house_.in(span);
+    while (const std::size_t count = server_->read(buffer, deadline).value_or(0))
+      received.append(reinterpret_cast<const char*>(buffer), count);
+    return received;
+  }
+  Result<io::Response> response_within(Duration span) { return call_->response(house_.in(span)); }
+
+ private:
+  House& house_;
+  std::unique_ptr<io::Listener> listener_;
+  std::unique_ptr<io::HttpCall> call_;
+  std::unique_ptr<io::Stream> server_;
+};
+
+std::string ping_frame(std::uint8_t flags = 0) {
+  return frame(ping, flags, 0, std::string(8, '\0'));
+}
+
+TEST(H2Client, SilenceAfterAGoawayIsProbed) {
+  House house;
+  EXPECT_TRUE(house.run(echo(house), [&] {
+    ScriptedCall call(house);
+    call.send_goaway(1);
+    EXPECT_EQ(call.receive_for(150ms), ping_frame());
+    call.close();  // as Hypercorn does at any frame
+    EXPECT_EQ(call.response_within(1ms).error().code, Code::failed);
+  }));
+}
+
+TEST(H2Client, APingAfterAGoawayGetsTheUsualTimeForItsAnswer) {
+  House house;
+  EXPECT_TRUE(house.run(echo(house), [&] {
+    ScriptedCall call(house);
+    call.send_goaway(1);
+    EXPECT_EQ(call.response_within(20s).error().code, Code::timed_out);
+    EXPECT_EQ(call.response_within(1s).error().code, Code::failed);
+  }));
+}
+
+// RFC 9113, section 6.8, recommends two GOAWAY frames.
+TEST(H2Client, AServerThatDrainsGetsOnePingForEachGoawayAndFinishesItsCall) {
+  House house;
+  EXPECT_TRUE(house.run(echo(house), [&] {
+    ScriptedCall call(house);
+    for (const std::uint32_t last_stream : {0x7FFF'FFFFu, 1u}) {
+      call.send_goaway(last_stream);
+      EXPECT_EQ(call.receive_for(10s), ping_frame());
+      call.send(ping_frame(ack));
+      EXPECT_EQ(call.receive_for(35s), "");
+    }
+    call.send(frame(headers, end_headers | end_stream, 1, block({{":status", "200"}})));
+    EXPECT_EQ(call.response_within(1s).value().status, 200);
+  }));
+}
+
 }  // namespace
 }  // namespace perdure::http::test

@@ -7,6 +7,7 @@
 #include <span>
 #include <utility>
 
+#include "engine/base/bytes.h"
 #include "engine/io/streams.h"
 #include "engine/wire/service_protocol.h"
 
@@ -49,6 +50,66 @@ class Stub final : public Guest {
   std::unique_ptr<io::HttpServer> server_;
 };
 
+Result<void> relay_all(io::Stream& to, std::span<const std::byte> bytes) {
+  while (!bytes.empty()) {
+    TRY(written, to.write(bytes, io::never));
+    bytes = bytes.subspan(written);
+  }
+  return {};
+}
+
+class GoawayRelay final : public Guest {
+ public:
+  GoawayRelay(const io::World& world, std::string target, bool& is_due)
+      : world_(world), target_(std::move(target)), is_due_(is_due), relays_(world.fibers) {}
+
+  void run(std::uint32_t /*shard*/) override {
+    const auto listener = world_.streams.listen(listen_address);
+    CHECK(listener.has_value());
+    while (auto accepted = (*listener)->accept(io::never)) {
+      auto dialed = world_.streams.connect(target_, io::never);
+      if (!dialed) continue;
+      const auto ends = std::make_shared<Ends>(Ends{*std::move(accepted), *std::move(dialed)});
+      relays_.start("relay", [ends] { relay_requests(*ends); });
+      relays_.start("relay", [this, ends] { relay_responses(*ends); });
+    }
+  }
+
+ private:
+  struct Ends {
+    std::unique_ptr<io::Stream> client, server;
+    bool sent_goaway = false;
+  };
+
+  static void relay_requests(Ends& ends) {
+    std::array<std::byte, 4096> buffer{};
+    while (const std::size_t count = ends.client->read(buffer, io::never).value_or(0)) {
+      if (ends.sent_goaway || !relay_all(*ends.server, {buffer.data(), count})) break;
+    }
+    ends.client->reset();
+    ends.server->reset();
+  }
+
+  void relay_responses(Ends& ends) {
+    // It accepts all streams, and has no error code.
+    constexpr std::string_view goaway("\0\0\x08\x07\0\0\0\0\0\x7F\xFF\xFF\xFF\0\0\0\0", 17);
+    std::array<std::byte, 4096> buffer{};
+    while (const std::size_t count = ends.server->read(buffer, io::never).value_or(0)) {
+      if (std::exchange(is_due_, false)) {
+        ends.sent_goaway = relay_all(*ends.client, as_bytes(goaway)).has_value();
+        return;
+      }
+      if (!relay_all(*ends.client, {buffer.data(), count})) return;
+    }
+    ends.client->finish();
+  }
+
+  io::World world_;
+  const std::string target_;
+  bool& is_due_;
+  io::Group relays_;
+};
+
 class Firewall final : public Guest {
  public:
   Firewall(const io::World& world, std::function<std::string()> target, const std::uint32_t& cuts)
@@ -71,12 +132,7 @@ class Firewall final : public Guest {
   void relay(io::Stream& from, io::Stream& to, std::uint32_t cuts_when_opened) const {
     std::array<std::byte, 4096> buffer{};
     while (const std::size_t count = from.read(buffer, io::never).value_or(0)) {
-      std::span<const std::byte> rest(buffer.data(), cuts_ == cuts_when_opened ? count : 0);
-      while (!rest.empty()) {
-        const Result<std::size_t> written = to.write(rest, io::never);
-        if (!written) return;
-        rest = rest.subspan(*written);
-      }
+      if (cuts_ == cuts_when_opened && !relay_all(to, {buffer.data(), count})) return;
     }
     if (cuts_ == cuts_when_opened) to.finish();
   }
@@ -110,6 +166,12 @@ void complete_invocation(io::Exchange& exchange) {
 Factory firewall(std::string target, const std::uint32_t& cuts) {
   return [target = std::move(target), &cuts](std::span<const io::World> worlds) {
     return std::make_unique<Firewall>(worlds.front(), [target] { return target; }, cuts);
+  };
+}
+
+Factory silent_after_goaway(std::string target, bool& is_due) {
+  return [target = std::move(target), &is_due](std::span<const io::World> worlds) {
+    return std::make_unique<GoawayRelay>(worlds.front(), target, is_due);
   };
 }
 

@@ -31,6 +31,11 @@ void complete_invocation(io::Exchange& exchange);
 // drop all bytes but stay open. `cuts` outlives the host.
 Factory firewall(std::string target, const std::uint32_t& cuts);
 
+// Relays its port 9080 to `target`. Once `is_due` is set, the next connection to carry a response
+// clears it and acts like Hypercorn at its request limit: it sends a GOAWAY and nothing more, and
+// closes when it next receives bytes. `is_due` outlives the host.
+Factory silent_after_goaway(std::string target, bool& is_due);
+
 // Relays each connection to its port 9080 to the next of `targets`, which outlives the host.
 Factory balancer(const std::vector<std::string>& targets);
 

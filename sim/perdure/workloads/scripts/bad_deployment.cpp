@@ -38,6 +38,7 @@ struct DefectStage {
   std::vector<std::string> replicas = {};                // behind the balancer
   std::map<std::string, std::uint32_t> served = {};      // calls, by replica
   std::set<std::string> connections = {}, spoiled = {};  // by their peers
+  bool is_goaway_due = false;
   bool done = false;
 
   void report(std::string check, std::string detail) const {
@@ -270,12 +271,32 @@ void check_replacement(DefectStage& stage, io::World& world) {
   }
 }
 
+// A GOAWAY takes the place of the first response.
+StubOptions going_away(DefectStage& stage) {
+  const auto invoke = [&stage](io::World& world, io::Exchange& exchange) {
+    if (!sleep_for(world, seconds(2))) return;
+    stage.is_goaway_due = stage.requests.empty();
+    stage.note(world, exchange);
+    complete_invocation(exchange);
+  };
+  return {
+      .service = "Bad", .max_attempts = 2, .retry_interval = milliseconds(100), .invoke = invoke};
+}
+
+void check_goaway(DefectStage& stage, io::World& world) {
+  register_host(world, "goaway");
+  if (status_of(world, "/Bad/call", seconds(15)) == 200) return;
+  stage.report(
+      "silent-connections-replaced",
+      "a call did not succeed within 15 s, after its connection sent a GOAWAY and fell silent");
+}
+
 struct Defect {
   StubOptions (*deployment)(DefectStage&);
   void (*client)(DefectStage&, io::World&);
   bool needs_spare_connections = false;
 };
-constexpr std::array<Defect, 7> defects = {{
+constexpr std::array<Defect, 8> defects = {{
     {hanging, check_isolation},
     {rejecting, check_attempts},
     {rejecting, check_deletion},
@@ -283,6 +304,7 @@ constexpr std::array<Defect, 7> defects = {{
     {behind_firewall, check_silence},
     {limited, check_spread, true},
     {spoiling, check_replacement, true},
+    {going_away, check_goaway},
 }};
 
 }  // namespace
@@ -317,6 +339,7 @@ Verdict bad_deployment(const Config& config) {
   add_helper("bad", stub_deployment(defect.deployment(stage)));
   add_helper("good", stub_deployment({.service = "Good", .invoke = answer_at_once}));
   add_helper("firewall", firewall("bad:9080", stage.cuts));
+  add_helper("goaway", silent_after_goaway("bad:9080", stage.is_goaway_due));
   add_helper("balancer", balancer(stage.replicas));
   for (std::size_t i = 0; i < replicas_max; ++i)
     add_helper(replica_name(i), stub_deployment(replica(stage, i)));

@@ -12,6 +12,7 @@
 //     4              is cut off on its open connections   silent-connections-replaced
 //     5              has replicas behind a TCP balancer   load-spread
 //     6              stops working on its connections     useless-connections-replaced
+//     7              falls silent after a GOAWAY          silent-connections-replaced
 #pragma once
 
 #include "sim/framework/scenario.h"
