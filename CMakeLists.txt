@@ -145,7 +145,7 @@ room(sim/tools/mutation ON sim/framework engine/base USES fmt cli11 json sim_mut
 # `perdure-sim test` needs both hosts: it calls a real endpoint from a simulated cluster.
 room(sim/tools/service_test ON sim/perdure sim/framework net net/loop net/sockets host faults engine/node engine/wal
                           engine/registry engine/invoker engine/processor engine/tables engine/schedule engine/http engine/wire
-                          engine/io engine/base USES fmt cli11 json)
+                          engine/admin engine/io engine/base USES fmt cli11 json)
 include(cmake/clock_library.cmake)
 target_sources(sim_tools_service_test PRIVATE compat/service_test/clock_readings.cpp)
 room(sim/tools/upgrade_check ON sim/tools/service_test sim/perdure sim/framework net/migration engine/query engine/invoker

@@ -10,6 +10,7 @@ endfunction()
 
 if(NOT PERDURE_SANITIZE)
   service_test(command command_test.py $<TARGET_FILE:perdure-sim>)
+  service_test(endpoints endpoints_test.py $<TARGET_FILE:perdure-sim>)
   service_test(mistakes mistakes_test.py $<TARGET_FILE:perdure-sim>)
   service_test(upgrade upgrade_test.py $<TARGET_FILE:perdure-sim>)
   service_test(runners runners.py $<TARGET_FILE_DIR:perdure-sim> node pytest go)

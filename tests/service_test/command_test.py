@@ -135,6 +135,31 @@ class Command(SimulatorCase):
                                    " --admin 'POST /services/Store/pause'", "never-finishes", "Store/a/add")
         self.expect_test(4, test + """ --admin 'PUT /limits/services/Store {"concurrency": "x"}'""", "status 4")
 
+    def test_a_wrong_admin_request_is_named_and_not_blamed_on_perdure(self):
+        for status, request, message in [
+                (64, f'POST /deployments {{"uri": "{self.url}"}}', "one --run or --endpoint for each deployment"),
+                (64, "post v3/deployments?force=true {}", "cannot register a deployment"),
+                (64, 'PUT /limits/services/Store\n{\n"concurrency": }', "is not JSON: .*line 2"),
+                (4, "PUT /limit/services/Store {}", "status 404: check the method and the path"),
+                (4, "POST /ui", "status 501"),
+                (4, "POST /services/Store/resume?colour=red", "colour"),
+                (4, 'PATCH /services/Store {"colour": "red"}', "colour")]:
+            with self.subTest(request):
+                self.expect_test(status, f"{self.calls('Store/a/add 1')} --seeds 1 --admin {shlex.quote(request)}",
+                                 f"--admin '.*{message}")
+
+    def test_a_wrong_call_names_its_line(self):
+        for call, message in [("Store/a/add {oops", "is not JSON: at its column 2"),
+                              ("Store/a/add/send?dealy=1d 1", "unknown parameter 'dealy'"),
+                              ("Store/a/add?delay=1d 1", "a delay needs /send"),
+                              ("Store/a/add/sned 1", "is not of the form"),
+                              ("Store/a/ad 1", "no handler 'ad'"),
+                              ("slep 1d", "no service 'slep'"),
+                              ("Store/a/add 1e{client}00", "is not JSON")]:  # too large from client 4 on
+            with self.subTest(call):
+                self.expect_test(64, f"{self.calls('# first', 'Store/a/add 1', call)} --clients 5 --seeds 1",
+                                 f"calls.txt:3: .*{message}")
+
     def test_correct_services_pass_under_limits_and_a_schedule(self):
         schedule = """--admin 'PUT /schedules/s {"target": "Store/sum/add", "every": "1d", "input": 11}'"""
         rate = """--admin 'PUT /limits/services/Store {"rate": {"count": 1, "interval": "1m"}}'"""

@@ -108,10 +108,26 @@ TEST(Calls, ReadsCommentsPausesAndWindowsLineEnds) {
   EXPECT_FALSE(parse_calls("calls", "sleep 1s\n").has_value());
 }
 
+TEST(Calls, EveryKindOfLineEndCountsOnce) {
+  const auto calls = parse_calls("calls", "# a\rpost A/b 1\r\rSleep 1s\r\n\nA/c\r").value();
+  ASSERT_EQ(calls.size(), 3u);
+  EXPECT_EQ(calls[0].body, "1");
+  EXPECT_EQ(calls[1].pause, std::chrono::seconds(1));
+  EXPECT_EQ(calls[2].origin, "calls:6");
+}
+
+TEST(Calls, TheQueryTakesOneDelayAndNothingElse) {
+  for (const std::string query : {"", "delay=1d", "Delay=PT5S&", "delay=1h+30m", "delay={client}s"})
+    EXPECT_TRUE(parse_calls("calls", "A/b/send?" + query)) << query;
+  for (const std::string query :
+       {"dealy=1d", "delay=1d&x", "delay", "delay=soon", "delay=1d&delay=2d", "1d"})
+    EXPECT_FALSE(parse_calls("calls", "A/b/send?" + query)) << query;
+}
+
 TEST(FreePort, IsNeverHandedOutByTheKernelOrTwice) {
   std::set<std::uint16_t> ports;
-  for (int i = 0; i < 50; ++i) ports.insert(free_port().value());
-  EXPECT_EQ(ports.size(), 50U);
+  for (int i = 0; i < 1000; ++i) ports.insert(free_port().value());
+  EXPECT_EQ(ports.size(), 1000U);
   EXPECT_LT(*ports.rbegin(), 32'768);
 }
 

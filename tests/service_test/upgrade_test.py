@@ -110,6 +110,12 @@ class Orders(WithServer):
         self.assertEqual([each["handler"] for each in self.results() if each["outcome"] == "failed"],
                          ["Order/place"] * ORDERS)
 
+    def test_each_journal_goes_to_the_endpoint_that_has_its_service(self):
+        commands = (sdks.python(HERE / "bank.py"), f"{self.versions} reordered $PORT")
+        runs = " ".join(f"--run {shlex.quote(command)}" for command in commands)
+        self.expect(1, f"check-upgrade {runs} {self.source} --completed {JOURNALS}",
+                    f"\n{ORDERS} passed, {ORDERS} failed")
+
     def test_each_kind_of_change_has_its_cause(self):
         for change, cause in [("argument", "differs where the journal has Call Greeter/draw"),
                               ("shortened", "step 6 +new +Output"),

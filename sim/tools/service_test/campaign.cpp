@@ -65,7 +65,7 @@ class Campaign {
       return {};
     }
     const std::uint64_t attempts = control.result.marks[std::string(workload_attempts_mark)];
-    const bool upgrade = runner_.endpoint().addresses().size() > 1;
+    const bool upgrade = runner_.endpoint().has_upgrade();
     const bool restarts = options_.restarts != Restarts::off && runner_.endpoint().can_restart();
     while (finished_ < options_.seeds) {
       progress_.show(

@@ -220,7 +220,7 @@ class TestCommand final : public cli::Verb {
   }
 
   EndpointFlags endpoint_;
-  Workload workload_;
+  Workload workload_{.strict_admin = true};
   CampaignOptions campaign_;
   std::uint32_t clients_ = 0;  // 0: not given
   std::string calls_file_, range_, commit_, time_budget_, restarts_;
@@ -281,6 +281,13 @@ class RecordingCommand final : public cli::Verb {
                                              recording.result.seed));
     }
     TRY(options, endpoint_.options());
+    if (const std::size_t count = recording.services.deployments().size();
+        count > 1 + options.others.size()) {
+      return fail(
+          Code::invalid,
+          fmt::format("the recorded run has {} endpoints; give a --run or an --endpoint for each",
+                      count));
+    }
     options.moves_clock = recording.clock_moved;
     const bool upgrades = recording.schedule.settings.contains(upgrade_setting);
     if (upgrades == options.upgrade.given()) return options;
@@ -392,6 +399,7 @@ void add_commands() {
            "  sleep 2h",
        .examples =
            "  perdure-sim test --run \"node app.js\" --client Bank/client --check Bank/check\n"
+           "  perdure-sim test --run \"node shop.js\" --run \"python bank.py\" --calls calls.txt\n"
            "  perdure-sim test --endpoint http://127.0.0.1:9080 --calls calls.txt --seeds 200"});
   extension.verbs.push_back(serve_command());
   extension.wrap = [](CLI::App& command, std::unique_ptr<cli::Verb>& verb) {

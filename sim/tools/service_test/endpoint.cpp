@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <thread>
 #include <utility>
 
@@ -99,6 +100,31 @@ Result<Services> await_start(Process& process, EndpointAddress& address, bool se
                                         wire::duration_text(timeout), problem));
 }
 
+std::string label_of(const EndpointOptions::Version& version) {
+  return version.command.empty() ? version.url : "`" + version.command + "`";
+}
+
+// The deployments that have one of `services`, by index, each with the name of such a service.
+std::map<std::size_t, std::string> overlaps(const std::vector<Services>& deployments,
+                                            const Services& services) {
+  std::map<std::size_t, std::string> found;
+  for (std::size_t index = 0; index < deployments.size(); ++index) {
+    for (const wire::Service& service : services.declared) {
+      if (deployments[index].find(service.name) != nullptr) found.emplace(index, service.name);
+    }
+  }
+  return found;
+}
+
+Result<std::size_t> replaced_by(const Services& upgrade, const std::vector<Services>& deployments) {
+  if (deployments.size() == 1) return 0;
+  const auto shared = overlaps(deployments, upgrade);
+  if (shared.size() == 1) return shared.begin()->first;
+  return fail(Code::invalid, fmt::format("the second version must replace one endpoint, but it has "
+                                         "services in common with {} of them",
+                                         shared.size()));
+}
+
 }  // namespace
 
 Result<EndpointAddress> EndpointAddress::from_text(std::string_view text) {
@@ -144,12 +170,29 @@ Result<void> Endpoint::open_versions() {
   processes_.clear();
   addresses_.clear();
   follows_clock_ = true;
-  TRY(first, open_version(options_.first));
-  services_ = std::move(first);
-  if (!options_.upgrade.given()) return {};
-  TRY(upgrade, open_version(options_.upgrade));
-  TRY(both, Services::from_manifest(merge_manifests(services_.manifest, upgrade.manifest)));
-  services_ = std::move(both);
+  std::vector<EndpointOptions::Version> versions = options_.others;
+  versions.insert(versions.begin(), options_.first);
+  std::vector<Services> deployments;
+  for (const EndpointOptions::Version& version : versions) {
+    TRY(services, open_version(version));
+    if (const auto shared = overlaps(deployments, services); !shared.empty()) {
+      const auto& [other, name] = *shared.begin();
+      return fail(Code::invalid,
+                  fmt::format("both {} and {} serve {}; give each service one endpoint",
+                              label_of(versions[other]), label_of(version), name));
+    }
+    deployments.push_back(std::move(services));
+  }
+  std::size_t upgraded = 0;
+  if (has_upgrade()) {
+    TRY(upgrade, open_version(options_.upgrade));
+    TRY(index, replaced_by(upgrade, deployments));
+    TRY(both,
+        Services::from_manifest(merge_manifests(deployments[index].manifest, upgrade.manifest)));
+    deployments[index] = std::move(both);
+    upgraded = index;
+  }
+  services_ = Services::of_deployments(std::move(deployments), upgraded);
   return {};
 }
 
@@ -189,15 +232,17 @@ Result<Services> Endpoint::open_version(const EndpointOptions::Version& version)
   // A Go program may load the library, but reads the clock without it.
   follows_clock_ = follows_clock_ && !address.sdk.starts_with("restate-sdk-go") &&
                    process->listener_maps(port_of(address), ServiceClock::mapping);
-  processes_.push_back(std::move(process));
+  processes_.emplace_back(version.command, std::move(process));
   return services;
 }
 
 std::string Endpoint::process_report() {
   std::string report;
-  for (const auto& process : processes_) {
+  for (const auto& [command, process] : processes_) {
     const std::string output = process->last_output();
-    if (const auto ending = process->ending()) report += "\nits process " + *ending;
+    const auto ending = process->ending();
+    if (processes_.size() > 1 && (ending || !output.empty())) report += "\n`" + command + "`:";
+    if (ending) report += "\nits process " + *ending;
     if (!output.empty()) report += "\nits last output:" + output;
   }
   return report;

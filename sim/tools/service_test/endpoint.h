@@ -1,12 +1,13 @@
 // sim/tools/service_test/endpoint.h
 //
-// The real endpoint under test: finds it or starts it, and reads its manifest.
+// The real endpoints under test: finds them or starts them, and reads their manifests.
 #pragma once
 
 #include <chrono>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/base/result.h"
@@ -40,6 +41,7 @@ struct EndpointOptions {
   bool moves_clock = true;       // of the commands, where that is possible
   Process::Variables variables;  // for the commands
   std::string clock_file;        // which the service at the URL reads (clock_file.h)
+  std::vector<Version> others;   // endpoints beside `first`, which serve other services
 };
 
 class Endpoint {
@@ -47,9 +49,14 @@ class Endpoint {
   // Errors: invalid for a wrong option; failed, with a message for the user, for all else.
   static Result<Endpoint> open(const EndpointOptions& options);
 
-  // The first version, then the upgrade if there is one.
+  // One for each of Services::deployments(), then the upgrade if there is one.
   const std::vector<EndpointAddress>& addresses() const { return addresses_; }
-  const Services& services() const { return services_; }  // of both versions
+  // Of the first version of a declared service.
+  const EndpointAddress& address_of(std::string_view service) const {
+    return addresses_.at(services_.deployment_index(service));
+  }
+  bool has_upgrade() const { return options_.upgrade.given(); }
+  const Services& services() const { return services_; }  // of all endpoints and versions
   std::chrono::milliseconds timeout() const { return options_.timeout; }
 
   // Null unless the processes of all versions follow it.
@@ -73,7 +80,7 @@ class Endpoint {
   std::shared_ptr<ServiceClock> clock_;
   bool follows_clock_ = false;
   std::vector<EndpointAddress> addresses_;
-  std::vector<std::unique_ptr<Process>> processes_;
+  std::vector<std::pair<std::string, std::unique_ptr<Process>>> processes_;  // with their commands
   Services services_;
 };
 

@@ -1,9 +1,10 @@
-// The command-line options that say where the endpoint is.
+// The command-line options that say where the endpoints are.
 #pragma once
 
 #include <chrono>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "sim/framework/cli/verb.h"
 #include "sim/tools/service_test/endpoint.h"
@@ -19,11 +20,12 @@ class EndpointFlags {
   void add_clock_flag(CLI::App& command);  // Without it, the service's clock is not moved.
   void add_upgrade_options(CLI::App& command);
 
-  bool given() const { return options_.first.given() || options_.upgrade.given(); }
+  bool given() const { return !urls_.empty() || !commands_.empty() || options_.upgrade.given(); }
   Result<EndpointOptions> options() const;  // Error: invalid.
 
  private:
   EndpointOptions options_{.moves_clock = false};
+  std::vector<std::string> urls_, commands_;
   std::string timeout_;
 };
 

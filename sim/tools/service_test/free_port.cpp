@@ -34,6 +34,10 @@ net::Fd bound_to(int port) {
 
 Result<std::uint16_t> free_port() {
   static std::vector<net::Fd> claims;
+  static int next = 0, end = 0;  // the unused ports of the last claim
+  for (; next < end; ++next) {
+    if (bound_to(next).open()) return static_cast<std::uint16_t>(next++);
+  }
   constexpr int blocks = (ports_end - ports_from) / ports_of_a_block;
   const int start = static_cast<int>(std::random_device()() % blocks);
   for (int tried = 0; tried < blocks; ++tried) {
@@ -41,6 +45,8 @@ Result<std::uint16_t> free_port() {
     net::Fd claim = bound_to(first);
     if (!claim.open() || !bound_to(first + 1).open()) continue;
     claims.push_back(std::move(claim));
+    next = first + 2;
+    end = first + ports_of_a_block;
     return static_cast<std::uint16_t>(first + 1);
   }
   return fail(Code::failed, "found no free loopback port between 10000 and 32767");

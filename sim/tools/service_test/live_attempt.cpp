@@ -128,7 +128,7 @@ Result<TurnEnd> LiveAttempt::await_end_of_turn(const AttemptRequest& request) {
     if (now() >= waits_from) {
       if (request_ended_) return TurnEnd::broken;
       if (request.replays && activity_.activity() == Activity::has_open_steps) {
-        run_.announces_waits = false;
+        deployment_.announces_waits = false;
       }
       return TurnEnd::waits;
     }
@@ -158,7 +158,7 @@ void LiveAttempt::count_closure_time(std::chrono::milliseconds span) {
 }
 
 bool LiveAttempt::announces_waits(const AttemptRequest& request) const {
-  return request.replays && run_.announces_waits && has_awaiting_on(request.headers) &&
+  return request.replays && deployment_.announces_waits && has_awaiting_on(request.headers) &&
          !activity_.has_several_tasks();
 }
 
@@ -238,7 +238,7 @@ Result<void> LiveAttempt::parse_unread() {
     activity_.received(*frame);
     response_ended_ = ends_attempt(type);
     if (type == wire::MessageType::awaiting_on) {
-      run_.announces_waits = true;
+      deployment_.announces_waits = true;
       continue;
     }
     messages_.push_back({.header = frame->header,

@@ -13,6 +13,7 @@
 #include "sim/tools/service_test/handler_activity.h"
 #include "sim/tools/service_test/network_thread.h"
 #include "sim/tools/service_test/responses.h"
+#include "sim/tools/service_test/responsive_time.h"
 
 namespace perdure::sim::service_test {
 
@@ -21,16 +22,27 @@ struct LiveRun {
   std::optional<NetworkThread> network{std::in_place};
   std::chrono::milliseconds timeout{0};
   const ServiceClock* clock = nullptr;  // null if the service reads the real one
-  // Passes the responsive time since its last call to all open attempts, and returns it.
+  // Passes the responsive time since its last call to all open attempts, and returns how much of it
+  // all deployments have had.
   std::function<std::chrono::milliseconds()> measure_closures;
   std::function<std::uint64_t()> outside_requests;  // as in LiveHooks
-  bool announces_waits = true;  // The SDK sends AwaitingOn if the protocol's version has it.
   Duration pacing_left = std::chrono::seconds(2);
+};
+
+// What the attempts at one deployment share.
+struct LiveDeployment {
+  const EndpointAddress* address = nullptr;  // of the version that took the last turn
+  bool announces_waits = true;  // The SDK sends AwaitingOn if the protocol's version has it.
+  ResponsiveTime responsive;
+  std::chrono::milliseconds responsive_for{0};  // in this run
 };
 
 class LiveAttempt {
  public:
-  LiveAttempt(LiveRun& run, EndpointAddress address) : run_(run), address_(std::move(address)) {}
+  LiveAttempt(LiveRun& run, LiveDeployment& deployment, EndpointAddress address)
+      : run_(run), deployment_(deployment), address_(std::move(address)) {}
+
+  bool is_at(const LiveDeployment& deployment) const { return &deployment == &deployment_; }
 
   // Errors continue the sentence "the endpoint ...". retry_later: the connection broke.
   Result<Turn> take_turn(const AttemptRequest& request);
@@ -64,6 +76,7 @@ class LiveAttempt {
   Instant now() const { return run_.network->fibers().now(); }
 
   LiveRun& run_;
+  LiveDeployment& deployment_;
   const EndpointAddress address_;
   std::string handler_;
   std::unique_ptr<io::HttpCall> call_;

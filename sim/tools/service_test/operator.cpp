@@ -10,6 +10,54 @@
 #include "sim/tools/service_test/text.h"
 
 namespace perdure::sim::service_test {
+namespace {
+
+struct AdminResponse : Answered {
+  std::string ignored_fields;  // that the request has and the server does not know
+};
+
+Result<AdminResponse> call_admin(io::World& world, const AdminRequest& request, Instant deadline) {
+  const io::HttpTarget admin = {.scheme = "http", .authority = "n1:9070"};
+  const io::Request head = {.method = request.method,
+                            .target = request.target,
+                            .authority = admin.authority,
+                            .headers = {{"content-type", "application/json"}}};
+  TRY(call, world.http.call(admin, head, deadline));
+  if (!request.body.empty())
+    (void)call->write(request.body, deadline);  // A refusal may come first.
+  call->finish();
+  TRY(received, call->response(deadline));
+  AdminResponse response;
+  response.status = received.status;
+  if (const auto* fields = io::find_header(received.headers, "x-perdure-ignored-fields"))
+    response.ignored_fields = *fields;
+  while (true) {
+    TRY(piece, call->read(deadline));
+    if (piece.empty()) return response;
+    response.body += piece;
+  }
+}
+
+// Empty if the whole request was applied.
+std::string admin_problem(const AdminRequest& request, const Result<AdminResponse>& response) {
+  const std::string what =
+      request.method == "POST" && request.target == "/deployments"
+          ? "the endpoint's services"
+          : fmt::format("--admin '{} {}'", request.method, printable(request.target, 200));
+  if (!response)
+    return fmt::format("the server does not respond to {}: {}", what, response.error().detail);
+  if (response->status / 100 == 2) {
+    if (response->ignored_fields.empty()) return "";
+    return fmt::format("{} has unknown fields: {}", what, printable(response->ignored_fields, 400));
+  }
+  const bool lacks_route =
+      response->body.empty() && (response->status == 404 || response->status == 405);
+  return fmt::format(
+      "the server refuses {} with status {}: {}", what, response->status,
+      lacks_route ? "check the method and the path" : printable(response->body, 400));
+}
+
+}  // namespace
 
 Operator::Operator(Universe& universe, const Workload& workload, Timeline& timeline,
                    double cancel_chance)
@@ -18,8 +66,8 @@ Operator::Operator(Universe& universe, const Workload& workload, Timeline& timel
       .start(on_shard_0([this](io::World& world) { (void)run(world); }));
 }
 
-void Operator::register_endpoint() {
-  requests_.push_back({.http = {"POST", "/deployments", R"({"uri":"http://endpoint:9080"})"}});
+void Operator::register_endpoint(std::string_view uri) {
+  requests_.push_back({.http = {"POST", "/deployments", fmt::format(R"({{"uri":"{}"}})", uri)}});
 }
 
 void Operator::configure() {
@@ -47,36 +95,38 @@ bool Operator::has_affected(const Invocation& invocation) const {
 Result<void> Operator::run(io::World& world) {
   const std::chrono::milliseconds poll{workload_.cancel.empty() ? 100 : 2};
   while (true) {
-    for (; busy(); requests_.pop_front()) TRY_VOID(send(world, requests_.front()));
+    for (; busy(); requests_.pop_front()) {
+      const Request& request = requests_.front();
+      if (request.cancels != nullptr) {
+        cancel(world, request.http);
+      } else {
+        TRY_VOID(send(world, request.http));
+      }
+    }
     TRY_VOID(world.fibers.sleep_until(world.fibers.now() + poll));
   }
 }
 
-Result<void> Operator::send(io::World& world, const Request& request) {
-  const auto& [method, target, body] = request.http;
-  const Asked asked = {.authority = "n1:9070",
-                       .method = method,
-                       .target = target,
-                       .headers = {{"content-type", "application/json"}},
-                       .body = body};
-  while (true) {
-    const auto response = ask(world, asked, world.fibers.now() + std::chrono::seconds(5));
-    const bool succeeded = response && response->status / 100 == 2;
-    if (succeeded && request.cancels != nullptr) universe_.recorder.count(cancel_mark, 1);
-    // A cancellation that seems to have failed may have arrived, so it is not repeated.
-    if (succeeded || request.cancels != nullptr) return {};
-    if (response && !response->is_for_now()) {
-      const std::string what = target == "/deployments" ? "the endpoint's services"
-                                                        : fmt::format("{} {}", method, target);
-      timeline_.report(
-          {.check = "harness.request",
-           .subject = target,
-           .detail = fmt::format("the server refuses {} with status {}: {}", printable(what, 200),
-                                 response->status, printable(response->body, 400))});
-      return {};
-    }
+// A cancellation that seems to have failed may have arrived, so it is not repeated.
+void Operator::cancel(io::World& world, const AdminRequest& request) {
+  const auto response = call_admin(world, request, world.fibers.now() + std::chrono::seconds(5));
+  if (response && response->status / 100 == 2) universe_.recorder.count(cancel_mark, 1);
+}
+
+// No fault has begun yet, so an error that lasts is due to the request, whatever its status.
+Result<void> Operator::send(io::World& world, const AdminRequest& request) {
+  constexpr std::chrono::seconds retry_for{30}, timeout{120};
+  const Instant last_try = world.fibers.now() + retry_for;
+  Result<AdminResponse> response = call_admin(world, request, world.fibers.now() + timeout);
+  while ((!response || response->is_for_now()) && world.fibers.now() < last_try) {
     TRY_VOID(world.fibers.sleep_until(world.fibers.now() + std::chrono::milliseconds(50)));
+    response = call_admin(world, request, world.fibers.now() + timeout);
   }
+  if (response && !workload_.strict_admin) response->ignored_fields.clear();
+  if (std::string problem = admin_problem(request, response); !problem.empty())
+    timeline_.report(
+        {.check = "harness.request", .subject = request.target, .detail = std::move(problem)});
+  return {};
 }
 
 }  // namespace perdure::sim::service_test

@@ -1,4 +1,4 @@
-// The simulated user of the admin API. It registers the endpoint, sends the requests of --admin,
+// The simulated user of the admin API. It registers the endpoints, sends the requests of --admin,
 // and cancels the invocations that --cancel names.
 #pragma once
 
@@ -21,7 +21,7 @@ class Operator {
  public:
   Operator(Universe& universe, const Workload& workload, Timeline& timeline, double cancel_chance);
 
-  void register_endpoint();
+  void register_endpoint(std::string_view uri);
   void configure();
   void see_step(const Invocation& invocation);  // may decide to cancel it
   bool busy() const { return !requests_.empty(); }
@@ -34,7 +34,8 @@ class Operator {
     const Invocation* cancels = nullptr;
   };
   Result<void> run(io::World& world);
-  Result<void> send(io::World& world, const Request& request);
+  void cancel(io::World& world, const AdminRequest& request);
+  Result<void> send(io::World& world, const AdminRequest& request);
 
   Universe& universe_;
   const Workload& workload_;

@@ -56,12 +56,20 @@ Proxy::Proxy(const Parts& parts, const ProxyOptions& options) : parts_(parts), o
   });
 }
 
+std::string Proxy::path_of(std::size_t deployment) {
+  return deployment == 0 ? "" : fmt::format("/{}", deployment);
+}
+
+void Proxy::serve_manifest(io::Exchange& exchange) const {
+  const auto deployments = parts_.services.deployments();
+  std::size_t index = deployments.size() - 1;
+  while (index > 0 && !exchange.request().target.starts_with(path_of(index) + "/")) --index;
+  const io::Header type = {"content-type", "application/vnd.restate.endpointmanifest.v5+json"};
+  exchange.respond({.headers = {type}}, deployments[index].cluster_manifest);
+}
+
 void Proxy::serve(io::World& world, io::Exchange& exchange) {
-  const io::Request& request = exchange.request();
-  if (request.method == "GET") {
-    const io::Header type = {"content-type", "application/vnd.restate.endpointmanifest.v5+json"};
-    return exchange.respond({.headers = {type}}, parts_.services.cluster_manifest);
-  }
+  if (exchange.request().method == "GET") return serve_manifest(exchange);
   std::string unread;
   const auto first = read_frames(exchange, unread, 1, 1, io::never);
   if (!first) return;
@@ -145,6 +153,16 @@ bool Proxy::restart_due() const {
   return !restarted_ && options_.restart_at != 0 && counted_attempts_ >= options_.restart_at;
 }
 
+bool Proxy::is_upgraded(const Invocation& invocation) const {
+  const Services& services = parts_.services;
+  return upgraded_ &&
+         services.deployment_index(invocation.target.service) == services.upgraded_deployment;
+}
+
+bool Proxy::can_stream(const Invocation& invocation) const {
+  return parts_.services.deployment_of(invocation.target.service).streams;
+}
+
 // The caller's own attempt ends when it next waits for input.
 void Proxy::cut_open_attempts(io::Fibers& fibers) {
   for (const auto& [number, progress] : progress_) {
@@ -159,13 +177,14 @@ AttemptRequest Proxy::first_request(const Attempt& attempt, std::string_view jou
   start.random_seed = parts_.universe.dice("endpoint.rand", attempt.invocation.lineage).next();
   attempt.progress.retries.describe_in(start);
   AttemptRequest request{
-      .upgraded = upgraded_,
+      .upgraded = is_upgraded(attempt.invocation),
       .handler = attempt.invocation.handler(),
       .headers = attempt.exchange.request().headers,
       .time = {.now = parts_.timeline.now()},
       .real_pause = attempt.progress.retries.real_pause(),
       .attempt = ++requests_,
-      .replays = !parts_.services.is_session_object(attempt.invocation.target.service)};
+      .replays = !parts_.services.is_session_object(attempt.invocation.target.service),
+      .deployment = parts_.services.deployment_index(attempt.invocation.target.service)};
   wire::put_message(request.body, MessageType::start, start);
   request.body += journal;
   return request;
@@ -182,9 +201,11 @@ void Proxy::relay(Attempt& attempt) {
   const bool chosen = attempt.dice.chance(faults_ ? options_.stream_chance : 0) ||
                       (entries > short_journal_max && options_.inactivity.count() > 0);
   const bool may_stream = !std::exchange(progress.was_broken, false) && parts_.workload.streaming;
-  const bool streams = parts_.services.streams && (!request.replays || (chosen && may_stream));
+  const bool streams =
+      can_stream(attempt.invocation) && (!request.replays || (chosen && may_stream));
   request.ends_request = !streams;
-  request.ends_late = parts_.services.streams && may_stream && !stalling_.contains(request.handler);
+  request.ends_late =
+      can_stream(attempt.invocation) && may_stream && !stalling_.contains(request.handler);
   request.ticks_clock = progress.attempts == 1;
   parts_.universe.recorder.count(request_mark, 1);
   if (streams) parts_.universe.recorder.count(stream_mark, 1);
@@ -252,7 +273,7 @@ void Proxy::await_input(Attempt& attempt) {
   constexpr double early_suspension_chance = 0.1;
   constexpr std::chrono::milliseconds short_wait{50};
   AttemptRequest& request = attempt.request;
-  const bool is_replaced = restart_due() || request.upgraded != upgraded_;
+  const bool is_replaced = restart_due() || request.upgraded != is_upgraded(attempt.invocation);
   const bool suspends_early =
       faults_ && request.replays && options_.sweep == Sweep::none &&
       attempt.dice.chance(early_suspension_chance * share_of_replays(attempt.invocation));

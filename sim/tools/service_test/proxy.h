@@ -1,6 +1,6 @@
 // sim/tools/service_test/proxy.h
 //
-// The deployment that the simulated cluster calls. It relays each attempt to the real endpoint:
+// The deployments that the simulated cluster calls. It relays each attempt to its real endpoint:
 //
 //     read the journal ──► one turn of the handler ──► wait ──► deliver all frames, or the first
 //     few
@@ -81,6 +81,8 @@ class Proxy {
   };
   Proxy(const Parts& parts, const ProxyOptions& options);
 
+  // The path at which it serves the deployment with that index in Services::deployments().
+  static std::string path_of(std::size_t deployment);
   void serve(io::World& world, io::Exchange& exchange);
 
   // Faults apply, and attempts count towards the upgrade, between these two calls.
@@ -176,10 +178,13 @@ class Proxy {
     bool has_returned = false;  // Its slow closure has, and the result is held back.
   };
 
+  void serve_manifest(io::Exchange& exchange) const;
   bool admit(Attempt& attempt);
   bool respond_without_endpoint(Attempt& attempt);
   void count_step(Attempt& attempt);
   bool restart_due() const;
+  bool is_upgraded(const Invocation& invocation) const;
+  bool can_stream(const Invocation& invocation) const;
   void cut_open_attempts(io::Fibers& fibers);
   AttemptRequest first_request(const Attempt& attempt, std::string_view journal,
                                std::uint32_t entries);

@@ -46,7 +46,7 @@ void Proxy::await_closure(Attempt& attempt, bool reads_input) {
   // The next attempt has the missed input in its journal. It may still need the closure's result,
   // so it is not aborted in turn.
   const bool lacks_input = attempt.missed_input && !progress.was_aborted &&
-                           parts_.services.streams && parts_.workload.streaming;
+                           can_stream(attempt.invocation) && parts_.workload.streaming;
   request.aborts =
       attempt.invocation.ended || ((is_left || lacks_input) && attempt.slow_for >= hangs_after);
   if (request.aborts && lacks_input) progress.was_aborted = true;

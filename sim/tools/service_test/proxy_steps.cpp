@@ -161,7 +161,7 @@ void Proxy::handle_mismatch(Attempt& attempt, const std::optional<wire::ErrorMes
           return parts_.responses.respond(first_request(attempt, frames, entries));
         });
   };
-  if (!error || (upgraded_ && attempt.progress.began_before_upgrade)) {
+  if (!error || (is_upgraded(invocation) && attempt.progress.began_before_upgrade)) {
     if (unreplayable_.empty()) first_unreplayable_ = explain();
     unreplayable_.push_back(&invocation);
     attempt.progress.held_until = WallTime::max();

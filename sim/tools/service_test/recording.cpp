@@ -24,7 +24,8 @@ using nlohmann::json;
 
 constexpr std::string_view format_field = "perdure_recording";
 // Version 1 has only whole responses, version 2 has no slow closures, and both have fewer fields.
-constexpr int format_version = 3;
+// Version 4 has several manifests. A run with one endpoint is still written as version 3.
+constexpr int format_version = 4, one_endpoint_version = 3;
 constexpr std::uintmax_t recording_bytes_max = std::uintmax_t{2} << 30;
 
 json workload_to_json(const Workload& workload) {
@@ -96,12 +97,24 @@ Result<RecordedResponse> response_from_json(const json& entry) {
   return response;
 }
 
+Result<Services> services_from_json(const json& fields) {
+  if (!fields.contains("manifests")) return Services::from_manifest(fields.at("manifest"));
+  std::vector<Services> deployments;
+  for (const json& manifest : fields.at("manifests")) {
+    TRY(services, Services::from_manifest(manifest));
+    deployments.push_back(std::move(services));
+  }
+  const auto upgraded = fields.at("upgraded_deployment").get<std::size_t>();
+  if (upgraded >= deployments.size()) return fail(Code::invalid, "a manifest is missing from it");
+  return Services::of_deployments(std::move(deployments), upgraded);
+}
+
 Result<Recording> recording_from_json(const json& fields) {
   if (fields.at(format_field).get<int>() > format_version) {
     return fail(Code::invalid, "its format is of a newer release");
   }
   TRY(workload, workload_from_json(fields.at("workload")));
-  TRY(services, Services::from_manifest(fields.at("manifest")));
+  TRY(services, services_from_json(fields));
   TRY_VOID(check_workload(services, workload));
   TRY(schedule, plan_of_text("schedule", fields.at("schedule").get<std::string>()));
   TRY(point_faults, plan_of_text("point_faults", fields.at("point_faults").get<std::string>()));
@@ -178,8 +191,11 @@ std::string to_text(const Recording& recording) {
   const Plan& schedule = recording.schedule;
   Plan point_faults{.story = schedule.story, .kind = schedule.kind, .seed = schedule.seed};
   point_faults.mishaps = recording.point_faults;
+  json manifests = json::array();
+  for (const Services& part : recording.services.parts) manifests.push_back(part.manifest);
   // The format comes first, for is_recording(). Each field has a line, for people.
-  std::string text = fmt::format("{{\"{}\": {}", format_field, format_version);
+  std::string text = fmt::format("{{\"{}\": {}", format_field,
+                                 manifests.empty() ? one_endpoint_version : format_version);
   const auto add = [&text](std::string_view name, const json& value) {
     text += fmt::format(",\n\"{}\": {}", name,
                         value.dump(-1, ' ', false, json::error_handler_t::replace));
@@ -189,7 +205,12 @@ std::string to_text(const Recording& recording) {
   add("workload", workload_to_json(recording.workload));
   add("schedule", text_of_plan(schedule));
   add("point_faults", text_of_plan(point_faults));
-  add("manifest", recording.services.manifest);
+  if (manifests.empty()) {
+    add("manifest", recording.services.manifest);
+  } else {
+    add("manifests", manifests);
+    add("upgraded_deployment", recording.services.upgraded_deployment);
+  }
   add("terminal_errors", recording.terminal_errors);
   add("clock_moved", recording.clock_moved);
   add("steps", recording.steps);

@@ -10,7 +10,6 @@
 #include "engine/base/bytes.h"
 #include "sim/tools/service_test/journal.h"
 #include "sim/tools/service_test/live_attempt.h"
-#include "sim/tools/service_test/responsive_time.h"
 #include "sim/tools/service_test/service_clock.h"
 
 namespace perdure::sim::service_test {
@@ -41,9 +40,22 @@ Result<Turn> Responses::take_turn(const AttemptRequest& request) {
 
 struct LiveResponses::Attempts {
   LiveRun run;
+  std::vector<LiveDeployment> deployments;
   std::map<std::uint64_t, LiveAttempt> open;
-  ResponsiveTime responsive;
-  std::size_t version = 0;  // of the last turn
+  std::chrono::milliseconds all_responsive_for{0};
+
+  std::chrono::milliseconds measure_closures() {
+    auto least = std::chrono::milliseconds::max();
+    for (LiveDeployment& deployment : deployments) {
+      const auto counted = deployment.responsive.measure(*run.network, *deployment.address);
+      for (auto& [number, attempt] : open) {
+        if (attempt.is_at(deployment)) attempt.count_closure_time(counted);
+      }
+      deployment.responsive_for += counted;
+      least = std::min(least, deployment.responsive_for);
+    }
+    return least - std::exchange(all_responsive_for, least);
+  }
 
   Instant soon() { return run.network->fibers().now() + std::chrono::seconds(1); }
   // A closure that went on could change outside state during the next run.
@@ -52,7 +64,7 @@ struct LiveResponses::Attempts {
       const Instant deadline = soon();
       for (auto& [number, attempt] : open) attempt.abandon(deadline);
       open.clear();
-      responsive = {};
+      for (LiveDeployment& deployment : deployments) deployment.responsive = {};
     });
     run.network.reset();
   }
@@ -64,15 +76,13 @@ LiveResponses::LiveResponses(const Endpoint& endpoint, LiveHooks hooks)
       clock_(endpoint.clock()),
       attempts_(std::make_unique<Attempts>()) {
   attempts_->run.timeout = endpoint.timeout();
-  attempts_->run.announces_waits = !addresses_.front().sdk.starts_with("perdure");
   attempts_->run.clock = clock_;
   attempts_->run.outside_requests = hooks_.outside_requests;
-  attempts_->run.measure_closures = [this] {
-    Attempts& all = *attempts_;
-    const auto counted = all.responsive.measure(*all.run.network, addresses_.at(all.version));
-    for (auto& [number, attempt] : all.open) attempt.count_closure_time(counted);
-    return counted;
-  };
+  attempts_->run.measure_closures = [this] { return attempts_->measure_closures(); };
+  for (std::size_t i = 0; i < endpoint.services().deployments().size(); ++i) {
+    attempts_->deployments.push_back(
+        {.address = &addresses_[i], .announces_waits = !addresses_[i].sdk.starts_with("perdure")});
+  }
 }
 
 LiveResponses::~LiveResponses() {
@@ -91,8 +101,8 @@ Result<Turn> LiveResponses::turn_on_network(const EndpointAddress& address,
     return Turn{.end = TurnEnd::broken};
   }
   for (int tried = 1;; ++tried) {
-    const auto [entry, opens] =
-        attempts_->open.try_emplace(request.attempt, attempts_->run, address);
+    const auto [entry, opens] = attempts_->open.try_emplace(
+        request.attempt, attempts_->run, attempts_->deployments.at(request.deployment), address);
     Result<Turn> turn = entry->second.take_turn(request);
     if (turn && stays_open(turn->end)) return turn;
     if (turn && turn->end != TurnEnd::broken) entry->second.abandon(attempts_->soon());
@@ -104,8 +114,9 @@ Result<Turn> LiveResponses::turn_on_network(const EndpointAddress& address,
 }
 
 Result<Turn> LiveResponses::take_turn(const AttemptRequest& request) {
-  attempts_->version = request.upgraded ? 1 : 0;
-  const EndpointAddress& address = addresses_.at(attempts_->version);
+  const EndpointAddress& address =
+      request.upgraded ? addresses_.back() : addresses_.at(request.deployment);
+  attempts_->deployments.at(request.deployment).address = &address;
   const std::chrono::milliseconds pause = std::min(request.real_pause, pause_left_);
   pause_left_ -= pause;
   std::this_thread::sleep_for(pause);

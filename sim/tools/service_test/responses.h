@@ -41,7 +41,8 @@ struct AttemptRequest {
   // The request ends only once the handler waits, so that input can still reach it during a
   // closure.
   bool ends_late = false;
-  bool aborts = false;  // the attempt, whose closure is slow
+  bool aborts = false;         // the attempt, whose closure is slow
+  std::size_t deployment = 0;  // as in Services::deployments()
 };
 
 // Recordings store these numbers.
@@ -108,7 +109,7 @@ class Responses {
 };
 
 struct LiveHooks {
-  // Restarts the endpoint, and returns "host:port" of each version.
+  // Restarts the endpoints, and returns "host:port" of each of Endpoint::addresses().
   std::function<Result<std::vector<std::string>>()> restart;
   // How many requests the service has sent to the simulated cluster. Any thread may call it.
   std::function<std::uint64_t()> outside_requests;

@@ -43,6 +43,30 @@ Result<Services> Services::from_manifest(std::string manifest) {
                   .protocol_max = parsed->max_protocol_version};
 }
 
+Services Services::of_deployments(std::vector<Services> deployments, std::size_t upgraded) {
+  CHECK(upgraded < deployments.size());
+  if (deployments.size() == 1) return std::move(deployments.front());
+  Services all{.parts = std::move(deployments), .upgraded_deployment = upgraded};
+  for (const Services& part : all.parts)
+    all.declared.insert(all.declared.end(), part.declared.begin(), part.declared.end());
+  return all;
+}
+
+std::span<const Services> Services::deployments() const {
+  return parts.empty() ? std::span(this, 1) : std::span(parts);
+}
+
+std::size_t Services::deployment_index(std::string_view service) const {
+  for (std::size_t index = 1; index < parts.size(); ++index) {
+    if (parts[index].find(service) != nullptr) return index;
+  }
+  return 0;
+}
+
+const Services& Services::deployment_of(std::string_view service) const {
+  return deployments()[deployment_index(service)];
+}
+
 const wire::Service* Services::find(std::string_view name) const {
   const auto found = std::ranges::find(declared, name, &wire::Service::name);
   return found == declared.end() ? nullptr : &*found;

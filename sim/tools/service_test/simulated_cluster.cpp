@@ -91,6 +91,15 @@ std::string describe_fault(const faults::Fault& fault) {
   return faults::show(fault);
 }
 
+std::string describe_stall(const Workload& workload) {
+  std::string text = "the simulated cluster made no progress for 3 minutes; ";
+  if (workload.admin.empty()) return text + "this is a bug in Perdure, not in the service";
+  text += "check whether a request of --admin holds up the calls:";
+  for (const auto& [method, target, body] : workload.admin)
+    text += "\n  " + printable(fmt::format("{} {} {}", method, target, body), 200);
+  return text;
+}
+
 class ProxyGuest final : public Guest {
  public:
   ProxyGuest(const io::World& world, Proxy& proxy) : world_(world), proxy_(proxy) {}
@@ -111,7 +120,8 @@ class ProxyGuest final : public Guest {
 
 SimulatedCluster::SimulatedCluster(const Services& services, const Workload& workload,
                                    const Config& config, Responses& responses)
-    : workload_(workload),
+    : services_(services),
+      workload_(workload),
       schedule_(config.plan),
       responses_(responses),
       segment_bytes_(first_segment_bytes(workload)),
@@ -142,7 +152,8 @@ SimulatedCluster::SimulatedCluster(const Services& services, const Workload& wor
 
 bool SimulatedCluster::form() {
   while (!cluster_.fleet().unformed().empty() && tick()) continue;
-  operator_.register_endpoint();
+  for (std::size_t i = 0; i < services_.deployments().size(); ++i)
+    operator_.register_endpoint("http://endpoint:9080" + Proxy::path_of(i));
   if (!await_operator()) return false;
   timeline_.restart();
   service_time();
@@ -253,10 +264,8 @@ bool SimulatedCluster::tick() {
     note_progress();
     last_change_ = timeline_.now();
   } else if (quiet_for() > stall_max) {
-    timeline_.report({.check = "harness.stalled",
-                      .subject = "cluster",
-                      .detail = "the simulated cluster made no progress for 3 minutes; this is a "
-                                "bug in Perdure, not in the service"});
+    timeline_.report(
+        {.check = "harness.stalled", .subject = "cluster", .detail = describe_stall(workload_)});
   }
   return !loop.stopped();
 }

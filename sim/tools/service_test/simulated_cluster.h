@@ -31,7 +31,7 @@ class SimulatedCluster {
   SimulatedCluster& operator=(const SimulatedCluster&) = delete;
 
   // These return false if the run has failed.
-  bool form();            // and register the endpoint
+  bool form();            // and register the endpoints
   bool configure();       // as --admin says
   bool await_recovery();  // between the workload and the check
   bool tick();            // lets a little time pass
@@ -75,6 +75,7 @@ class SimulatedCluster {
   void keep_pace_with_closures();
   void count_outcomes(Simulated& result) const;
 
+  const Services& services_;
   const Workload& workload_;
   const Plan& schedule_;
   Responses& responses_;

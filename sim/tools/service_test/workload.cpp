@@ -6,51 +6,119 @@
 #include <algorithm>
 #include <cctype>
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <utility>
 
+#include "engine/admin/routes.h"
+#include "engine/base/percent.h"
 #include "engine/base/text_file.h"
 #include "engine/wire/json.h"
+#include "engine/wire/time_text.h"
 #include "engine/wire/values.h"
 #include "sim/tools/service_test/text.h"
 
 namespace perdure::sim::service_test {
 namespace {
 
+constexpr std::string_view blanks = " \t\r\n";
+
 std::string_view trimmed(std::string_view text) {
-  const std::size_t first = text.find_first_not_of(" \t\r");
+  const std::size_t first = text.find_first_not_of(blanks);
   if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(" \t\r") - first + 1);
+  return text.substr(first, text.find_last_not_of(blanks) - first + 1);
 }
 
 // Removes the first word from `line`, and returns it.
 std::string_view take_word(std::string_view& line) {
-  const std::size_t end = std::min(line.find_first_of(" \t"), line.size());
+  const std::size_t end = std::min(line.find_first_of(blanks), line.size());
   const std::string_view word = line.substr(0, end);
   line = trimmed(line.substr(end));
   return word;
 }
 
+// Removes the first line from `text`, and returns it. A line ends with LF, CR LF or CR.
+std::string_view take_line(std::string_view& text) {
+  const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+  text.remove_prefix(line.size());
+  if (text.starts_with('\r')) text.remove_prefix(1);
+  if (text.starts_with('\n')) text.remove_prefix(1);
+  return line;
+}
+
+constexpr std::string_view client_mark = "{client}";
+
+std::string with_client(std::string text, std::uint32_t client) {
+  for (std::size_t at = text.find(client_mark); at != std::string::npos;
+       at = text.find(client_mark, at)) {
+    text.replace(at, client_mark.size(), std::to_string(client));
+  }
+  return text;
+}
+
+std::string in_capitals(std::string_view word) {
+  std::string capitals(word);
+  for (char& letter : capitals)
+    letter = static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));
+  return capitals;
+}
+
+// The ingress would ignore any other parameter, and a second delay.
+Result<void> check_query(std::string_view query) {
+  bool has_delay = false;
+  for (const auto range : std::views::split(query, '&')) {
+    const std::string_view pair(range);
+    if (pair.empty()) continue;
+    const std::size_t equals = std::min(pair.find('='), pair.size());
+    const std::string name = form_decode(pair.substr(0, equals));
+    const std::string value = form_decode(pair.substr(std::min(equals + 1, pair.size())));
+    if (in_capitals(name) != "DELAY") {
+      return fail(Code::invalid, fmt::format("unknown parameter '{}'; a call takes only a delay, "
+                                             "as in Service/handler/send?delay=5s",
+                                             printable(name, 60)));
+    }
+    if (std::exchange(has_delay, true)) return fail(Code::invalid, "the delay is given twice");
+    if (!wire::duration_from_text(value) && !wire::duration_value(value)) {
+      return fail(Code::invalid,
+                  fmt::format("invalid delay '{}'; give a duration such as 5s or 30d",
+                              printable(value, 60)));
+    }
+  }
+  return {};
+}
+
+// For a body of one line, the error names only the column: "line 1" would seem to be the file's.
+Result<void> check_json_body(std::string_view request, std::string_view body) {
+  const auto parsed = wire::json_from_text<nlohmann::json>(body);
+  if (parsed) return {};
+  constexpr std::string_view first_line = "parse error at line 1, ";
+  std::string cause = parsed.error().detail;
+  if (cause.starts_with(first_line) && !body.contains('\n'))
+    cause.replace(0, first_line.size(), "at its ");
+  return fail(Code::invalid,
+              fmt::format("the body for {} is not JSON: {}", request, printable(cause, 300)));
+}
+
+bool registers_deployment(std::string_view method, std::string_view target) {
+  const admin::Match route = admin::match_route(method, target.substr(0, target.find('?')));
+  const auto* const found = std::get_if<admin::Found>(&route);
+  return found != nullptr && found->row->name == "create_deployment";
+}
+
 Result<Call> parse_call(std::string_view line) {
   std::string_view word = take_word(line);
-  if (word == "sleep") {
+  if (in_capitals(word) == "SLEEP") {
     const auto pause = wire::duration_value(line);
     if (pause) return Call{.pause = *pause};
     return fail(Code::invalid, "expected a duration after 'sleep', such as 5s or 30d");
   }
-  if (word == "POST") word = take_word(line);
+  if (in_capitals(word) == "POST") word = take_word(line);
   if (word.empty() || word.starts_with('{') || word.starts_with('[') || word.contains("://")) {
     return fail(Code::invalid,
                 "expected a handler and an optional body, as in: Account/alice/deposit 10");
   }
+  if (const std::size_t mark = word.find('?'); mark != std::string_view::npos)
+    TRY_VOID(check_query(with_client(std::string(word.substr(mark + 1)), 0)));
   return Call{.path = std::string(word), .body = std::string(line)};
-}
-
-std::string with_client(std::string text, std::uint32_t client) {
-  constexpr std::string_view mark = "{client}";
-  for (std::size_t at = text.find(mark); at != std::string::npos; at = text.find(mark, at)) {
-    text.replace(at, mark.size(), std::to_string(client));
-  }
-  return text;
 }
 
 template <class Named>
@@ -62,8 +130,11 @@ std::string names_of(const std::vector<Named>& list) {
 
 Result<const wire::Service*> service_named(const Services& services, std::string_view name) {
   if (const wire::Service* const service = services.find(name)) return service;
-  return fail(Code::invalid, fmt::format("the endpoint has no service '{}'; it has {}",
-                                         printable(name, 100), names_of(services.declared)));
+  const bool has_one = services.deployments().size() == 1;
+  return fail(Code::invalid,
+              fmt::format("the {} no service '{}'; {} {}",
+                          has_one ? "endpoint has" : "endpoints have", printable(name, 100),
+                          has_one ? "it has" : "they have", names_of(services.declared)));
 }
 
 Result<const wire::Handler*> handler_named(const wire::Service& service, std::string_view name) {
@@ -107,6 +178,7 @@ Result<Resolved> resolve_path(const Services& services, std::string_view path,
                             service->name, keyed ? "KEY/" : ""));
   }
   if (!query.empty() && !send) {
+    TRY_VOID(check_query(query.substr(1)));
     return fail(Code::invalid, "a delay needs /send, as in Service/handler/send?delay=5s");
   }
   TRY(handler, handler_named(*service, parts.back()));
@@ -131,12 +203,7 @@ Result<Request> with_body(Resolved resolved, std::string body) {
   if (!input.content_type) return fail(Code::invalid, request.name + " takes no body");
   request.content_type =
       input.content_type->contains('*') ? "application/json" : *input.content_type;
-  if (input.content_type->contains("json")) {
-    if (const auto parsed = wire::json_from_text<nlohmann::json>(body); !parsed) {
-      return fail(Code::invalid, fmt::format("the body for {} is not JSON: {}", request.name,
-                                             parsed.error().detail));
-    }
-  }
+  if (input.content_type->contains("json")) TRY_VOID(check_json_body(request.name, body));
   request.body = std::move(body);
   return std::move(request);
 }
@@ -186,10 +253,8 @@ bool matches(const std::string& pattern, const wire::Target& target) {
 
 Result<AdminRequest> AdminRequest::from_text(std::string_view text) {
   std::string_view rest = trimmed(text);
-  std::string method(take_word(rest));
-  for (char& letter : method)
-    letter = static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));
-  const std::string target(take_word(rest));
+  const std::string method = in_capitals(take_word(rest));
+  std::string target(take_word(rest));
   const bool changes =
       method == "PUT" || method == "POST" || method == "PATCH" || method == "DELETE";
   if (!changes || target.empty() || target.contains("://")) {
@@ -198,9 +263,16 @@ Result<AdminRequest> AdminRequest::from_text(std::string_view text) {
                             R"(PUT /limits/services/Report {{"concurrency": 2}})",
                             printable(text, 100)));
   }
-  return AdminRequest{.method = method,
-                      .target = target.starts_with('/') ? target : "/" + target,
-                      .body = std::string(rest)};
+  if (!target.starts_with('/')) target.insert(0, "/");
+  const std::string name = fmt::format("--admin '{} {}'", method, printable(target, 100));
+  if (registers_deployment(method, target)) {
+    return fail(Code::invalid,
+                name +
+                    " cannot register a deployment, because the simulated cluster has no real "
+                    "network; give one --run or --endpoint for each deployment");
+  }
+  if (!rest.empty()) TRY_VOID(check_json_body(name, rest));
+  return AdminRequest{.method = method, .target = target, .body = std::string(rest)};
 }
 
 Result<std::vector<Call>> parse_calls(std::string_view name, std::string_view text) {
@@ -209,13 +281,12 @@ Result<std::vector<Call>> parse_calls(std::string_view name, std::string_view te
   text = *decoded;
   std::vector<Call> calls;
   for (std::size_t number = 1; !text.empty(); ++number) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    const std::string_view line = trimmed(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
+    const std::string_view line = trimmed(take_line(text));
     if (line.empty() || line.starts_with('#')) continue;
     auto call = parse_call(line);
-    if (!call)
-      return fail(Code::invalid, fmt::format("{}:{}: {}", name, number, call.error().detail));
+    const std::string origin = fmt::format("{}:{}", name, number);
+    if (!call) return fail(Code::invalid, origin + ": " + call.error().detail);
+    call->origin = origin;
     calls.push_back(std::move(*call));
     if (calls.size() > calls_max) {
       return fail(Code::invalid, fmt::format("{} has more than {} calls", name, calls_max));
@@ -260,14 +331,19 @@ Result<void> check_workload(const Services& services, const Workload& workload) 
   if (!workload.setup.empty()) {
     TRY_VOID(option("--setup", request_for_handler(services, workload, workload.setup)));
   }
-  if (!workload.client.empty()) {
-    TRY_VOID(option("--client", request_for_client(services, workload, 0)));
+  for (std::uint32_t client = 0; client < workload.clients && !workload.client.empty(); ++client) {
+    TRY_VOID(option("--client", request_for_client(services, workload, client)));
   }
   if (!workload.check.empty()) {
     TRY_VOID(option("--check", request_for_handler(services, workload, workload.check)));
   }
   for (const Call& call : workload.calls) {
-    if (!call.path.empty()) TRY_VOID(option("--calls", request_for_call(services, call, 0)));
+    if (call.path.empty()) continue;
+    const bool varies = call.path.contains(client_mark) || call.body.contains(client_mark);
+    for (std::uint32_t client = 0; client < (varies ? workload.clients : 1); ++client) {
+      TRY_VOID(option(call.origin.empty() ? "--calls" : call.origin,
+                      request_for_call(services, call, client)));
+    }
   }
   for (const std::string& pattern : workload.cancel) {
     TRY_VOID(option("--cancel", check_pattern(services, pattern)));

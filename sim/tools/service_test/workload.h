@@ -19,6 +19,7 @@ struct Call {
   std::string path;  // "Cart/c{client}/add", "Mail/post/send?delay=1h"; empty: only a pause
   std::string body;
   std::chrono::milliseconds pause{0};
+  std::string origin;  // "calls.txt:3"; empty in a recording
 };
 
 // A request to the admin API, which sets a limit or a schedule before the clients start.
@@ -42,6 +43,8 @@ struct Workload {
   bool external = false;     // A test outside sends the requests, in place of the clients.
   bool manual_time = false;  // Time passes only when that test asks for it.
   bool retries = true;       // as for Services::options_of()
+  // An unknown field in `admin` ends the run. Recordings of earlier releases may have one.
+  bool strict_admin = false;
 };
 
 // `pattern` is "Service", "Service/handler" or "Object/key/handler", with the shell's wildcards.

@@ -109,7 +109,7 @@ std::string Replay::request_body(std::size_t steps) const {
   }
   wire::put_frame(entries, MessageType::input_command, "");
   // Java's SDK decodes every entry as it arrives, and all of its handlers replay.
-  if (!endpoint_.addresses().front().sdk.starts_with("restate-sdk-java")) {
+  if (!endpoint_.address_of(journal_.service).sdk.starts_with("restate-sdk-java")) {
     wire::put_frame(entries, MessageType::run_command, "\xFF");
   }
   std::string body;
@@ -128,7 +128,7 @@ std::string Replay::request_body(std::size_t steps) const {
 }
 
 Result<std::string> Replay::send(const std::string& body) {
-  const service_test::EndpointAddress& address = endpoint_.addresses().front();
+  const service_test::EndpointAddress& address = endpoint_.address_of(journal_.service);
   const std::string type = invoker::content_type_of(journal_.protocol_version);
   const io::Request request = {
       .method = "POST",
@@ -152,7 +152,7 @@ Result<std::string> Replay::send(const std::string& body) {
 
 // For a handler with explicit_recovery, Python's SDK drops the response at the malformed run.
 bool Replay::has_refused_replay() {
-  const service_test::EndpointAddress& address = endpoint_.addresses().front();
+  const service_test::EndpointAddress& address = endpoint_.address_of(journal_.service);
   const io::Request health = {.method = "GET",
                               .target = address.path + "/health" + address.query,
                               .authority = address.target.authority};
@@ -253,7 +253,8 @@ std::optional<ReplayResult> judge_by_manifest(const service_test::Services& serv
     return ReplayResult{Fit::breaks, "the new code does not have this handler"};
   }
   const std::uint32_t version = journal.protocol_version;
-  if (version != 0 && (version < services.protocol_min || version > services.protocol_max)) {
+  const service_test::Services& deployment = services.deployment_of(journal.service);
+  if (version != 0 && (version < deployment.protocol_min || version > deployment.protocol_max)) {
     return ReplayResult{
         Fit::breaks,
         fmt::format("the new SDK does not support service protocol version {}", version)};
