@@ -6,6 +6,7 @@
 #include "engine/base/knob.h"
 #include "engine/base/match.h"
 #include "engine/base/probe.h"
+#include "engine/invoker/refusal_text.h"
 #include "engine/invoker/revision.h"
 #include "engine/invoker/versions.h"
 #include "engine/io/clock.h"
@@ -314,7 +315,10 @@ ConversationEnd Attempt::converse() {
   if (const std::string* server = io::find_header(head->headers, "x-restate-server")) {
     live_->last_server = server->substr(0, server_name_bytes_max);
   }
-  if (auto refused = judge(*head, version_, shared_.world.clock.wall())) return std::move(*refused);
+  if (auto refused = judge(*head, version_, shared_.world.clock.wall())) {
+    refused->message += read_refusal_text(*head, *call_, now());
+    return std::move(*refused);
+  }
   constexpr Duration memory_wait_max = std::chrono::seconds(2);  // for one message
   Instant memory_wait_ends = io::never;
   while (true) {

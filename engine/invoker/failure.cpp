@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "engine/invoker/refusal_text.h"
+
 namespace perdure::invoker {
 namespace {
 
@@ -59,7 +61,8 @@ wire::AttemptError AttemptFailure::as_error() const {
 }
 
 bool AttemptFailure::repeats(const AttemptFailure& earlier) const {
-  return code == earlier.code && message == earlier.message &&
+  return code == earlier.code &&
+         without_refusal_text(message) == without_refusal_text(earlier.message) &&
          command_index == earlier.command_index && command_name == earlier.command_name &&
          command_type == earlier.command_type;
 }

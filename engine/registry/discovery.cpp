@@ -4,6 +4,7 @@
 #include <array>
 
 #include "engine/io/media_type.h"
+#include "engine/wire/response_text.h"
 #include "engine/wire/time_text.h"
 
 namespace perdure::registry {
@@ -64,6 +65,41 @@ std::optional<io::CloudTarget> cloud_target_of(const Address& address) {
                          .audience = cloud.google->audience};
 }
 
+// The version of HTTP can be the cause only once there is a connection.
+const char* advice_after(const Address& address, const Error& error) {
+  if (error.code != Code::failed || !address.uri.starts_with("http:") || address.cloud.google)
+    return "";
+  if (error.detail.contains("cannot connect to "))
+    return " (check that the service is running, and that this server can reach that host and "
+           "port)";
+  return address.http == wire::UsedHttp::http2
+             ? " (if the deployment supports only HTTP/1.1, register it with use_http_11; if it "
+               "uses TLS, with https://)"
+             : " (if the deployment supports only HTTP/2, register it without use_http_11; if it "
+               "uses TLS, with https://)";
+}
+
+std::string quoted_body(std::string_view body) {
+  const std::string text = wire::response_excerpt(body);
+  return text.empty() ? "" : " Body: " + text;
+}
+
+std::string why_status(const io::Response& head) {
+  std::string why = "got status code '" + std::to_string(head.status) + "'.";
+  if (head.status == 404) {
+    why +=
+        " Make sure the provided URI has the correct path where the Restate SDK endpoint is "
+        "mounted.";
+  }
+  if (const std::string* location = io::find_header(head.headers, "location")) {
+    why += " It redirects to '" + wire::response_excerpt(*location) +
+           "'. Redirects are not followed: register the final address, without /discover.";
+  }
+  if (const std::string* challenge = io::find_header(head.headers, "www-authenticate"))
+    why += " WWW-Authenticate: " + wire::response_excerpt(*challenge) + ".";
+  return why;
+}
+
 }  // namespace
 
 OrSchemaError<Declared> Discovery::discover(Address address) {
@@ -100,11 +136,7 @@ std::string Discovery::why_unreachable(const Address& address, const Error& erro
         std::chrono::duration_cast<std::chrono::milliseconds>(options_.answer_within);
     return start + "no response within " + wire::duration_text(limit) + " (--discovery-timeout)";
   }
-  const bool may_be_older = address.http == wire::UsedHttp::http2 && error.code == Code::failed &&
-                            address.uri.starts_with("http:") && !address.cloud.google;
-  return start + error.detail +
-         (may_be_older ? " (if the deployment supports only HTTP/1.1, register it with use_http_11)"
-                       : "");
+  return start + error.detail + advice_after(address, error);
 }
 
 // Only the handshake's verdict counts. Any other failure may pass, and says nothing about HTTP/2.
@@ -161,26 +193,19 @@ OrSchemaError<Declared> Discovery::understand(const Address& address, const Answ
     if (const std::string* reason = io::find_header(answer.head.headers, io::cloud_error_header)) {
       return refuse(500, "META0003", "error when calling '" + address.uri + "': " + *reason);
     }
-    constexpr std::size_t enough = 512;  // of a body, for a person
-    std::string why = "got status code '" + std::to_string(status) + "'. ";
-    if (status == 404) {
-      why +=
-          "Make sure the provided URI has the correct path where the Restate SDK endpoint is "
-          "mounted. ";
-    }
-    return refuse(500, "META0003", why + "Body: " + answer.body.substr(0, enough));
+    return refuse(500, "META0003", why_status(answer.head) + quoted_body(answer.body));
   }
   const std::string* type = io::find_header(answer.head.headers, "content-type");
   const std::string expected = "Expected one of '\"" + accepted() + "\"'";
   if (!type) {
     return refuse(500, "META0013",
                   "received a bad response from the SDK: No content type header was specified. " +
-                      expected + " content type.");
+                      expected + " content type." + quoted_body(answer.body));
   }
   if (std::ranges::find(manifest_types, io::media_type_of(*type)) == manifest_types.end()) {
     return refuse(500, "META0013",
                   "received a bad response from the SDK: Bad content type header: \"" + *type +
-                      "\". " + expected);
+                      "\". " + expected + quoted_body(answer.body));
   }
   auto manifest = manifest_from_json(answer.body);
   if (!manifest) return std::unexpected(manifest.error());

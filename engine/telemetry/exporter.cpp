@@ -9,6 +9,7 @@
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
 #include "engine/telemetry/otlp.h"
+#include "engine/wire/response_text.h"
 
 namespace perdure::telemetry {
 namespace {
@@ -88,8 +89,10 @@ void Exporter::export_batch() {
   const Result<Reply> reply = post_with_retries(body);
   if (!reply || reply->status / 100 != 2) {
     world_.trace.count("trace.spans.dropped{reason=\"export_failed\"}", count);
-    return warn(count,
-                reply ? "HTTP status " + std::to_string(reply->status) : reply.error().detail);
+    if (!reply) return warn(count, reply.error().detail);
+    const std::string reason = wire::response_excerpt(reply->body);
+    return warn(count, "HTTP status " + std::to_string(reply->status) +
+                           (reason.empty() ? "" : ": " + reason));
   }
   const PartialSuccess partial = partial_success_of(options_.encoding, reply->body);
   const std::uint64_t rejected = std::min<std::uint64_t>(partial.rejected_spans, count);
