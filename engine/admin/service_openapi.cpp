@@ -2,8 +2,10 @@
 // send, and an attach and an output where these go by a key that people know.
 #include <nlohmann/json.hpp>
 
+#include "engine/admin/openapi_schemas.h"
 #include "engine/admin/routes.h"
 #include "engine/admin/text.h"
+#include "engine/io/media_type.h"
 #include "engine/wire/json.h"
 
 namespace perdure::admin {
@@ -15,24 +17,9 @@ ordered_json ref(std::string_view kind, std::string_view name) {
   return {{"$ref", std::string("#/components/").append(kind).append("/").append(name)}};
 }
 
-// A schema that refers to its own parts lies deeper here than where it was written.
-void move_refs(ordered_json& value, const std::string& below) {
-  if (value.is_array()) {
-    for (ordered_json& item : value) move_refs(item, below);
-  }
-  if (!value.is_object()) return;
-  for (auto& [name, member] : value.items()) {
-    if (name == "$ref" && member.is_string() && member.get_ref<const std::string&>()[0] == '#') {
-      member = below + member.get<std::string>().substr(1);
-    } else {
-      move_refs(member, below);
-    }
-  }
-}
-
 class Document {
  public:
-  explicit Document(const wire::Service& service) : service_(service) {}
+  explicit Document(const wire::Service& service);
 
   ordered_json made(const std::string& ingress);
 
@@ -58,20 +45,29 @@ class Document {
   void add_looks(const wire::Handler& handler, const ordered_json& answer);
 
   const wire::Service& service_;
-  ordered_json paths_ = ordered_json::object(), schemas_ = ordered_json::object();
+  ordered_json paths_ = ordered_json::object();
+  nlohmann::json components_;
+  OpenApiSchemas schemas_{components_};
 };
 
 ordered_json Document::body(const std::string& content_type, const std::string& json_schema,
                             const std::string& name) {
-  ordered_json content = ordered_json::object();
-  const auto schema = wire::json_from_text<nlohmann::json>(json_schema);
-  if (!json_schema.empty() && schema) {
-    ordered_json& placed = schemas_[name] =
-        *schema == true ? ordered_json::object() : ordered_json(*schema);
-    move_refs(placed, "#/components/schemas/" + name);
-    content["schema"] = ref("schemas", name);
+  const std::string type = io::media_type_of(content_type);
+  const bool is_json = type == "application/json" || type.ends_with("+json");
+  const auto declared = wire::json_from_text<nlohmann::json>(json_schema);
+  // Generators leave out a body that has no schema.
+  ordered_json schema = ordered_json::object();
+  if (declared && declared->is_object() && !declared->empty())
+    schema["$ref"] = schemas_.add(*declared, name);
+  ordered_json content;
+  // They also need a type that a client can send.
+  if (type == "*/*" || type == "application/*") content["application/json"]["schema"] = schema;
+  if (schema.empty() && !is_json) {
+    schema["type"] = "string";
+    if (!type.starts_with("text/")) schema["format"] = "binary";
   }
-  return {{content_type, content}};
+  content[content_type]["schema"] = std::move(schema);
+  return content;
 }
 
 ordered_json Document::operation(const wire::Handler& handler, std::string suffix,
@@ -179,17 +175,19 @@ ordered_json error_schema() {
             {"metadata", {{"type", "object"}, {"additionalProperties", text}}}}}};
 }
 
+ordered_json send_schema() {
+  return {{"type", "object"},
+          {"title", "RestateSendResponse"},
+          {"required", {"invocationId", "status"}},
+          {"properties",
+           {{"invocationId", {{"type", "string"}}},
+            {"status", {{"type", "string"}, {"enum", {"Accepted", "PreviouslyAccepted"}}}},
+            {"executionTime", {{"type", "string"}, {"format", "date-time"}}}}}};
+}
+
 ordered_json send_response() {
-  const ordered_json schema{
-      {"type", "object"},
-      {"title", "RestateSendResponse"},
-      {"required", {"invocationId", "status"}},
-      {"properties",
-       {{"invocationId", {{"type", "string"}}},
-        {"status", {{"type", "string"}, {"enum", {"Accepted", "PreviouslyAccepted"}}}},
-        {"executionTime", {{"type", "string"}, {"format", "date-time"}}}}}};
   return {{"description", "The invocation is stored durably and will run"},
-          {"content", {{"application/json", {{"schema", schema}}}}}};
+          {"content", {{"application/json", {{"schema", ref("schemas", "RestateSendResponse")}}}}}};
 }
 
 ordered_json status_schema() {
@@ -252,11 +250,33 @@ void add_retrieval(ordered_json& paths, const std::string& verb, const std::stri
   paths["/restate/" + verb]["post"] = std::move(operation);
 }
 
+// The handlers `get` and `getOutput` both have an operation "getOutput". The plain call keeps it.
+void make_operation_ids_unique(ordered_json& paths) {
+  UniqueNames ids;
+  for (const bool plain_calls : {true, false}) {
+    for (auto& [path, methods] : paths.items()) {
+      if (path.starts_with("/restate/call/") != plain_calls) continue;
+      for (ordered_json& operation : methods)
+        operation["operationId"] = ids.take(operation["operationId"].get<std::string>());
+    }
+  }
+}
+
+Document::Document(const wire::Service& service)
+    : service_(service),
+      components_(ordered_json{{"RestateError", error_schema()},
+                               {"RestateSendResponse", send_schema()},
+                               {"RestateInvocationStatus", status_schema()},
+                               {"RestateInvocationTarget", target_schema()}}) {}
+
 ordered_json Document::made(const std::string& ingress) {
-  for (const wire::Handler& handler : service_.handlers) add(handler);
+  for (const wire::Handler& handler : service_.handlers) {
+    if (!wire::effective(service_, handler).ingress_private) add(handler);
+  }
   add_retrieval(paths_, "attach", "attachInvocation", "Wait for an invocation to finish");
   add_retrieval(paths_, "output", "getInvocationOutput", "Get the result of a finished invocation");
   add_retrieval(paths_, "status", "getInvocationStatus", "Get the stage of an invocation");
+  make_operation_ids_unique(paths_);
   ordered_json document{
       {"openapi", "3.1.0"},
       {"info", {{"title", service_.name}, {"version", std::to_string(service_.revision)}}}};
@@ -271,10 +291,7 @@ ordered_json Document::made(const std::string& ingress) {
   }
   document["paths"] = paths_;
   ordered_json& components = document["components"];
-  components["schemas"] = schemas_;
-  components["schemas"]["RestateError"] = error_schema();
-  components["schemas"]["RestateInvocationStatus"] = status_schema();
-  components["schemas"]["RestateInvocationTarget"] = target_schema();
+  components["schemas"] = components_;
   components["parameters"] = {
       {"key", text_parameter("key", "path", "Key of the virtual object or workflow")},
       {"scope", text_parameter("scope", "path", "1 to 36 letters, digits, '_', '.' and '-'")},

@@ -171,8 +171,7 @@ TEST(openapi, a_service_is_described_by_how_it_is_called) {
   EXPECT_EQ(called["requestBody"]["required"], true);
   EXPECT_EQ(called["requestBody"]["content"]["application/json"]["schema"]["$ref"],
             "#/components/schemas/aRequest");
-  EXPECT_EQ(document["components"]["schemas"]["aRequest"]["$ref"],
-            "#/components/schemas/aRequest/$defs/x");
+  EXPECT_EQ(document["components"]["schemas"]["aRequest"]["type"], "string");
   EXPECT_TRUE(called["responses"]["200"]["content"].contains("text/plain"));
 }
 
