@@ -39,7 +39,7 @@ MaybeReply answer(io::Exchange& exchange, const Needs& needs, const Options& opt
   const Result<MaybeReply> instead = read_body(exchange, call);
   if (!instead) return std::nullopt;
   if (*instead) return **instead;
-  const auto unread = unread_fields(call, found.row->contract);
+  const auto unread = unread_fields(call, *found.row);
   if (!unread) return unread.error();
   MaybeReply reply = found.row->function(call);
   if (reply) report_unread_fields(*unread, found.row->contract, *reply);

@@ -3,11 +3,13 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "engine/admin/option_notices.h"
 #include "engine/admin/routes.h"
 #include "engine/admin/text.h"
 #include "engine/admin/traffic.h"
 #include "engine/admin/unread_fields.h"
 #include "engine/admin/views.h"
+#include "engine/wire/field_names.h"
 #include "engine/wire/id_text.h"
 #include "engine/wire/packed_revisions.h"
 #include "engine/wire/values.h"
@@ -19,8 +21,8 @@ using nlohmann::json;
 using nlohmann::ordered_json;
 
 constexpr int oldest_version = 2;  // of the API: there registering overwrites, unless told not to
-constexpr std::string_view not_a_registration =
-    "data did not match any variant of untagged enum RegisterDeploymentRequest";
+constexpr const char* no_address =
+    "missing field `uri`, such as \"http://localhost:9080\", or `arn` for a Lambda function";
 
 std::variant<Reply, wire::DeploymentId> deployment_id(const Call& call) {
   const auto id = wire::deployment_id_from_client(call.parameter());
@@ -39,31 +41,31 @@ bool is_header_value(std::string_view value) {
   return std::ranges::all_of(value, [](char c) { return c == '\t' || (c >= ' ' && c <= '~'); });
 }
 
-// Reads optional members; `wrong` after one of the wrong type.
+// Reads optional members; `wrong` names one that is invalid.
 struct Members {
   const json& object;
-  bool wrong = false;
+  std::string wrong = {};
 
   bool has(const char* name) const { return find(name) != nullptr; }
   std::optional<bool> flag(const char* name) {
     const json* found = find(name);
     if (!found) return std::nullopt;
-    if (!found->is_boolean()) return wrong = true, std::nullopt;
+    if (!found->is_boolean()) return wrong_type(name, "true or false", *found);
     return found->get<bool>();
   }
   std::optional<std::string> text(const char* name) {
     const json* found = find(name);
     if (!found) return std::nullopt;
-    if (!found->is_string()) return wrong = true, std::nullopt;
+    if (!found->is_string()) return wrong_type(name, "a string", *found);
     return found->get<std::string>();
   }
   std::optional<std::vector<wire::KeyValue>> texts(const char* name) {
     const json* found = find(name);
     if (!found) return std::nullopt;
-    if (!found->is_object()) return wrong = true, std::nullopt;
+    if (!found->is_object()) return wrong_type(name, "an object of strings", *found);
     std::vector<wire::KeyValue> pairs;
     for (const auto& [key, value] : found->items()) {
-      if (!value.is_string()) return wrong = true, std::nullopt;
+      if (!value.is_string()) return wrong_type(name + ("." + key), "a string", value);
       pairs.push_back({.key = key, .value = value.get<std::string>()});
     }
     return pairs;
@@ -73,7 +75,11 @@ struct Members {
     auto pairs = texts(name);
     if (!pairs) return pairs;
     for (wire::KeyValue& header : *pairs) {
-      if (!is_header_name(header.key) || !is_header_value(header.value)) wrong = true;
+      if (!is_header_name(header.key))
+        wrong = name + (": `" + header.key + "` is not a header name");
+      if (!is_header_value(header.value))
+        wrong =
+            name + ("." + header.key + ": the value must be visible ASCII, without line breaks");
       std::ranges::transform(header.key, header.key.begin(), [](char c) {
         return static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
       });
@@ -82,6 +88,10 @@ struct Members {
   }
 
  private:
+  std::nullopt_t wrong_type(const std::string& name, const char* expected, const json& given) {
+    wrong = name + ": expected " + expected + ", got a JSON " + given.type_name();
+    return std::nullopt;
+  }
   const json* find(const char* name) const {
     const auto found = object.find(name);
     return found == object.end() || found->is_null() ? nullptr : &*found;
@@ -114,14 +124,14 @@ std::variant<Reply, wire::GoogleIdToken> google_token_in(const json& auth) {
         "auth", why + R"(; expected {"GoogleIdToken": {"audience": "...", )"
                       R"("impersonate_service_account": "..."}}, where both fields are optional)");
   };
-  if (!auth.is_object() || auth.size() != 1 || letters_of(auth.begin().key()) != "googleidtoken" ||
-      !auth.front().is_object()) {
+  if (!auth.is_object() || auth.size() != 1 ||
+      wire::letters_of(auth.begin().key()) != "googleidtoken" || !auth.front().is_object()) {
     return wrong("this kind of authentication is unknown");
   }
   wire::GoogleIdToken token;
   for (const auto& [field, value] : auth.front().items()) {
     if (value.is_null() || value == "") continue;
-    const std::string name = letters_of(field);
+    const std::string name = wire::letters_of(field);
     if (name != "audience" && name != "impersonateserviceaccount") {
       return wrong("'" + field + "' is not supported");
     }
@@ -164,7 +174,17 @@ std::string unapplied_fields(const Registration& wanted, const wire::Deployment&
     if (stored && token->audience.empty()) token->audience = stored->audience;
     if (token != stored) names += " 'auth'";
   }
+  if (wanted.traffic_share) names += " 'traffic_percent'";
   return names;
+}
+
+std::string already_registered(const Registration& wanted, const wire::Deployment& existing) {
+  const std::string unapplied = unapplied_fields(wanted, existing);
+  return std::string(wanted.is_lambda ? "This ARN" : "This URI") +
+         " is already registered, so nothing has changed: new or changed handlers were not "
+         "discovered." +
+         (unapplied.empty() ? "" : " Not applied:" + unapplied + ".") +
+         " Set 'force' to overwrite the deployment.";
 }
 
 // The invoker never lets retry delays shrink.
@@ -179,15 +199,31 @@ void note_shrinking_delays(const wire::Deployment& deployment, ordered_json& vie
   }
 }
 
+void note_capped_journals(const wire::Deployment& deployment, const Options& options,
+                          ordered_json& view) {
+  for (const wire::Service& service : deployment.services) {
+    for (const std::string& notice : capped_journals(service, options.handler_defaults))
+      view["info"].push_back({{"message", notice}});
+  }
+}
+
+enum class Update : std::uint8_t { none, address, services };
+
 Reply described(const wire::Schema& schema, wire::DeploymentId id, const Options& options,
-                bool was_updated = false) {
+                Update update = Update::none) {
   const wire::Deployment* found = schema.find_deployment(id);
   if (!found) return refused(404, "The requested deployment '" + id.text() + "' does not exist");
   wire::Deployment whole = *found;
   for (wire::Service& revision : whole.services)
     revision = wire::unpacked(schema, revision).value();
   ordered_json view = view_of<ordered_json>(whole, Services::full, options.handler_defaults);
-  if (was_updated) note_shrinking_delays(*found, view);
+  if (update == Update::address) {
+    view["info"].push_back({{"message",
+                             "The deployment keeps its registered services, handlers and options. "
+                             "Set 'overwrite' to replace them with those that it serves now."}});
+  }
+  if (update == Update::services) note_capped_journals(whole, options, view);
+  if (update != Update::none) note_shrinking_delays(*found, view);
   return json_reply(200, view);
 }
 
@@ -233,7 +269,7 @@ MaybeReply create_deployment(Call& call) {
   const auto parsed = json_body<json>(call);
   if (const auto* instead = std::get_if<Reply>(&parsed)) return *instead;
   const json& body = std::get<json>(parsed);
-  if (!body.is_object()) return wrong_shape(std::string(not_a_registration));
+  if (!body.is_object()) return wrong_shape("expected an object");
   Members members{body};
   const bool is_lambda = names_a_function(body);
   const FieldNames of_http = {"uri",   "use_http_11", "auth",    "additional_headers", "metadata",
@@ -257,7 +293,8 @@ MaybeReply create_deployment(Call& call) {
       .dry_run = members.flag("dry_run").value_or(false),
       .is_lambda = is_lambda,
       .cloud = {.assume_role_arn = members.text("assume_role_arn").value_or("")}};
-  if (members.wrong || wanted.uri.empty()) return wrong_shape(std::string(not_a_registration));
+  if (!members.wrong.empty()) return wrong_shape(members.wrong);
+  if (wanted.uri.empty()) return wrong_shape(no_address);
   if (!is_lambda && members.has("auth")) {
     const auto token = google_token_in(body["auth"]);
     if (const auto* instead = std::get_if<Reply>(&token)) return *instead;
@@ -265,7 +302,7 @@ MaybeReply create_deployment(Call& call) {
   }
   if (members.has("traffic_percent")) {
     const auto share = share_in(body["traffic_percent"]);
-    if (!share) return refused(share.error());
+    if (!share) return invalid_request_field("traffic_percent", share.error().message);
     wanted.traffic_share = *share;
   }
 
@@ -277,14 +314,11 @@ MaybeReply create_deployment(Call& call) {
   }
   ordered_json view = view_of<ordered_json>(*registered, call.options.handler_defaults);
   const wire::Deployment& stored = *registered->schema.find_deployment(registered->deployment);
-  std::string unapplied = unapplied_fields(wanted, stored);
-  if (wanted.traffic_share && !registered->created && !force) unapplied += " 'traffic_percent'";
-  if (!unapplied.empty()) {
-    view["info"].push_back({{"message", std::string(is_lambda ? "This ARN" : "This URI") +
-                                            " is already registered. Not applied:" + unapplied +
-                                            ". Set 'force' to overwrite the deployment."}});
+  if (!registered->created && !force) {
+    view["info"].push_back({{"message", already_registered(wanted, stored)}});
   }
   note_shrinking_delays(stored, view);
+  note_capped_journals(stored, call.options, view);
   Reply reply = json_reply(registered->created || is_old ? 201 : 200, view);
   reply.response.headers.push_back(
       {.name = "location", .value = "deployments/" + registered->deployment.text()});
@@ -317,11 +351,12 @@ MaybeReply update_deployment(Call& call) {
   if (MaybeReply refusal = beyond_us(members, taken)) return refusal;
   DeploymentUpdate wanted = update_in(members);
   wanted.overwrite = members.flag("overwrite").value_or(false);
-  if (members.wrong) return wrong_shape("a field of UpdateDeploymentRequest has the wrong type");
+  if (!members.wrong.empty()) return wrong_shape(members.wrong);
+  const Update update = wanted.overwrite ? Update::services : Update::address;
   const auto updated =
       call.needs.registry.update(std::get<wire::DeploymentId>(id), std::move(wanted));
   if (!updated) return refused(updated.error());
-  return described(*updated, std::get<wire::DeploymentId>(id), call.options, /*was_updated=*/true);
+  return described(*updated, std::get<wire::DeploymentId>(id), call.options, update);
 }
 
 MaybeReply replace_deployment(Call& call) {
@@ -331,7 +366,7 @@ MaybeReply replace_deployment(Call& call) {
   const auto parsed = json_body<json>(call);
   if (const auto* instead = std::get_if<Reply>(&parsed)) return *instead;
   json body = std::get<json>(parsed);
-  if (!body.is_object()) return wrong_shape(std::string(not_a_registration));
+  if (!body.is_object()) return wrong_shape("expected an object");
   drop_unchanged_fields(call, std::get<wire::DeploymentId>(id), body);
   Members members{body};
   // A replacement always overwrites, which is what `force` and `overwrite` ask for.
@@ -345,12 +380,13 @@ MaybeReply replace_deployment(Call& call) {
   if (MaybeReply refusal = beyond_us(members, taken)) return refusal;
   DeploymentUpdate wanted = update_in(members);
   wanted.overwrite = true;
-  if (members.wrong || (!wanted.uri && !wanted.arn))
-    return wrong_shape(std::string(not_a_registration));
+  for (const char* flag : {"force", "overwrite"}) members.flag(flag);  // Only their types count.
+  if (!members.wrong.empty()) return wrong_shape(members.wrong);
+  if (!wanted.uri && !wanted.arn) return wrong_shape(no_address);
   const auto updated =
       call.needs.registry.update(std::get<wire::DeploymentId>(id), std::move(wanted));
   if (!updated) return refused(updated.error());
-  return described(*updated, std::get<wire::DeploymentId>(id), call.options, /*was_updated=*/true);
+  return described(*updated, std::get<wire::DeploymentId>(id), call.options, Update::services);
 }
 
 MaybeReply delete_deployment(Call& call) {
@@ -363,7 +399,10 @@ MaybeReply delete_deployment(Call& call) {
         "Failed to deserialize query string: force: provided string was not `true` or `false`");
   }
   // Removing one that nobody needs any more, safely, is not offered by the reference either.
-  if (!*force) return empty(501);
+  if (!*force) {
+    return refused(
+        501, "Graceful deletion is not supported; add ?force=true, or use POST /deployments/prune");
+  }
   const auto removed = call.needs.registry.remove(std::get<wire::DeploymentId>(id));
   if (!removed) return refused(removed.error());
   return empty(202);

@@ -118,6 +118,26 @@ Reply show_cluster_limit(const Call& call, const OrRefused<LimitSubject>& subjec
   return limit ? json_reply(200, cluster_limit_json(*limit)) : refused(limit.error());
 }
 
+// Names the pauses that still hold invocations of a service or deployment that has been resumed.
+std::string remaining_pauses(const wire::Schema& schema, const LimitSubject& resumed) {
+  std::string names;
+  const auto add_if_paused = [&](const LimitSubject& other, const std::string& name) {
+    const std::vector<wire::ClusterLimit>& limits = schema.flow.cluster_limits;
+    const auto found = std::ranges::find(limits, other.text(), &wire::ClusterLimit::subject);
+    if (found != limits.end() && found->is_paused)
+      names.append(names.empty() ? "" : ", ").append(name);
+  };
+  for (const wire::Deployment& deployment : schema.deployments) {
+    for (const wire::Service& service : deployment.services) {
+      if (deployment.id == resumed.deployment)
+        add_if_paused({.service = service.name}, "service " + service.name);
+      if (service.name == resumed.service)
+        add_if_paused({.deployment = deployment.id}, "deployment " + deployment.id.text());
+    }
+  }
+  return names;
+}
+
 struct ClusterLimitChange {  // absent: unchanged
   std::optional<wire::Limits> limits;
   std::optional<bool> is_paused;
@@ -127,15 +147,20 @@ Reply change_cluster_limit(const Call& call, const OrRefused<LimitSubject>& subj
                            const ClusterLimitChange& change) {
   if (!subject) return refused(subject.error());
   wire::ClusterLimit after;
+  std::string pauses;
   const auto edit = [&](const wire::Schema& schema, wire::FlowRules& flow) -> OrRefused<void> {
     TRY(before, cluster_limit_in(schema, *subject));
     after = {.subject = before.subject,
              .limits = change.limits.value_or(before.limits),
              .is_paused = change.is_paused.value_or(before.is_paused)};
+    if (change.is_paused == false) pauses = remaining_pauses(schema, *subject);
     return store_cluster_limit(flow, after);
   };
   const auto stored = call.needs.registry.edit_flow(flow_control_feature, edit);
-  return stored ? json_reply(200, cluster_limit_json(after)) : refused(stored.error());
+  if (!stored) return refused(stored.error());
+  nlohmann::ordered_json view = cluster_limit_json(after);
+  if (!pauses.empty()) view["info"].push_back({{"message", "Still paused: " + pauses + "."}});
+  return json_reply(200, view);
 }
 
 // An unknown member is an error, because a misspelt one would otherwise remove a limit.

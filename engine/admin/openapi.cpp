@@ -85,7 +85,7 @@ ordered_json responses_of(const Contract& contract) {
     one["description"] = status.starts_with('2') ? "Done" : "Refused";
     const std::string_view shape =
         status.starts_with('2') ? contract.reply : std::string_view("ErrorDescriptionResponse");
-    if (!shape.empty() && status != "501") one["content"] = json_content(shape);
+    if (!shape.empty()) one["content"] = json_content(shape);
   }
   return all;
 }

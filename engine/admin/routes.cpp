@@ -155,7 +155,8 @@ constexpr Row all_rows[] = {
      "/services/{service}/state",
      modify_state,
      "modify_service_state",
-     "Replace the entire state of one virtual object or workflow.",
+     "Replace the entire state of one virtual object or workflow, once its key is free. If the "
+     "state does not have the given \"version\" by then, the change is dropped.",
      {.body = "ModifyServiceStateRequest", .statuses = "202 400 404 503"}},
     {"DELETE",
      "/invocations/{invocation_id}",

@@ -1,6 +1,7 @@
 // Services and their handlers: seen, tuned, and the state of an object replaced.
 #include <nlohmann/json.hpp>
 
+#include "engine/admin/option_notices.h"
 #include "engine/admin/requests.h"
 #include "engine/admin/routes.h"
 #include "engine/admin/schema_edit.h"
@@ -63,6 +64,8 @@ ordered_json current_view_of(const wire::Service& service, const Call& call) {
                       {"revision", service.split->revision},
                       {"percent", wire::percent_of(service.split->share)}};
   }
+  for (const std::string& notice : capped_journals(service, call.options.handler_defaults))
+    view["info"].push_back({{"message", notice}});
   return view;
 }
 
@@ -181,7 +184,10 @@ MaybeReply modify_service(Call& call) {
   if (!schema) return refused(schema.error());
   const wire::Service* service = schema->find_service(call.parameter());
   if (!service) return no_such_service(call.parameter());
-  return json_reply(200, current_view_of(*service, call));
+  ordered_json view = current_view_of(*service, call);
+  for (const std::string& notice : overridden_options(*service, patch))
+    view["info"].push_back({{"message", notice}});
+  return json_reply(200, view);
 }
 
 MaybeReply list_handlers(Call& call) {

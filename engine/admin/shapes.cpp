@@ -16,7 +16,7 @@ constexpr Shape all_shapes[] = {
      "cluster_name! text, metadata_cluster_health? EmbeddedMetadataClusterHealth"},
     {"ClusterLimit",
      "service? text, handler? text, deployment_id? text, concurrency? number, rate? Rate, paused! "
-     "bool"},
+     "bool, info? [Info]"},
     {"CreateJobRequest", "action! JobAction, filter! text, dry_run? bool"},
     {"CreateJobResponse",
      "matched! number, sample? [text], id? text, action? JobAction, filter? text, state? JobState, "

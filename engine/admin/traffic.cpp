@@ -87,7 +87,10 @@ MaybeReply set_traffic(Call& call) {
   // A registration has the longer name.
   const auto percent = body.find(body.contains("percent") ? "percent" : "traffic_percent");
   if (percent == body.end()) return wrong_shape("missing field `percent`");
-  if (body.size() > 1) return wrong_shape("unknown field, expected only `percent`");
+  for (const auto& member : body.items()) {
+    if (member.key() != percent.key())
+      return wrong_shape("unknown field `" + member.key() + "`, expected only `percent`");
+  }
   const auto share = share_in(*percent);
   if (!share) return refused(share.error());
   const auto edit = [&](wire::Schema& schema) { return wire::set_share(schema, *id, *share); };

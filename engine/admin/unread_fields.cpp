@@ -10,21 +10,44 @@
 #include "engine/admin/shapes.h"
 #include "engine/admin/text.h"
 #include "engine/base/percent.h"
+#include "engine/wire/field_names.h"
 #include "engine/wire/json.h"
 #include "engine/wire/values.h"
 
 namespace perdure::admin {
 namespace {
 
+using wire::is_typo;
+using wire::letters_of;
+
 constexpr std::size_t unread_fields_max = 64;
 constexpr std::size_t shown_name_bytes_max = 64;
-constexpr std::size_t typo_letters_min = 5;  // Shorter words differ by one letter too often.
 
 // Their readers refuse every field that they do not know.
 constexpr auto strict_bodies =
     std::to_array<std::string_view>({"CreateJobRequest", "ModifyHandlerRequest",
                                      "PutScheduleRequest", "TrafficRequest", "UserLimits"});
 constexpr auto strict_members = std::to_array<std::string_view>({"HttpAuth", "Rate"});
+
+// These routes change nothing, or another request takes their change back. A new route is
+// irreversible until it is listed here.
+constexpr auto reversible_routes = std::to_array<std::string_view>(
+    {"create_kafka_cluster", "modify_service_handler", "pause_deployment", "pause_invocation",
+     "pause_batch", "pause_service", "pause_vqueue", "put_deployment_limit", "put_handler_limit",
+     "put_service_limit", "query", "set_deployment_traffic", "upsert_rules"});
+
+bool is_reversible(const Call& call, const Row& row, const nlohmann::json& body) {
+  const auto has = [&body](const char* name) {
+    return body.contains(name) && asks_for_something(body[name]);
+  };
+  if (row.function == create_deployment) {
+    const bool forces_by_default = call.api_version == 2;
+    return forces_by_default ? body.contains("force") && body["force"] == false : !has("force");
+  }
+  if (row.function == update_deployment) return !has("overwrite");
+  if (row.function == modify_service) return !has("state_ttl");
+  return row.method == "GET" || std::ranges::count(reversible_routes, row.name) > 0;
+}
 
 enum class FieldPlace : std::uint8_t { query, body };
 
@@ -67,27 +90,13 @@ std::vector<RequestField> request_fields(const Contract& contract) {
   return fields;
 }
 
-// True if one letter is missing, extra or wrong, or two neighbours are swapped.
-bool is_typo(std::string_view given, std::string_view name) {
-  if (name.size() < typo_letters_min) return false;
-  const auto common =
-      static_cast<std::size_t>(std::ranges::mismatch(given, name).in1 - given.begin());
-  given.remove_prefix(common);
-  name.remove_prefix(common);
-  while (!given.empty() && name.ends_with(given.back())) {
-    given.remove_suffix(1);
-    name.remove_suffix(1);
+std::set<std::string> letters_of_all_fields() {
+  std::set<std::string> all;
+  for (const Row& row : rows()) {
+    for (const RequestField& field : request_fields(row.contract))
+      all.insert(letters_of(field.name));
   }
-  return (given.size() <= 1 && name.size() <= 1) ||
-         (given.size() == 2 && std::ranges::is_permutation(given, name));
-}
-
-bool is_field_of_any_request(const std::string& letters) {
-  return std::ranges::any_of(rows(), [&letters](const Row& row) {
-    return std::ranges::any_of(request_fields(row.contract), [&letters](const RequestField& field) {
-      return letters_of(field.name) == letters;
-    });
-  });
+  return all;
 }
 
 // Safe in a header and in a JSON string.
@@ -103,7 +112,10 @@ class FieldCheck {
  public:
   using Checked = std::expected<void, Reply>;
 
-  explicit FieldCheck(const Contract& contract) : contract_(contract) {}
+  FieldCheck(const Row& row, bool is_strict)
+      : contract_(row.contract),
+        is_strict_(is_strict),
+        takes_echo_(!is_strict || row.method != "POST") {}
   std::set<std::string> take_unread() { return std::move(unread_); }
 
   Checked check_form(std::string_view form, FieldPlace place) {
@@ -151,7 +163,10 @@ class FieldCheck {
     // Of all flags, only these ask for something when they are false.
     const bool clears_flag =
         value == false && (is_typo(letters, "public") || is_typo(letters, "paused"));
-    if ((!asks_for_something(value) && !clears_flag) || unread_.contains(shown)) return {};
+    // An unknown word may hold a request back by being false or empty, as in "execute": false.
+    const bool may_restrain = is_strict_ && !value.is_null() && !is_field_of_any_request(letters);
+    if (!asks_for_something(value) && !clears_flag && !may_restrain) return {};
+    if (unread_.contains(shown)) return {};
     if (const std::string why = why_refused(given, letters); !why.empty()) {
       return std::unexpected(invalid_request_field(shown, why));
     }
@@ -161,10 +176,15 @@ class FieldCheck {
         400, "The request has more than " + std::to_string(unread_fields_max) + " unknown fields"));
   }
 
-  std::string why_refused(const RequestField& given, const std::string& letters) const {
+  bool is_field_of_any_request(const std::string& letters) {
+    if (known_letters_.empty()) known_letters_ = letters_of_all_fields();
+    return known_letters_.contains(letters);
+  }
+
+  std::string why_refused(const RequestField& given, const std::string& letters) {
     // A client may send back what it has read.
-    if (given.place == FieldPlace::body && given.prefix.empty() && !contract_.body.empty() &&
-        members_of(contract_.reply).contains(given.name)) {
+    if (takes_echo_ && given.place == FieldPlace::body && given.prefix.empty() &&
+        !contract_.body.empty() && members_of(contract_.reply).contains(given.name)) {
       return {};
     }
     std::string taken;
@@ -177,32 +197,48 @@ class FieldCheck {
       return "write it " + (field.place == given.place ? "" : where) + "as '" + shown_name(field) +
              "'";
     }
-    return is_field_of_any_request(letters) ? "this request does not apply it" + taken : "";
+    if (is_field_of_any_request(letters)) return "this request does not apply it" + taken;
+    if (!is_strict_) return {};
+    return "it is unknown, and this request cannot be undone" +
+           (taken.empty() ? "; it takes no fields" : taken);
   }
 
   const Contract& contract_;
+  const bool is_strict_, takes_echo_;
+  std::set<std::string> known_letters_;  // filled on first use
   std::set<std::string> unread_;
 };
 
 }  // namespace
 
-std::expected<std::set<std::string>, Reply> unread_fields(const Call& call,
-                                                          const Contract& contract) {
-  FieldCheck check(contract);
+std::expected<std::set<std::string>, Reply> unread_fields(const Call& call, const Row& row) {
+  const Contract& contract = row.contract;
+  const bool checks_body = call.body.find_first_not_of(" \t\r\n") != std::string::npos &&
+                           std::ranges::count(strict_bodies, contract.body) == 0;
+  const nlohmann::json none;
+  const auto body =
+      checks_body ? wire::json_from_text<nlohmann::json>(call.body) : Result<nlohmann::json>(none);
+  FieldCheck check(row, !is_reversible(call, row, body ? *body : none));
   TRY_VOID(check.check_form(call.query, FieldPlace::query));
-  if (call.body.empty() || std::ranges::count(strict_bodies, contract.body) > 0)
-    return check.take_unread();
-  if (const auto body = wire::json_from_text<nlohmann::json>(call.body)) {
-    TRY_VOID(check.check_json(*body, contract.body, ""));
-  } else if (contract.body.empty()) {
+  const bool is_bare_value =
+      body && !body->is_object() && (body->is_boolean() || asks_for_something(*body));
+  if (contract.body.empty() && (!body || is_bare_value)) {
     TRY_VOID(check.check_form(call.body, FieldPlace::body));  // As `curl -d` sends it.
+  } else if (body) {
+    TRY_VOID(check.check_json(*body, contract.body, ""));
   }
   return check.take_unread();
 }
 
 void report_unread_fields(const std::set<std::string>& names, const Contract& contract,
                           Reply& reply) {
-  if (names.empty() || reply.response.status >= 300) return;
+  if (names.empty()) return;
+  if (reply.response.status == 422 && !reply.body.starts_with('{')) {
+    // One of them may have been meant as the field that is missing.
+    reply.body += "; unknown fields:";
+    for (const std::string& name : names) reply.body.append(" `").append(name).append("`");
+  }
+  if (reply.response.status >= 300) return;
   std::string header, message = "Unknown fields, not applied:";
   for (const std::string& name : names) {
     header.append(header.empty() ? "" : ", ").append(name);
@@ -221,15 +257,6 @@ void report_unread_fields(const std::set<std::string>& names, const Contract& co
     // The body may be large, or have a user's JSON that must stay as it was written.
     reply.body.insert(reply.body.find('"'), R"("info":[{"message":")" + message + R"("}],)");
   }
-}
-
-std::string letters_of(std::string_view name) {
-  std::string letters;
-  for (const char c : name) {
-    if (c != '_' && c != '-' && c != ' ')
-      letters += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  }
-  return letters;
 }
 
 bool asks_for_something(const nlohmann::json& value) {

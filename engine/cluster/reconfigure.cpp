@@ -22,6 +22,9 @@ Result<NodeId> replica_of(const PlanLine& line, std::string_view text) {
 }
 
 Result<void> change(PlanLine& line, std::string_view word, std::string_view node) {
+  if (!node.empty() && (word == "freeze" || word == "unfreeze" || word == "unpin")) {
+    return fail(Code::invalid, "unexpected '" + std::string(node) + "' after " + std::string(word));
+  }
   if (word == "freeze" || word == "unfreeze") {
     line.frozen = word == "freeze";
   } else if (word == "unpin") {

@@ -18,7 +18,8 @@ class ForwardedCall final : public io::Exchange {
     // token or cookies.
     std::erase_if(request_.headers, [](const io::Header& header) {
       return header.name != "content-type" && header.name != "content-length" &&
-             header.name != "content-encoding" && header.name != "idempotency-key";
+             header.name != "content-encoding" && header.name != "idempotency-key" &&
+             header.name != "x-restate-limit-key";
     });
   }
 

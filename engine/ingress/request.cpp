@@ -270,6 +270,11 @@ std::optional<Reply> Request::awakeable(const route::Awakeable& found) {
   if (!id) {
     return refused(bad("bad awakeable id '" + std::string(found.id) + "': " + id.error().detail));
   }
+  if (target_.query && !target_.query->empty()) {
+    const std::string name(target_.query->substr(0, target_.query->find_first_of("=&")));
+    return refused(bad("bad query parameter '" + name +
+                       "': an awakeable takes none; send its value or its reason as the body"));
+  }
   auto read = read_body(options_.body_bytes_max);
   if (auto* instead = std::get_if<MaybeReply>(&read)) return std::move(*instead);
   std::string& body = std::get<Body>(read).bytes;

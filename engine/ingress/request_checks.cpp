@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/ingress/input_rules.h"
+#include "engine/ingress/query_check.h"
 #include "engine/ingress/request.h"
 #include "engine/ingress/request_common.h"
 #include "engine/io/clock.h"
@@ -168,6 +169,10 @@ std::variant<Refusal, wire::Invoke> Request::checked(const route::Call& found,
                                                      std::string input) const {
   if (const auto refusal = check_head(found)) return *refusal;
   if (const auto refusal = check_body(found, input)) return *refusal;
+  if (target_.query) {
+    const std::string wrong = wrong_query(*target_.query, request_.headers);
+    if (!wrong.empty()) return bad(wrong);
+  }
   auto headers = forwarded(request_.headers, ingress_path(target_));
   const auto due_or_refusal = due();
   if (const auto* refusal = std::get_if<Refusal>(&due_or_refusal)) return *refusal;

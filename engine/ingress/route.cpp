@@ -189,7 +189,7 @@ Route workflow(std::string_view method, Segments segments) {
 Route awakeable(std::string_view method, Segments segments) {
   const auto id = segments.next();
   const auto verb = segments.next();
-  if (!id || !verb) return bad_request(awakeable_shape);
+  if (!id || !verb || !segments.ended()) return bad_request(awakeable_shape);
   if (*verb != "resolve" && *verb != "reject") return not_found();
   if (method != "POST") return wrong_method();
   return route::Awakeable{.id = *id, .resolve = *verb == "resolve"};

@@ -15,6 +15,7 @@
 #include "engine/metadata/metadata_update.h"
 #include "engine/ops/backup_routes.h"
 #include "engine/ops/plan_view.h"
+#include "engine/ops/unread_words.h"
 #include "engine/wire/json.h"
 
 namespace perdure::ops {
@@ -68,6 +69,12 @@ Result<std::string> whole_body(io::Exchange& exchange, Instant deadline) {
     body += piece;
     if (body.size() > value_bytes_max) return fail(Code::invalid, "the body is too large");
   }
+}
+
+Result<void> admit_change(const Operations::Sources& sources, const io::Request& request,
+                          std::string_view body) {
+  TRY_VOID(sources.admits(request, body));
+  return check_all_is_read(request.target, body);
 }
 
 }  // namespace
@@ -129,7 +136,7 @@ Result<metadata::Metadata*> Operations::metadata() const {
 void Operations::serve_change(io::Exchange& exchange, const std::string& path) {
   const Result<std::string> body = whole_body(exchange, world_.clock.steady() + operation_patience);
   if (!body) return refuse(exchange, body.error());
-  if (const Result<void> admitted = sources_.admits(exchange.request(), *body); !admitted) {
+  if (const Result<void> admitted = admit_change(sources_, exchange.request(), *body); !admitted) {
     return refuse(exchange, admitted.error());
   }
   const Result<std::string> answer = change(path, *body);
@@ -282,7 +289,7 @@ void Operations::serve_log(io::Exchange& exchange) {
     const Result<std::string> body =
         whole_body(exchange, world_.clock.steady() + operation_patience);
     if (!body) return refuse(exchange, body.error());
-    if (const Result<void> admitted = sources_.admits(request, *body); !admitted) {
+    if (const Result<void> admitted = admit_change(sources_, request, *body); !admitted) {
       return refuse(exchange, admitted.error());
     }
     world_.trace.event(io::Level::warn, "node.log.changed",
@@ -317,7 +324,7 @@ void Operations::put(io::Exchange& exchange, std::string key) {
   const Instant deadline = world_.clock.steady() + operation_patience;
   Result<std::string> body = whole_body(exchange, deadline);
   if (!body) return refuse(exchange, body.error());
-  if (const Result<void> admitted = sources_.admits(exchange.request(), *body); !admitted) {
+  if (const Result<void> admitted = admit_change(sources_, exchange.request(), *body); !admitted) {
     return refuse(exchange, admitted.error());
   }
   const std::string* const text = io::find_header(exchange.request().headers, "expected-version");

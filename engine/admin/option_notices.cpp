@@ -1,0 +1,96 @@
+#include "engine/admin/option_notices.h"
+
+#include <map>
+
+#include "engine/wire/new_invocation.h"
+#include "engine/wire/read_mode.h"
+#include "engine/wire/time_text.h"
+
+namespace perdure::admin {
+namespace {
+
+// Merges the handlers that have the same notice into one message.
+class HandlerNotices {
+ public:
+  void add(const std::string& notice, const wire::Handler& handler) {
+    std::string& names = handlers_[notice];
+    names.append(names.empty() ? "" : ", ").append(handler.name);
+  }
+
+  std::vector<std::string> messages(const wire::Service& service) const {
+    std::vector<std::string> all;
+    for (const auto& [notice, names] : handlers_) {
+      all.emplace_back(notice)
+          .append(" Affected handlers of '")
+          .append(service.name)
+          .append("': ")
+          .append(names)
+          .append(".");
+    }
+    return all;
+  }
+
+ private:
+  std::map<std::string, std::string> handlers_;
+};
+
+std::string override_notice(const std::string& option, std::string_view own) {
+  return "'" + option + "' is not applied to a handler that sets its own value, here " +
+         std::string(own) +
+         (option == "reads" ? ". Patch the handler instead."
+                            : ". Change it in the handler's code.");
+}
+
+std::string cap_notice(const wire::EffectiveOptions& options, wire::HandlerType type,
+                       std::chrono::milliseconds kept) {
+  return "'journal_retention' is " + wire::duration_text(options.journal_retention) + ", but " +
+         (type == wire::HandlerType::workflow ? "'workflow_completion_retention'"
+                                              : "for calls through the ingress or with an "
+                                                "idempotency key, 'idempotency_retention'") +
+         " limits it to " + wire::duration_text(kept) + ". Raise that too.";
+}
+
+}  // namespace
+
+std::vector<std::string> capped_journals(const wire::Service& service,
+                                         const wire::EffectiveOptions& defaults) {
+  HandlerNotices notices;
+  for (const wire::Handler& handler : service.handlers) {
+    if (!service.options.journal_retention && !handler.options.journal_retention) continue;
+    const wire::EffectiveOptions options = wire::effective(service, handler, defaults);
+    // The ingress gives every call an idempotency key, except those to a workflow.
+    const bool has_key = service.type != wire::ServiceType::workflow;
+    const auto kept = wire::retention_of(options, handler.type, has_key).journal;
+    if (kept < options.journal_retention)
+      notices.add(cap_notice(options, handler.type, kept), handler);
+  }
+  return notices.messages(service);
+}
+
+std::vector<std::string> overridden_options(const wire::Service& service,
+                                            const wire::ServicePatch& patch) {
+  using Span = std::optional<std::chrono::milliseconds>;
+  HandlerNotices notices;
+  for (const wire::Handler& handler : service.handlers) {
+    const wire::HandlerOptions& own = handler.options;
+    const auto compare = [&](const char* option, const Span& patched, const Span& kept) {
+      if (patched && kept && patched != kept)
+        notices.add(override_notice(option, wire::duration_text(*kept)), handler);
+    };
+    compare("idempotency_retention", patch.idempotency_retention, own.idempotency_retention);
+    compare("workflow_completion_retention", patch.workflow_completion_retention,
+            own.workflow_completion_retention);
+    compare("journal_retention", patch.journal_retention, own.journal_retention);
+    compare("inactivity_timeout", patch.inactivity_timeout, own.inactivity_timeout);
+    compare("abort_timeout", patch.abort_timeout, own.abort_timeout);
+    if (patch.is_public && own.ingress_private == patch.is_public)
+      notices.add(override_notice("public", *patch.is_public ? "false" : "true"), handler);
+    if (!patch.reads || handler.type != wire::HandlerType::shared) continue;
+    const wire::ReadMode mode = wire::read_mode_of(service, handler);
+    if (wire::read_mode_from_text(*patch.reads).value_or(mode) != mode)
+      notices.add(override_notice("reads", wire::name_of(mode)), handler);
+  }
+  return notices.messages(service);
+}
+
+}  // namespace perdure::admin
