@@ -160,6 +160,7 @@ consoleTest("settings are saved, and a bad one is explained", shop, async (ui) =
   await ui.page.getByRole("switch", { name: "Public" }).uncheck();
   await ui.enter("Journal retention", "3 days");
   await ui.sees(ui.page.getByRole("status"), "Settings saved");
+  await ui.sees(ui.region("Settings"), "limits it to 1d");
   await ui.sees(ui.region("Call a handler"), "This handler is private");
   const { body } = await shop.adminCall("GET", "/services/Payments");
   assert.deepEqual(

@@ -32,6 +32,7 @@ export interface Service extends ServiceSettings {
   handlers: Handler[];
   deployment_id: string;
   revision: number;
+  info?: { message: string }[];
   canary?: { deployment_id: string; revision: number; percent: number };
   retry_policy: {
     initial_interval: string;

@@ -4,7 +4,7 @@ import { queryClient } from "../../api/http.ts";
 import { changeService, type Service, type ServiceSettings } from "../../api/registry.ts";
 import { useSession } from "../../api/session.ts";
 import { ChangeButton, useChange } from "../../components/actions.tsx";
-import { Card, Problem } from "../../components/layout.tsx";
+import { Card, Notice, Problem } from "../../components/layout.tsx";
 import { plural } from "../../model/format.ts";
 
 const DURATIONS = [
@@ -27,15 +27,17 @@ export function Settings({ service }: { service: Service }) {
   const disabled = !useSession().can_change;
   // Only what the user has changed is sent, so the other settings keep following the deployment.
   const [changes, setChanges] = useState<Partial<ServiceSettings>>({});
+  const [saved, setSaved] = useState<Service>();
   const shown = { ...service, ...changes };
   const save = useChange(
     async () => {
-      await changeService(service.name, changes);
+      setSaved(await changeService(service.name, changes));
       await queryClient.refetchQueries({ queryKey: ["services"] });
       return "Settings saved";
     },
     () => setChanges({}),
   );
+  const { info } = saved?.name === service.name && saved.revision === service.revision ? saved : service;
   const isChanged = Object.keys(changes).length > 0;
   return (
     <Card title="Settings">
@@ -76,6 +78,9 @@ export function Settings({ service }: { service: Service }) {
           )}
         </div>
         <p className="muted">{retryText(service)}</p>
+        {info?.map(({ message }) => (
+          <Notice key={message}>{message}</Notice>
+        ))}
         <Problem error={save.error} />
         <div className="row end">
           {isChanged && (
