@@ -3,6 +3,7 @@
 #     single.tar.xz, cluster.tar.xz   data directories that the release wrote
 #     backup.tar.xz                   its backup, if it had backups
 #     own_simulation/                 an unchanged copy of its examples/own_simulation
+#     replicated_register/            the same for the framework's example, if it had one
 #
 # To add a release, add such a folder (write_data.py writes the archives). Never change an old one.
 if(PERDURE_SANITIZE)

@@ -1,4 +1,4 @@
-"""Builds the examples/own_simulation of each earlier release against the installed package, and runs it.
+"""Builds the C++ examples of each earlier release against the installed package, and runs them.
 
     build_example.py CMAKE BUILD_DIR RELEASES_DIR [CXX_LAUNCHER]
 """
@@ -43,17 +43,20 @@ def main():
     shutil.rmtree(scratch, ignore_errors=True)
     prefix, project = scratch / "prefix", scratch / "project"
     run(cmake, "--install", build_dir, "--prefix", prefix, "--component", "development")
-    examples = sorted(pathlib.Path(releases).glob("*/own_simulation"))
+    examples = sorted(path.parent for path in pathlib.Path(releases).glob("*/*/CMakeLists.txt"))
     assert examples, f"no example in {releases}"
     for example in examples:
-        print(example.parent.name, flush=True)
+        print(example.relative_to(releases), flush=True)
         build = shutil.copytree(example, project) / "build"
         run(cmake, "-S", project, "-B", build, "-G", "Ninja", f"-DCMAKE_PREFIX_PATH={prefix}",
             "-DCMAKE_CXX_FLAGS=-Wall -Wno-missing-field-initializers -Werror",
             *[f"-DCMAKE_CXX_COMPILER_LAUNCHER={word}" for word in launcher])
-        run(cmake, "--build", build, "-j", 2)
-        check_simulation(build / "bank_simulation")
-        check_handlers(build / "bank")
+        run(cmake, "--build", build)
+        if example.name == "replicated_register":
+            run(build / "register_test")
+        else:
+            check_simulation(build / "bank_simulation")
+            check_handlers(build / "bank")
         shutil.rmtree(project)
     shutil.rmtree(scratch)
     print(f"{len(examples)} passed, 0 failed")

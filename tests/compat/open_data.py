@@ -21,6 +21,7 @@ import tempfile
 
 import level_6
 import level_10
+import level_11
 import workload
 from handlers import Endpoint
 from processes import log_says, start_all, stop_all, wait_until
@@ -72,7 +73,7 @@ def checks(nodes, contents, endpoint, bucket):
     for batch, ids in contents["batches"].items():
         for what, actual, expected in workload.finish(client, batch, ids):
             yield f"{batch}: {what}", actual, expected
-    for level in (level_6, level_10):
+    for level in (level_6, level_10, level_11):
         for batch, ids in contents.get(level.__name__, {}).items():
             for what, actual, expected in level.finish(client, batch, ids):
                 yield f"{batch}: {what}", actual, expected

@@ -21,6 +21,7 @@ import time
 
 import level_6
 import level_10
+import level_11
 import workload
 from handlers import Endpoint
 from processes import Node, log_says, start_all
@@ -65,13 +66,14 @@ def run_servers(nodes: list[Node], bucket: pathlib.Path | None) -> dict[str, obj
         node.ports["node"] = port
     client = Client(nodes)
     due_ms = int(time.time() + TIMERS_DUE_AFTER_S) * 1000
-    batches, level_6_batches, level_10_batches = {}, {}, {}
+    batches, level_6_batches, level_10_batches, level_11_batches = {}, {}, {}, {}
     backups = ["--snapshot-destination", bucket.as_uri()] if bucket else []
 
     def begin(batch: str) -> None:
         batches[batch] = workload.begin(client, batch, int(time.time() * 1000), due_ms)
         level_6_batches[batch] = level_6.begin(client, batch)
         level_10_batches[batch] = level_10.begin(client, batch)
+        level_11_batches[batch] = level_11.begin(client, batch)
 
     def back_up(*options: str) -> None:
         if bucket:
@@ -96,7 +98,7 @@ def run_servers(nodes: list[Node], bucket: pathlib.Path | None) -> dict[str, obj
     if time.time() * 1000 > due_ms - 2000:
         raise RuntimeError("the timers were due before the servers were killed; try again on a quieter machine")
     return {"nodes": len(nodes), "ports": ports, "deployment": deployment["id"], "batches": batches,
-            "level_6": level_6_batches, "level_10": level_10_batches}
+            "level_6": level_6_batches, "level_10": level_10_batches, "level_11": level_11_batches}
 
 
 def check_anonymous(folder: pathlib.Path, binary: pathlib.Path) -> None:

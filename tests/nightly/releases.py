@@ -4,7 +4,7 @@ from pathlib import Path
 from run import ROOT, Run
 
 FIRST_RELEASE = "82e8e19b7d186a2b12cac20e659d7ea6e8a12f4e"
-PREVIOUS_RELEASE = "f06743544447b09b62b0671a7f13bf58c5405ead"
+PREVIOUS_RELEASE = "36d66fd967e71305cb13d6982968ec491863b848"
 
 
 def checkout_of(run: Run, commit: str) -> Path:
