@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(perdure VERSION 0.3.0 LANGUAGES C CXX)
+project(perdure VERSION 0.4.0 LANGUAGES C CXX)
 include(cmake/options.cmake)
 include(cmake/build.cmake)  # flags, sanitizers, libraries, room(), tests()
 

@@ -16,7 +16,7 @@ x-settings: &settings
   PERDURE_SNAPSHOT_DESTINATION: s3://perdure/backups?endpoint=http://s3:8333
 
 x-node: &node
-  image: perdure:0.3.0
+  image: perdure:0.4.0
   pull_policy: never  # The image comes from `docker load` or `docker build`.
   read_only: true
   cap_drop: [ALL]
