@@ -1,12 +1,9 @@
 #include "sim/tools/service_test/process.h"
 
-#include <arpa/inet.h>
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <netinet/in.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -17,14 +14,14 @@
 #include <csignal>
 #include <cstdlib>
 #include <cstring>
-#include <filesystem>
 #include <fstream>
 #include <iostream>
 #include <sstream>
 #include <thread>
 #include <utility>
 
-#include "engine/base/number.h"
+#include "net/processes/free_port.h"
+#include "net/processes/proc.h"
 #include "sim/tools/service_test/text.h"
 
 namespace perdure::sim::service_test {
@@ -77,67 +74,12 @@ bool read_byte(int fd) {
   ::_exit(0);
 }
 
-// As /proc/PID/fd shows them: "socket:[4711]", with a member that has it open.
-std::map<std::string, pid_t> open_files_of(pid_t group) {
-  namespace fs = std::filesystem;
-  std::map<std::string, pid_t> files;
-  std::error_code ignored;  // processes come and go meanwhile
-  for (fs::directory_iterator process("/proc", ignored), end; process != end;
-       process.increment(ignored)) {
-    const auto pid = number_in<pid_t>(process->path().filename().string());
-    if (!pid || ::getpgid(*pid) != group) continue;
-    for (fs::directory_iterator fd(process->path() / "fd", ignored); fd != end;
-         fd.increment(ignored)) {
-      files.emplace(fs::read_symlink(fd->path(), ignored).string(), *pid);
-    }
-  }
-  // A child has this process's own sockets until it executes the command.
-  for (fs::directory_iterator fd("/proc/self/fd", ignored), end; fd != end; fd.increment(ignored)) {
-    files.erase(fs::read_symlink(fd->path(), ignored).string());
-  }
-  return files;
-}
-
-// /proc/net/tcp prints an address as 32-bit words in hexadecimal, then a colon and the port.
-std::string address_of_socket(const std::string& local) {
-  const std::size_t colon = local.find(':');
-  std::array<std::uint32_t, 4> words = {};
-  for (std::size_t i = 0; i < words.size() && i * 8 < colon; ++i) {
-    words[i] = static_cast<std::uint32_t>(std::stoul(local.substr(i * 8, 8), nullptr, 16));
-  }
-  const unsigned long port = std::stoul(local.substr(colon + 1), nullptr, 16);
-  const bool v6 = colon > 8;
-  if (std::ranges::count(words, 0u) == 4) {
-    return fmt::format("{}:{}", v6 ? "localhost" : "127.0.0.1", port);
-  }
-  std::array<char, INET6_ADDRSTRLEN> host = {};
-  ::inet_ntop(v6 ? AF_INET6 : AF_INET, words.data(), host.data(), host.size());
-  return v6 ? fmt::format("[{}]:{}", host.data(), port) : fmt::format("{}:{}", host.data(), port);
-}
-
-struct Listener {
-  std::string address;
-  pid_t pid = 0;
-};
-
-std::vector<Listener> listeners_of(pid_t group) {
-  constexpr std::size_t local_column = 1, state_column = 3, inode_column = 9;
-  constexpr std::string_view listening = "0A";
-  const auto files = open_files_of(group);
-  std::vector<Listener> listeners;
-  for (const char* const table : {"/proc/net/tcp", "/proc/net/tcp6"}) {
-    std::ifstream sockets(table);
-    for (std::string line; std::getline(sockets, line);) {
-      std::istringstream words(line);
-      std::array<std::string, inode_column + 1> columns;
-      for (std::string& column : columns) words >> column;
-      if (columns[state_column] != listening) continue;
-      const auto file = files.find("socket:[" + columns[inode_column] + "]");
-      if (file == files.end()) continue;
-      listeners.push_back({address_of_socket(columns[local_column]), file->second});
-    }
-  }
-  return listeners;
+std::vector<net::ListeningSocket> listeners_of(pid_t group) {
+  std::vector<net::ListeningSocket> sockets =
+      net::listening_sockets_of(net::members_of_group(group));
+  const auto shared = std::ranges::unique(sockets, {}, &net::ListeningSocket::socket);
+  sockets.erase(shared.begin(), shared.end());
+  return sockets;
 }
 
 }  // namespace
@@ -211,13 +153,14 @@ std::string Process::last_output() const {
 
 std::vector<std::string> Process::listening_addresses() const {
   std::vector<std::string> addresses;
-  for (const Listener& listener : listeners_of(group_)) addresses.push_back(listener.address);
+  for (const net::ListeningSocket& listener : listeners_of(group_))
+    addresses.push_back(listener.address);
   return addresses;
 }
 
 bool Process::listener_maps(std::uint16_t port, std::string_view name) const {
-  for (const Listener& listener : listeners_of(group_)) {
-    if (!listener.address.ends_with(fmt::format(":{}", port))) continue;
+  for (const net::ListeningSocket& listener : listeners_of(group_)) {
+    if (listener.port != port) continue;
     std::ifstream maps(fmt::format("/proc/{}/maps", listener.pid));
     for (std::string line; std::getline(maps, line);) {
       if (line.contains(name)) return true;
@@ -225,6 +168,8 @@ bool Process::listener_maps(std::uint16_t port, std::string_view name) const {
   }
   return false;
 }
+
+Result<std::uint16_t> free_port() { return net::free_port(); }
 
 std::string read_tail(int fd, std::size_t bytes_max) {
   const auto size = static_cast<std::size_t>(std::max<off_t>(::lseek(fd, 0, SEEK_END), 0));
