@@ -15,7 +15,7 @@ set(COMPILED_ALONE engine/admin/views.cpp net/verbs/talk.cpp sim/perdure/workloa
 set(COLD_CODE
   compat/query engine/admin engine/backup engine/console engine/jobs engine/metadata engine/ops engine/query/sql
   engine/migration engine/registry engine/s3 engine/schedule engine/scrub engine/serverless faults
-  net net/config net/migration net/orchestration net/serverless net/tools net/verbs
+  net net/client net/config net/dev net/migration net/orchestration net/processes net/serverless net/tools net/verbs
   net/runner sim sim/framework sim/framework/api sim/framework/bucket sim/framework/cli sim/framework/selftest
   sim/framework/shrink sim/framework/trace
   sim/perdure sim/perdure/cluster sim/perdure/contract sim/perdure/fakes/kafka sim/perdure/fakes/s3 sim/perdure/fakes/serverless

@@ -10,6 +10,7 @@
 #include "net/config/commands.h"
 #include "net/config/sources.h"
 #include "net/options.h"
+#include "net/verbs/client_commands.h"
 #include "net/verbs/help.h"
 #include "net/verbs/talk.h"
 #include "net/verbs/verbs.h"
@@ -23,6 +24,7 @@ std::unexpected<Error> refuse(const std::string& detail) { return fail(Code::inv
 struct Grammar {
   explicit Grammar(std::string_view version);
   void add_serve();
+  void add_dev();
   void add_snapshot();
   void add_config();
   void add_settings(CLI::App* command, bool listed);
@@ -31,16 +33,17 @@ struct Grammar {
       "Perdure is a durable execution server, compatible with Restate's SDKs and HTTP APIs.",
       "perdure"};
   CLI::App* serve = nullptr;
+  CLI::App* dev = nullptr;
   CLI::App* config = nullptr;
   CLI::App* check = nullptr;
   CLI::App* show = nullptr;
   CLI::App* translate = nullptr;
-  CLI::App* sql = nullptr;
   CLI::App* snapshot = nullptr;
   std::vector<std::pair<CLI::App*, tools::SnapshotVerb>> snapshot_verbs;
   std::string snapshot_folder;
   std::optional<std::uint32_t> snapshot_partition;
   GivenValues flags;
+  std::vector<std::string> dev_commands;
   std::string restate_file;
   bool markdown = false, json = false;
   std::function<int()> act;  // the verb that was said, if any
@@ -53,16 +56,14 @@ Grammar::Grammar(std::string_view version) {
   set_help(&app, "Run 'perdure SUBCOMMAND --help' for the options of a subcommand.",
            {"perdure serve --data-dir ./data", "perdure cluster status"});
   add_serve();
+  add_dev();
+  add_client_commands(app, [this](Run run) { act = std::move(run); });
   add_verbs(app, [this](Run run) { act = std::move(run); });
   add_snapshot();
   for (CLI::App* const command : app.get_subcommands([](CLI::App*) { return true; })) {
-    if (command != serve) accept_all_spellings(*command);
+    if (command != serve && command != dev) accept_all_spellings(*command);
   }
   add_config();
-  sql = app.add_subcommand("sql", "Print the reference of all SQL tables.");
-  set_help(sql, "This command does not run queries. Send those to POST /query on the admin API.",
-           {"perdure sql --markdown"});
-  sql->add_flag("--markdown", markdown, "Print it as Markdown, the only format.")->required();
 }
 
 void Grammar::add_serve() {
@@ -83,6 +84,25 @@ void Grammar::add_serve() {
   add_settings(serve, true);
 }
 
+void Grammar::add_dev() {
+  dev = app.add_subcommand("dev", "Run a server and your services, for development.");
+  set_help(dev,
+           "It finds the ports of each command and registers its services. After a reload it "
+           "registers them again, retries failing invocations at once, and names those that the "
+           "edit broke. It prints a line for each invocation that ends, fails or pauses. Ctrl-C "
+           "ends all processes.\n"
+           "It also takes the settings of 'perdure serve', such as --data-dir, --ingress and "
+           "--admin.",
+           {R"(perdure dev --run "node --watch app.ts")",
+            R"(perdure dev --run "npm start" --run 'uvicorn app:app --reload --port $PORT')"});
+  dev->add_option("--run", dev_commands,
+                  "Start services with this shell command, with PORT set to a free port. Repeat "
+                  "the flag for each command.")
+      ->type_name("COMMAND")
+      ->allow_extra_args(false);
+  add_settings(dev, false);
+}
+
 // Unless `listed`, the help page of `command` omits the settings.
 void Grammar::add_settings(CLI::App* command, bool listed) {
   const auto add = [this, command](const std::string& name, const std::string& doc) {
@@ -92,7 +112,7 @@ void Grammar::add_settings(CLI::App* command, bool listed) {
     return command->add_option_function<std::string>("--" + name, keep, doc);
   };
   add("config", "Read settings from this TOML file.")->type_name("FILE");
-  if (!listed) {
+  if (command->get_parent() == config) {
     const auto keep = [this](const std::string& path) { flags["config"] = {"FILE", path}; };
     command->add_option_function<std::string>("FILE", keep, "The same as --config FILE.")
         ->excludes("--config");
@@ -185,6 +205,7 @@ Result<Command> serve_command(const Grammar& grammar, std::span<const std::strin
                               std::string_view version) {
   TRY(serve, resolve_settings(grammar.flags, environment));
   serve.settings.node.version = version;
+  if (grammar.dev->parsed()) serve.dev_commands = grammar.dev_commands;
   return std::move(serve);
 }
 
@@ -235,10 +256,11 @@ Result<Command> parse_command(std::span<const std::string> arguments,
     return refuse(usage_error(innermost(grammar.app), error.what()));
   }
   if (grammar.config->parsed()) return config_command(grammar, environment);
-  if (grammar.sql->parsed()) return Print{query::tables_as_markdown()};
   if (grammar.act) return Act{std::move(grammar.act)};
+  if (grammar.app.got_subcommand("sql")) return Print{query::tables_as_markdown()};
   if (grammar.snapshot->parsed()) return snapshot_command(grammar);
-  if (grammar.serve->parsed()) return serve_command(grammar, environment, version);
+  if (grammar.serve->parsed() || grammar.dev->parsed())
+    return serve_command(grammar, environment, version);
   return Print{help_text(grammar.app)};
 }
 

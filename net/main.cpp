@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <functional>
@@ -27,6 +28,7 @@
 #include "net/config/environment.h"
 #include "net/config/review.h"
 #include "net/crash.h"
+#include "net/dev/session.h"
 #include "net/disk/private_files.h"
 #include "net/host_zones.h"
 #include "net/kafka/kafka.h"
@@ -43,6 +45,7 @@
 #include "net/trace/line_writer.h"
 #include "net/trace/metric_catalog.h"
 #include "net/trace/otel_settings.h"
+#include "net/trace/start_up.h"
 #include "net/world.h"
 
 namespace perdure::net {
@@ -217,7 +220,9 @@ bool leaves_the_cluster(Process& process, const Settings& settings) {
 }
 
 // Returns the exit code, or nothing if the node starts again on an empty data directory.
-std::optional<int> serve(Serve command, std::span<const std::string> environment) {
+// `session` is null except for `perdure dev`.
+std::optional<int> serve(Serve command, std::span<const std::string> environment,
+                         dev::Session* session) {
   Settings& settings = command.settings;
   if (const Result<void> can = check_combination(settings); !can) return refuse(can.error(), 64);
   // SQLite sorts through files; a container may have no other place for them.
@@ -269,6 +274,8 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
   if (!process) return refuse(process.error(), exit_code(process.error().code));
   memory_guard.on_pressure([&host = **process] { host.post_to_shards(trim_thread_caches); });
 
+  (*process)->log().set_starting(true);
+  (*process)->on_shard(0, [&](io::World& world) { log_starting(world.trace, settings); });
   restrict_old_files(settings.process.data_dir);
   const std::jthread reloading = (*access)->keep_reloading((*process)->log());
   const std::vector<std::string> warnings = warnings_about(command);
@@ -312,14 +319,21 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
                                   .shards = shard.layout.streams,
                                   .replication = shard.state->replication()};
       log_warnings(world.trace, warnings_about(command, stored));
+      log_console_address(world.trace, settings, bound->admin);
     });
-    standard_output.write("ready ingress=" + bound->ingress + " admin=" + bound->admin +
-                          " node=" + bound->node + "\n");
+    (*process)->log().set_starting(false);
+    if (session != nullptr) {
+      session->start(bound->ingress, bound->admin, [&host = **process] { host.interrupt(); });
+    } else {
+      standard_output.write("ready ingress=" + bound->ingress + " admin=" + bound->admin +
+                            " node=" + bound->node + "\n");
+    }
     server.watch();
   });
   const bool is_told_to_stop = (*process)->wait_for_signal() != 0;
   server.give_up();
   starting.join();
+  const Result<void> developed = session != nullptr ? session->stop() : Result<void>();
   if (bound && server.failure()) {
     const Error why = *server.failure();
     (*process)->log().flush();
@@ -340,8 +354,21 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
     if (!moved) return refuse(moved.error(), 65);
     return is_told_to_stop ? std::optional(0) : std::nullopt;
   }
+  if (!developed) return refuse(developed.error(), 64);
   if (bound || bound.error().code == Code::cancelled) return 0;
   return refuse(bound.error(), exit_code(bound.error().code));
+}
+
+int develop(Serve command, std::span<const std::string> environment) {
+  const Result<std::unique_ptr<dev::Session>> session = dev::Session::create(command);
+  if (!session) return refuse(session.error(), session.error().code == Code::invalid ? 64 : 74);
+  create_private_files();  // Only now, so that the services keep the user's umask.
+  return serve(std::move(command), environment, session->get()).value();
+}
+
+// Renewal hooks and log rotation send these to ask for a reload. The server polls its files.
+void ignore_reload_signals() {
+  for (const int signal : {SIGHUP, SIGUSR1, SIGUSR2}) std::signal(signal, SIG_IGN);
 }
 
 // Everything but the tables and the disk stays unused: no address is bound, no log opened.
@@ -367,13 +394,15 @@ int handle_snapshots(const HandleSnapshots& command) {
 
 int run(int argc, char** argv) {
   open_standard_descriptors();
-  create_private_files();
   report_crashes();
   const std::vector<std::string> arguments(argv + 1, argv + argc);
   const std::vector<std::string> environment = process_environment();
 
   Result<Command> command = parse_command(arguments, environment, build_info().text);
   if (!command) return refuse(command.error(), 64);
+  Serve* const server = std::get_if<Serve>(&*command);
+  if (server != nullptr && server->dev_commands) return develop(std::move(*server), environment);
+  create_private_files();
   if (const Print* print = std::get_if<Print>(&*command)) {
     std::fputs(print->text.c_str(), stdout);
     return 0;
@@ -382,8 +411,9 @@ int run(int argc, char** argv) {
   if (const auto* snapshots = std::get_if<HandleSnapshots>(&*command)) {
     return handle_snapshots(*snapshots);
   }
+  ignore_reload_signals();
   while (true) {
-    if (const std::optional<int> code = serve(std::get<Serve>(*command), environment)) return *code;
+    if (const std::optional<int> code = serve(*server, environment, nullptr)) return *code;
   }
 }
 

@@ -69,6 +69,8 @@ struct Serve {
   // By the name of each setting that was given: "--shards", "PERDURE_SHARDS" or "p.toml: shards".
   std::map<std::string, std::string> origins;
   std::vector<std::string> warnings;  // about the environment
+  // Set for `perdure dev`: the commands behind --run.
+  std::optional<std::vector<std::string>> dev_commands = std::nullopt;
 };
 struct HandleSnapshots {
   tools::SnapshotVerb verb = tools::SnapshotVerb::list;

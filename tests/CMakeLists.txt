@@ -222,6 +222,7 @@ if(NOT PERDURE_SANITIZE)
 endif()
 
 add_subdirectory(codec)
+add_subdirectory(command_line)
 add_subdirectory(compat)
 add_subdirectory(docs)
 add_subdirectory(service_test)

@@ -110,6 +110,13 @@ ConversationEnd Attempt::journey() {
   }
   if (must_hold(replay->target)) return HandlerDone();
   observer_.begin(live_->partition, id_, *replay);
+  if (shared_.world.trace.wants(io::Level::debug)) {
+    shared_.world.trace.event(io::Level::debug, "invocation.attempted",
+                              {{"invocation", id_.text()},
+                               {"service", replay->target.service},
+                               {"key", replay->target.key},
+                               {"handler", replay->target.handler}});
+  }
   has_slot_ = replay->has_slot;
   if (!deployment) {
     PROBE("invoker.deployment_unknown");
@@ -454,6 +461,11 @@ AttemptEnd Attempt::conclude_failure(AttemptFailure why) {
   shared_.world.trace.event(
       io::Level::warn, "invoker.attempt.failed",
       {{"invocation", id_.text()}, {"code", why.restate_code}, {"why", why.text()}});
+  if (shared_.world.trace.wants(io::Level::debug)) {  // `perdure dev` prints it without the stack.
+    shared_.world.trace.event(
+        io::Level::debug, "invocation.failed_attempt",
+        {{"invocation", id_.text()}, {"code", why.restate_code}, {"why", why.message}});
+  }
   std::vector<wire::Command> last(1);
   const RetryDecision decision =
       live_->to_pause ? PauseNow() : live_->retry.failed(why, handler_options_);

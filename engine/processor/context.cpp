@@ -95,8 +95,7 @@ Origin origin_of(const tables::InvocationRow& row, WallTime now) {
     return waiter.invocation == row.invoked_by &&
            waiter.notification == wire::MessageType::call_completion;
   };
-  return {.key = row.traceparent.empty() ? std::string() : row.target.key,
-          .traceparent = row.traceparent,
+  return {.traceparent = row.traceparent,
           .caller = row.invoked_by,
           .caller_waits = std::ranges::any_of(row.waiters, is_caller),
           .created = row.times.created,
@@ -390,6 +389,7 @@ void Context::finish(Live& live, wire::Outcome outcome, Keep wish) {
   }
   if (kept_until <= at) drop_events(*this, live.id, row.journal.events);
   live.exists = false;
+  origin.key = std::move(row.target.key);
   changes.list.push_back(Stopped{.id = live.id});
   changes.list.push_back(Completed{.id = live.id,
                                    .outcome = std::move(outcome),

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/io/clock.h"
+#include "engine/io/trace.h"
 #include "engine/telemetry/attributes.h"
 
 namespace perdure::telemetry {
@@ -55,6 +56,16 @@ void Telemetry::completed(const Completion& completion) {
   handlers_.of(completion.service, completion.handler).completed(failed, duration);
   series_.completed(now, failed, duration);
   if (invocations_) invocations_->completed(completion);
+  if (!needs_.world.trace.wants(io::Level::debug)) return;
+  needs_.world.trace.event(
+      io::Level::debug, failed ? "invocation.failed" : "invocation.succeeded",
+      {{"invocation", completion.id.text()},
+       {"service", completion.service},
+       {"key", completion.key},
+       {"handler", completion.handler},
+       {"ms", duration.count()},
+       {"code", failed ? completion.failure->code : 0},
+       {"why", failed ? std::string_view(completion.failure->message).substr(0, 4096) : ""}});
 }
 
 void Telemetry::attempt_failed(const HandlerSeries& handler) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <condition_variable>
-#include <csignal>
 
 #include "engine/http/http_over_streams.h"
 #include "engine/io/peers.h"
@@ -171,7 +170,6 @@ std::jthread Access::keep_reloading(Log& log) {
     return port.second.certificate != nullptr || port.second.tokens != nullptr;
   };
   if (std::ranges::none_of(files_, has_files)) return {};
-  std::signal(SIGHUP, SIG_IGN);  // Renewal hooks send it to ask for a reload.
   return std::jthread([this, &log](const std::stop_token& stop) {
     std::mutex mutex;
     std::unique_lock lock(mutex);

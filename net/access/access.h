@@ -32,8 +32,7 @@ class Access {
                                                     std::string_view address,
                                                     io::Http::Serve routes);
 
-  // Reloads changed files until the returned thread is destroyed. If there are any to watch,
-  // SIGHUP no longer ends the process.
+  // Reloads changed files until the returned thread is destroyed.
   std::jthread keep_reloading(Log& log);
 
  private:

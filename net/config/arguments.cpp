@@ -43,7 +43,8 @@ std::string standard_value(std::string_view type, const std::string& text) {
 
 std::vector<std::string> standard_arguments(std::span<const std::string> arguments) {
   const bool takes_settings =
-      !arguments.empty() && (arguments.front() == "serve" || arguments.front() == "config");
+      !arguments.empty() &&
+      (arguments.front() == "serve" || arguments.front() == "dev" || arguments.front() == "config");
   std::vector<std::string> words;
   for (std::size_t i = 0; i < arguments.size(); ++i) {
     const std::string& argument = arguments[i];

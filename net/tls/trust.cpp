@@ -51,6 +51,14 @@ bool Trust::load_only(const std::string& ca_file) {
   return trust_certificates(context_.get(), ca_file, /*names_them=*/false).has_value();
 }
 
+Result<void> Trust::load_client_certificate(const TlsFiles& files) {
+  const Result<void> chain = use_certificate_chain(context_.get(), files.cert);
+  const Result<void> both = chain ? use_private_key(context_.get(), files.key) : chain;
+  if (both) return {};
+  return fail(Code::invalid,
+              "cannot load '" + (chain ? files.key : files.cert) + "': " + both.error().detail);
+}
+
 Result<void> SecureStreams::trust_only(std::string_view authority, const std::string& ca_file) {
   if (!trust_by_file_.contains(ca_file)) {
     bool loaded = false;

@@ -20,6 +20,8 @@ class Trust {
   Trust();
   // Replaces the authorities with those of a PEM file. False: the file has none or is unreadable.
   bool load_only(const std::string& ca_file);
+  // Presents `files.cert` to servers that ask for a certificate. Error: invalid.
+  Result<void> load_client_certificate(const TlsFiles& files);
   // Of one connection, to a host ("example.org", "10.0.0.1") that speaks `protocol`.
   TlsSession session(const std::string& host, std::string_view protocol) const;
 
@@ -44,6 +46,8 @@ class SecureStreams final : public SocketStreams {
   // From now on, the server at `authority` is checked against the PEM file `ca_file` and not
   // against the system's authorities. Each file is read once. Error: invalid.
   Result<void> trust_only(std::string_view authority, const std::string& ca_file);
+  // Replaces the system's authorities, for all other servers.
+  void use_trust(std::unique_ptr<const Trust> trust) { trust_ = std::move(trust); }
 
  private:
   Loop& loop_;

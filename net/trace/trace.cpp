@@ -11,6 +11,7 @@
 
 #include "engine/base/match.h"
 #include "net/trace/line_writer.h"
+#include "net/trace/start_up.h"
 
 namespace perdure::net {
 namespace {
@@ -107,10 +108,11 @@ void add_json(Line& line, const io::Field& field) {
 }  // namespace
 
 Log::Log(Options options)
-    : options_(options), standard_error_(std::make_unique<LineWriter>(STDERR_FILENO)) {}
+    : options_(std::move(options)), standard_error_(std::make_unique<LineWriter>(STDERR_FILENO)) {}
 
 Log::Log(Options options, std::shared_ptr<spdlog::sinks::sink> sink)
-    : options_(options), logger_(std::make_unique<spdlog::logger>("perdure", std::move(sink))) {
+    : options_(std::move(options)),
+      logger_(std::make_unique<spdlog::logger>("perdure", std::move(sink))) {
   logger_->set_level(spdlog::level::trace);
   logger_->set_pattern("%v");
   logger_->flush_on(spdlog::level::trace);
@@ -120,6 +122,11 @@ Log::~Log() = default;
 
 void Log::write(io::Level level, WallTime at, std::uint32_t shard, std::string_view event,
                 std::initializer_list<io::Field> fields) {
+  if (options_.intercept && (options_.intercept(event, fields) || level < options_.level)) return;
+  if (is_starting_ && level == io::Level::info && is_routine_at_start(event)) {
+    level = io::Level::debug;
+    if (level < options_.level) return;
+  }
   std::uint64_t missing = unreported_.exchange(0);
   if (missing > 0 &&
       write_line(io::Level::warn, at, shard, "log.lines.dropped", {{"count", missing}})) {

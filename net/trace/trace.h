@@ -12,6 +12,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <initializer_list>
 #include <memory>
 #include <string_view>
@@ -39,12 +40,15 @@ class Log {
   struct Options {
     io::Level level = io::Level::info;  // and what is graver
     LineFormat format = LineFormat::pretty;
+    // Receives the events of all levels, on their threads. One that it accepts is not written.
+    std::function<bool(std::string_view event, std::initializer_list<io::Field>)> intercept = {};
   };
   explicit Log(Options options);  // to standard error
   Log(Options options, std::shared_ptr<spdlog::sinks::sink> sink);
   ~Log();
 
-  bool wants(io::Level level) const { return level >= options_.level; }
+  bool wants(io::Level level) const { return level >= options_.level || options_.intercept; }
+  void set_starting(bool is_starting) { is_starting_ = is_starting; }  // see start_up.h
   void write(io::Level level, WallTime at, std::uint32_t shard, std::string_view event,
              std::initializer_list<io::Field> fields);
   std::uint64_t dropped() const { return dropped_; }  // lines
@@ -59,6 +63,7 @@ class Log {
   const std::unique_ptr<LineWriter> standard_error_;  // one of these two is null
   const std::unique_ptr<spdlog::logger> logger_;
   std::atomic<std::uint64_t> dropped_ = 0, unreported_ = 0;
+  std::atomic<bool> is_starting_ = false;
 };
 
 class ShardTrace : public io::Trace {

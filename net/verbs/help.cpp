@@ -69,7 +69,7 @@ std::string synopsis_of(const CLI::Option& option) {
   // CLI11 appends the descriptions of validators to the type name, each after a colon.
   const std::string type = option.get_type_name();
   text += " " + type.substr(0, std::min(type.find(":INT"), type.find(":FLOAT")));
-  return option.get_expected_max() > 1 ? text + "..." : text;
+  return option.get_expected_max() > 1 && option.get_allow_extra_args() ? text + "..." : text;
 }
 
 std::string usage_of(const CLI::App& command) {
@@ -79,6 +79,8 @@ std::string usage_of(const CLI::App& command) {
   for (const CLI::Option* option : visible_options(command)) {
     if (option->get_required()) {
       usage += " " + synopsis_of(*option);
+    } else if (option->get_positional()) {
+      usage += " [" + synopsis_of(*option) + "]";
     } else if (option != command.get_help_ptr()) {
       has_optional = true;
     }

@@ -55,7 +55,8 @@ def unknown_flags(page: str, help_of: Callable[[tuple[str, ...]], str]) -> Itera
     joined = page.replace("\\\n", "\\\r")  # a continued command stays one match
     for found in COMMAND.finditer(joined):
         words = (found[1], *found[2].split())
-        for flag in re.findall(r"(?<= )--[a-z][a-z0-9-]*", found[3]):
+        own_words = re.sub(r"""(?<=run )(["']).*?(\1|$)""", "", found[3])  # without the command of a service
+        for flag in re.findall(r"(?<= )--[a-z][a-z0-9-]*", own_words):
             if not re.search(rf"{flag}(?![\w-])", help_of(words)):
                 yield page.count("\n", 0, found.start()) + 1, f"{' '.join(words)} has no flag {flag}"
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <iomanip>
 #include <regex>
 #include <sstream>
 #include <string>
@@ -19,7 +20,8 @@ using Words = std::vector<std::string>;
 Result<Command> parse(const std::string& command_line) {
   std::istringstream stream(command_line);
   Words words;
-  for (std::string word; stream >> word;) words.push_back(word);
+  for (std::string word; stream >> std::ws >> std::quoted(word, stream.peek() == '"' ? '"' : '\'');)
+    words.push_back(word);
   words.erase(words.begin());
   return parse_command(words, {}, "1.2.3");
 }

@@ -1,0 +1,225 @@
+#include "net/verbs/client_commands.h"
+
+#include <CLI/CLI.hpp>
+#include <cstdio>
+#include <memory>
+
+#include "net/client/commands.h"
+#include "net/verbs/help.h"
+#include "net/verbs/talk.h"
+
+namespace perdure::net {
+namespace {
+
+using client::Port;
+
+struct ClientFlags {
+  client::ServerFlags server;
+  bool json = false;
+};
+
+// An empty value, as from a variable that is not set, must not select the default.
+CLI::Option* add_text_flag(CLI::App* command, const char* name, const char* type, const char* doc,
+                           const std::function<void(const std::string&)>& keep) {
+  return command->add_option_function<std::string>(name, keep, doc)
+      ->type_name(type)
+      ->check([](const std::string& text) { return text.empty() ? "the value is empty" : ""; });
+}
+
+template <class Text>
+std::function<void(const std::string&)> kept_in(Text& into) {
+  return [&into](const std::string& text) { into = text; };
+}
+
+void add_repeatable_flag(CLI::App* command, const char* name, const char* type, const char* doc,
+                         std::vector<std::string>& into) {
+  command->add_option(name, into, doc)->type_name(type)->allow_extra_args(false);
+}
+
+void add_client_flags(CLI::App* command, Port port, ClientFlags& flags) {
+  command->add_flag("--json", flags.json, "Print JSON instead of text.");
+  const auto add = [command](const char* name, const char* type, std::string& into,
+                             const char* doc) {
+    add_text_flag(command, name, type, doc, kept_in(into))->group("Server");
+  };
+  client::ServerFlags& server = flags.server;
+  if (port == Port::admin) {
+    add("--admin", "URL", server.address,
+        "The admin API, as a URL, HOST:PORT or unix:PATH. Default: PERDURE_ADMIN, then "
+        "RESTATE_ADMIN_URL, then 127.0.0.1:9070.");
+    add("--timeout", "DURATION", server.timeout, "Wait this long for a response. Default: 3m.");
+  } else {
+    add("--ingress", "URL", server.address,
+        "The ingress, as a URL, HOST:PORT or unix:PATH. Default: PERDURE_INGRESS, then "
+        "RESTATE_INGRESS_URL, then 127.0.0.1:8080.");
+    add("--timeout", "DURATION", server.timeout,
+        "Stop waiting after this time. The invocation continues.");
+  }
+  add("--token-file", "FILE", server.token_file,
+      "File with a bearer token. Default: the token in RESTATE_AUTH_TOKEN.");
+  add("--tls-ca", "FILE", server.tls.ca, "PEM file with the CA of the server's certificate.");
+  add("--tls-cert", "FILE", server.tls.cert, "PEM file with a client certificate.");
+  add("--tls-key", "FILE", server.tls.key, "PEM file with the private key for --tls-cert.");
+}
+
+int exit_code_of_client(const Result<void>& result) {
+  const bool was_printed = std::fflush(stdout) == 0 && std::ferror(stdout) == 0;
+  if (result) return was_printed ? 0 : complain("cannot write to standard output", file_trouble);
+  const Code code = result.error().code;
+  if (code == Code::invalid) return complain(result.error().detail, 64);
+  return complain(result.error().detail, code == Code::conflict ? refused : unreachable);
+}
+
+// Makes `command` run a Request. Returns that for its flags to fill; it lives as long as `command`.
+template <class Request>
+Request& bind_request(CLI::App* command, Port port, const Chosen& chosen) {
+  const auto request = std::make_shared<Request>();
+  const auto flags = std::make_shared<ClientFlags>();
+  add_client_flags(command, port, *flags);
+  const auto send = [request, flags, port]() -> Result<void> {
+    TRY(server, client::ApiClient::from_flags(port, flags->server));
+    return client::run(server, *request, flags->json ? client::Output::json : client::Output::text);
+  };
+  command->callback([chosen, send] { chosen([send] { return exit_code_of_client(send()); }); });
+  return *request;
+}
+
+void add_call(CLI::App& app, const Chosen& chosen) {
+  CLI::App* const command = app.add_subcommand("call", "Call a handler, and print its result.");
+  set_help(command,
+           "It exits with 1 if the handler fails or the server refuses the call. With --json, it "
+           "also prints the server's JSON for a send and for a failure.",
+           {R"(perdure call Greeter/greet '"Ann"')", "perdure call Cart/ann/add @item.json",
+            "perdure call Cart/ann/expire --delay 1h --idempotency-key order-17"});
+  auto& call = bind_request<client::Call>(command, Port::ingress, chosen);
+  command->add_option("TARGET", call.target, "SERVICE/HANDLER, or OBJECT/KEY/HANDLER.")->required();
+  add_text_flag(command, "BODY", "BODY",
+                "The input: JSON, @FILE, or - for standard input. It can be any bytes if a header "
+                "gives its content-type.",
+                kept_in(call.body));
+  command->add_flag("--send", call.sends, "Print the invocation's id instead of waiting.");
+  add_text_flag(command, "--delay", "DURATION", "Send the call, to start after this time.",
+                kept_in(call.delay));
+  add_text_flag(command, "--idempotency-key", "KEY",
+                "Calls with the same key share one invocation.", kept_in(call.idempotency_key));
+  add_text_flag(command, "--scope", "SCOPE", "Call in this scope.", kept_in(call.scope));
+  add_repeatable_flag(command, "-H,--header", "HEADER", "Add a header, as 'NAME: VALUE'.",
+                      call.headers);
+}
+
+void add_deployments(CLI::App& app, const Chosen& chosen) {
+  CLI::App* const group = app.add_subcommand("deployments", "Register or list deployments.");
+  set_help(group->require_subcommand(1), "", {"perdure deployments register localhost:9080"});
+
+  CLI::App* const add = group->add_subcommand("register", "Register the services of an endpoint.");
+  set_help(add, "The server, not this command, must be able to reach the address.",
+           {"perdure deployments register http://localhost:9080",
+            "perdure deployments register https://orders.example.com --traffic-percent 5"});
+  auto& wanted = bind_request<client::RegisterDeployment>(add, Port::admin, chosen);
+  add->add_option("URL", wanted.address, "The endpoint, or the ARN of a Lambda function.")
+      ->required();
+  add->add_flag("--force", wanted.force,
+                "Replace the deployment at this address, which can break its invocations.");
+  add->add_flag("--breaking", wanted.breaking, "Allow a service to change its type.");
+  add->add_flag("--dry-run", wanted.dry_run, "Show the result without storing it.");
+  add->add_flag("--use-http-11,--use-http1.1", wanted.use_http_11,
+                "Use HTTP/1.1, for an endpoint without HTTP/2.");
+  add->add_option_function<double>(
+         "--traffic-percent", [&wanted](double percent) { wanted.traffic_percent = percent; },
+         "Give the deployment only this share of new invocations.")
+      ->type_name("PERCENT")
+      ->transform([](const std::string& text) {
+        if (text.empty() || text == "%") throw CLI::ValidationError("the value is empty");
+        return text.ends_with('%') ? text.substr(0, text.size() - 1) : text;
+      });
+  add_repeatable_flag(add, "-H,--header", "HEADER",
+                      "Send this header, as 'NAME: VALUE', with every request to the endpoint.",
+                      wanted.headers);
+
+  CLI::App* const list = group->add_subcommand("list", "List the deployments and their services.");
+  set_help(list, "", {"perdure deployments list"});
+  bind_request<client::ListDeployments>(list, Port::admin, chosen);
+}
+
+void add_invocation_action(CLI::App& group, const std::string& action, const char* doc,
+                           const Chosen& chosen) {
+  CLI::App* const command = group.add_subcommand(action, doc);
+  set_help(command, "", {"perdure invocations " + action + " inv_1..."});
+  auto& act = bind_request<client::ActOnInvocations>(command, Port::admin, chosen);
+  act.action = action;
+  command->add_option("ID", act.ids, "One or more invocation ids.")->required();
+  if (action == "resume" || action == "restart-as-new") {
+    add_text_flag(command, "--deployment", "ID", "Run on this deployment, or 'latest' or 'keep'.",
+                  kept_in(act.deployment));
+  }
+  if (action == "restart-as-new") {
+    command->add_option("--from", act.from, "Keep the journal up to the entry with this index.")
+        ->type_name("N")
+        ->check(CLI::Range(0, 2'000'000'000));
+  }
+}
+
+void add_invocations(CLI::App& app, const Chosen& chosen) {
+  CLI::App* const group = app.add_subcommand("invocations", "List, show or manage invocations.");
+  set_help(group->require_subcommand(1), "", {"perdure invocations list --status paused"});
+
+  CLI::App* const list = group->add_subcommand("list", "List invocations, newest first.");
+  set_help(list, "", {"perdure invocations list --service Cart --status backing-off,paused"});
+  auto& filter = bind_request<client::ListInvocations>(list, Port::admin, chosen);
+  add_repeatable_flag(list, "--status", "STATUS",
+                      "Any of scheduled, pending, ready, running, backing-off, suspended, paused, "
+                      "completed, succeeded and failed.",
+                      filter.statuses);
+  add_text_flag(list, "--service", "NAME", "Only of this service.", kept_in(filter.service));
+  add_text_flag(list, "--handler", "NAME", "Only of this handler.", kept_in(filter.handler));
+  add_text_flag(list, "--key", "KEY", "Only of this object or workflow.", kept_in(filter.key));
+  list->add_option("--limit", filter.limit, "List at most this many, up to 50,000. Default: 50.")
+      ->type_name("N")
+      ->check(CLI::Range(1, 50'000));
+
+  CLI::App* const show = group->add_subcommand("show", "Show an invocation and its journal.");
+  set_help(show, "It shows the last 1,000 entries.", {"perdure invocations show inv_1..."});
+  auto& shown = bind_request<client::ShowInvocation>(show, Port::admin, chosen);
+  show->add_option("ID", shown.id, "The invocation's id.")->required();
+
+  for (const auto& [action, doc] : std::initializer_list<std::pair<const char*, const char*>>{
+           {"cancel", "Raise a terminal error in the handler, which can clean up."},
+           {"kill", "End an invocation without running more of its code."},
+           {"pause", "Stop the attempts of an invocation."},
+           {"resume", "Continue a paused invocation, or retry a failing one now."},
+           {"restart-as-new", "Run a completed invocation again under a new id."},
+           {"purge", "Delete a completed invocation."},
+           {"purge-journal", "Delete the journal of a completed invocation."}})
+    add_invocation_action(*group, action, doc, chosen);
+}
+
+void add_sql(CLI::App& app, const Chosen& chosen) {
+  CLI::App* const command =
+      app.add_subcommand("sql", "Run a SQL query, or print the reference of all tables.");
+  set_help(command, "The result omits a column that is NULL in every row.",
+           {R"(perdure sql "SELECT status, count(*) FROM sys_invocation GROUP BY status")",
+            "perdure sql"});
+  auto& query = bind_request<client::Query>(command, Port::admin, [command, chosen](Run run) {
+    if (command->count("QUERY") > 0) chosen(std::move(run));
+  });
+  const std::vector<CLI::Option*> flags = command->get_options();
+  CLI::Option* const text = add_text_flag(
+      command, "QUERY", "QUERY", "The query, @FILE, or - for standard input.", kept_in(query.sql));
+  for (CLI::Option* const flag : flags) {
+    if (flag != command->get_help_ptr()) flag->needs(text);
+  }
+  command->add_flag("--markdown")
+      ->description("Print the reference, as without QUERY.")
+      ->excludes(text);
+}
+
+}  // namespace
+
+void add_client_commands(CLI::App& app, const Chosen& chosen) {
+  add_call(app, chosen);
+  add_deployments(app, chosen);
+  add_invocations(app, chosen);
+  add_sql(app, chosen);
+}
+
+}  // namespace perdure::net
