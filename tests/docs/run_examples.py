@@ -5,9 +5,11 @@ conventions. Commands run as printed, except that ports and the prefix of replay
 replaced by those of this run. PACKAGES in the environment may name a folder in which the npm
 package and the wheel are installed; otherwise their sources are used.
 """
+import functools
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -24,6 +26,7 @@ E2E = manual.ROOT / "tests" / "e2e"
 PYTHON_SDK = manual.ROOT / "build" / "sdks" / "python" / "bin"
 OWN_SYSTEM = manual.ROOT / "docs/user/simulate_your_system.md"  # own_system.py runs it
 TIMEOUT_S = 30
+DOWNLOAD_TIMEOUT_S = 400
 PORT = re.compile(r"(localhost:|127\.0\.0\.1:|listen\()(\d{4})\b")
 FILE_NAME = re.compile(r"(?://|#) ([\w.-]+\.(?:mjs|py|txt|txtpb))\n")
 TOKEN = re.compile(r"\bS2-[0-9a-z.]+-[0-9a-f]{8}-")
@@ -65,6 +68,19 @@ def token_prefix_of(build: pathlib.Path) -> str:
     return found[0]
 
 
+@functools.cache
+def npm_settings() -> dict[str, str]:
+    """The shell has a home of its own, but npm must still find the user's registry and cache."""
+    settings = {name: value for name, value in os.environ.items()
+                if re.fullmatch(r"npm_config_\w+|https?_proxy|node_extra_ca_certs", name.lower())}
+    home = pathlib.Path.home()
+    defaults = {"userconfig": home / ".npmrc", "cache": home / ".npm", "update_notifier": "false", "loglevel": "error"}
+    given = {name.lower() for name in settings}
+    settings |= {f"npm_config_{name}": str(value) for name, value in defaults.items()
+                 if f"npm_config_{name}" not in given}
+    return settings | {"no_proxy": f"127.0.0.1,::1,localhost,{os.environ.get('no_proxy', '')}"}
+
+
 def start_shell(folder: pathlib.Path, build: pathlib.Path, actual: Substitutions) -> Shell:
     """Provides what the README has the reader install: the programs, the packages, Node.js and the SDKs."""
     packages = pathlib.Path(os.environ.get("PACKAGES", folder / ".packages"))
@@ -72,8 +88,11 @@ def start_shell(folder: pathlib.Path, build: pathlib.Path, actual: Substitutions
         source_packages.install(packages, build)
     source_packages.link_node_modules(folder, packages, E2E)
     (folder / ".curlrc").write_text("no-progress-meter\n")  # as on a terminal
+    shutil.copytree(manual.ROOT / "examples/greeter", folder / "examples/greeter",
+                    ignore=shutil.ignore_patterns("node_modules", "mail.txt"))
     node = E2E / "node_modules" / ".bin"
     return Shell(folder, {
+        **npm_settings(),
         "PATH": f"{build}:{node}:{PYTHON_SDK}:{os.environ['PATH']}",
         "HOME": str(folder),
         "PYTHONPATH": str(packages),
@@ -92,6 +111,8 @@ def run_step(shell: Shell, step: manual.Step, actual: Substitutions, timeout_s: 
     stated = re.search(r"# exits with (\d+)", command)
     expected_status = int(stated[1]) if stated else 0
     in_background = command.endswith("&")
+    if command.startswith("npm install"):
+        timeout_s = DOWNLOAD_TIMEOUT_S
     deadline = time.monotonic() + TIMEOUT_S
     while True:
         status, output = shell.run(
