@@ -1,9 +1,9 @@
-# Builds Perdure from this source tree:  docker build -t perdure:0.3.0 .
+# Builds Perdure from this source tree:  docker build -t perdure:0.4.0 .
 # `./dev package image` runs only the last stage, on the programs of the local build.
 FROM debian:13 AS build
 WORKDIR /src
 COPY . .
-RUN ./dev package image-root
+RUN UPGRADE=yes ./dev package image-root
 
 FROM scratch
 COPY --from=build /src/build/package/image-root/root/ /

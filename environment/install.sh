@@ -57,7 +57,28 @@ apt_obstacle() { # PACKAGE...
   echo "apt does not offer ${absent[*]:-these packages together}"
 }
 
+upgraded_by() { # ARGS of apt-get install
+  apt-get install --simulate --no-install-recommends "$@" 2>/dev/null | sed -n 's/^Inst \([^ ]*\) \[.*/\1/p'
+}
+
+# apt offers one version of a package, and that may need a newer version of an installed one: a
+# library's headers need exactly their own.
+confirm_forced_upgrades() { # PACKAGE...
+  [ "${UPGRADE:-}" != yes ] || return 0
+  local forced reply=y
+  mapfile -t forced < <(upgraded_by "$@")
+  ((${#forced[@]})) || return 0
+  echo "apt can install them only together with newer versions of: ${forced[*]}" >&2
+  if [ "${UPGRADE:-}" = no ]; then
+    reply=n
+  elif [ -t 0 ] && [ -t 2 ]; then
+    read -r -p "Upgrade these? [y/N] " reply || reply=n
+  fi
+  [[ $reply == [yY]* ]] || refuse "that would upgrade other packages; UPGRADE=yes allows it, and INSTALL=conda avoids it" "$@"
+}
+
 apt_install() { # ARGS
+  confirm_forced_upgrades "$@"
   as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@"
 }
 
@@ -125,16 +146,23 @@ install_arm64_libraries() {
 }
 
 # The artifacts contain static libraries, time zones and certificate authorities of this machine.
-upgrade_embedded_packages() {
+check_embedded_packages() {
   if [ "${INSTALL:-}" = no ]; then
     say "the artifacts get this machine's libraries, time zones and certificate authorities: check that they are current"
     return
   fi
-  local libraries
+  local libraries old
   mapfile -t libraries < <(release_libraries)
-  say "upgrading what the artifacts embed"
-  as_root apt-get update -qq
-  apt_install --only-upgrade "${libraries[@]}" tzdata ca-certificates
+  libraries+=(tzdata ca-certificates)
+  if [ "${UPGRADE:-}" = yes ]; then
+    say "upgrading what the artifacts embed"
+    as_root apt-get update -qq
+    apt_install --only-upgrade "${libraries[@]}"
+    return
+  fi
+  mapfile -t old < <(upgraded_by --only-upgrade "${libraries[@]}")
+  ((${#old[@]} == 0)) || say "warning: the artifacts embed packages of this machine, and these are old: ${old[*]}
+UPGRADE=yes ./dev package upgrades them first."
 }
 
 # If apt cannot install the S3 server, its tests are skipped and say so. In CI that is an error.
@@ -159,5 +187,9 @@ install_s3_server() (
 case ${INSTALL:-} in
   '' | conda | no) ;;
   *) echo "./dev: INSTALL is '$INSTALL', but must be conda or no, or not be set" >&2; exit 64 ;;
+esac
+case ${UPGRADE:-} in
+  '' | yes | no) ;;
+  *) echo "./dev: UPGRADE is '$UPGRADE', but must be yes or no, or not be set" >&2; exit 64 ;;
 esac
 if uses_conda; then activate_conda; fi

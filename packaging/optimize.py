@@ -84,7 +84,8 @@ def _build_hot_object(build: Path, options: tuple[str, ...]) -> None:
         return output
 
     commands = _hot_commands(build)
-    with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+    workers = int(os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL") or len(os.sched_getaffinity(0)))
+    with concurrent.futures.ThreadPoolExecutor(workers) as pool:
         objects = list(pool.map(compile_one, commands))
     # g++ 12 has an internal error when it partitions this link.
     run(commands[0][0], "-r", "-nostdlib", "-O2", "-w", "-flto", "-flto-partition=none", "-flinker-output=nolto-rel",

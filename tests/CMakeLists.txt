@@ -94,6 +94,7 @@ add_test(NAME install/server_only
                  -DPERDURE_SIMULATOR=OFF -DPERDURE_TESTS=OFF
                  -DCMAKE_DISABLE_FIND_PACKAGE_Protobuf=ON -DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON)
 add_test(NAME install/other_system COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/install/other_system.py)
+add_test(NAME install/jobs COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/install/jobs_test.py)
 
 # A project outside of the tree, against what is installed.
 if(NOT PERDURE_SANITIZE)
@@ -101,6 +102,8 @@ if(NOT PERDURE_SANITIZE)
   if(CCACHE)
     set(installed_with ${CCACHE})
   endif()
+  add_test(NAME install/selection
+           COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/install/selection_test.py ${CMAKE_BINARY_DIR})
   add_test(NAME install/own_simulation
            COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/install/installed.py
                    ${CMAKE_COMMAND} ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR} ${installed_with})

@@ -52,7 +52,7 @@ jobs:
         uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - run: ./dev nightly "$PART"
+      - run: UPGRADE=yes ./dev nightly "$PART"
       - if: failure()
         uses: actions/upload-artifact@v7
         with:

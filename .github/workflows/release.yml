@@ -1,4 +1,4 @@
-# A tag such as v0.3.0 runs CI, builds and tests the artifacts, and attaches them to a draft release.
+# A tag such as v0.4.0 runs CI, builds and tests the artifacts, and attaches them to a draft release.
 name: Release
 
 on:
@@ -30,7 +30,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - run: ./dev nightly package
+      - run: UPGRADE=yes ./dev nightly package
       - uses: actions/upload-artifact@v7
         with:
           name: artifacts

@@ -20,7 +20,7 @@ with tempfile.TemporaryDirectory() as folder:
     commit = run("git", "-C", ROOT, "rev-parse", "HEAD").strip()
     run("cmake", "-S", project, "-B", build, "-G", "Ninja", f"-DPERDURE_URL={ROOT.as_uri()}",
         f"-DPERDURE_COMMIT={commit}", "-DEXAMPLE=bank", "-DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON", *sys.argv[1:])
-    run("cmake", "--build", build, "-j", len(os.sched_getaffinity(0)))
+    run("cmake", "--build", build, "-j", os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL", 1))
     assert not list(build.glob("_deps/perdure-build/perdure*")), "Perdure's own programs were built"
     assert f"(commit {commit[:12]})" in run(build / "example/bank_simulation", "--version")
     run(build / "dialect")

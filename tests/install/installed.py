@@ -43,7 +43,7 @@ def moved_names_still_work(cmake, source, prefix, build, launcher):
     run(cmake, "-S", pathlib.Path(source) / "tests/install/moved_names", "-B", build, "-G", "Ninja",
         f"-DCMAKE_PREFIX_PATH={prefix}", f"-DMOVED_HEADERS={source}/compat/moved_headers.txt",
         *[f"-DCMAKE_CXX_COMPILER_LAUNCHER={word}" for word in launcher])
-    run(cmake, "--build", build, "-j", 2)
+    run(cmake, "--build", build)
     run(build / "dialect")
     printed = json.loads(run(build / "moved_names"))
     assert printed == {"worker": True, "epoch": "epoch/7", "family": "partition-7", "uri": "http://host:80/", "mark": True,
@@ -61,7 +61,7 @@ def main():
     run(cmake, "-S", project, "-B", build, "-G", "Ninja", f"-DCMAKE_PREFIX_PATH={prefix}",
         "-DCMAKE_CXX_FLAGS=-Wall -Wno-missing-field-initializers -Werror",
         *[f"-DCMAKE_CXX_COMPILER_LAUNCHER={word}" for word in launcher])
-    run(cmake, "--build", build, "-j", 2)
+    run(cmake, "--build", build)
     cases = [the_simulation_runs, the_handlers_are_served]
     for case in cases:
         case(build)

@@ -29,10 +29,11 @@ class Installation(unittest.TestCase):
         (self.bin / name).write_text(f"#!/bin/sh\n{body}\n")
         (self.bin / name).chmod(0o755)
 
-    def add_apt(self, lacks="nothing"):
+    def add_apt(self, lacks="nothing", old=None):
         self.script("dpkg-query", "exit 1")
         self.script("apt-get", f'''case "$*" in
             *--simulate*{lacks}*) exit 100 ;;
+            *--simulate*) echo "Inst ccache (4.8)"; {f'echo "Inst {old} [1.0] (1.1)"' if old else ":"} ;;
             "install -y"*) echo "apt-get $*" >>calls ;;
         esac''')
 
@@ -41,7 +42,7 @@ class Installation(unittest.TestCase):
 
     def dev(self, *arguments, status=0, **variables):
         done = subprocess.run([self.folder / "dev", *arguments], env={"PATH": self.bin, **variables},
-                              capture_output=True, text=True, check=False)
+                              stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, status, done)
         self.assertNotIn("command not found", done.stderr)
         return done.stdout + done.stderr
@@ -92,6 +93,23 @@ class Installation(unittest.TestCase):
         self.add_apt(lacks="ceph-mon")
         self.assertIn("apt does not offer ceph-mon", self.dev("install", "radosgw", status=69, STRICT="yes"))
         self.dev("install", "radosgw")
+
+    def test_an_upgrade_that_a_missing_package_needs_is_named_and_can_be_refused(self):
+        self.add_apt(old="libzstd1")
+        self.assertIn("newer versions of: libzstd1\n", self.dev("install", status=69, UPGRADE="no"))
+        self.assertEqual(self.calls(), [])
+        self.assertIn("newer versions of: libzstd1\n", self.dev("install"))
+
+    def test_packaging_upgrades_the_embedded_packages_only_on_request(self):
+        self.add_apt(old="libc6")
+        self.script("dpkg-query", "echo install ok installed")
+        for tool in ("cmake", "python3"):
+            self.script(tool, ":")
+        self.assertIn("these are old: libc6\n", self.dev("package", "deb"))
+        self.assertEqual(self.calls(), [])
+        self.dev("package", "deb", UPGRADE="yes")
+        [call] = self.calls()
+        self.assertIn("--only-upgrade libc6-dev ", call)
 
     def test_an_unknown_way_is_refused(self):
         self.assertIn("INSTALL is 'yum'", self.dev("install", status=64, INSTALL="yum"))

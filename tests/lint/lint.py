@@ -36,7 +36,8 @@ def lint(tree: Tree, paths: list[Path]) -> bool:
     names = tree.new_files(paths)
     jobs = plan(tree, names)
     failed: set[str] = {"exempt.txt"} if stale else set()
-    with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+    workers = int(os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL") or len(os.sched_getaffinity(0)))
+    with concurrent.futures.ThreadPoolExecutor(workers) as pool:
         for job, findings in zip(jobs, pool.map(lambda job: job.run(), jobs), strict=True):
             if findings:
                 failed.add(job.tool)

@@ -24,11 +24,16 @@ def parse_duration(text: str) -> int:
     return int(match[1]) * UNIT_SECONDS[match[2]]
 
 
+def current_commit() -> str:
+    if not (ROOT / ".git").exists():  # `git archive` has written it there.
+        return (ROOT / "build_info/archive_commit.txt").read_text().strip()
+    return subprocess.run(["git", "rev-parse", "HEAD"], cwd=ROOT, capture_output=True, text=True, check=True).stdout
+
+
 def parse_seed(text: str) -> int:
     if text != "commit":
         return int(text)
-    commit = subprocess.run(["git", "rev-parse", "HEAD"], cwd=ROOT, capture_output=True, text=True, check=True).stdout
-    return int(commit[:7], 16) + 1
+    return int(current_commit()[:7], 16) + 1
 
 
 def prepare(part: Part, root: Path) -> None:

@@ -67,8 +67,13 @@ class NightlyTest(unittest.TestCase):
     def test_the_parts_are_listed_and_a_seed_can_follow_from_the_commit(self):
         table = [Part(name, "1s", "release", (), lambda run: f"seed {run.seed}") for name in ("one", "two")]
         self.assertEqual(self.main(["--list"], table), (0, '["one", "two"]\n'))
-        commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=ROOT, text=True)
-        self.assertIn(f"one passed: seed {int(commit[:7], 16) + 1}\n", self.main(["one", "--seed", "commit"], table)[1])
+        (self.root / "build_info").mkdir()
+        (self.root / "build_info/archive_commit.txt").write_text("00000ff0123\n")
+        with mock.patch.object(nightly, "ROOT", self.root):
+            self.assertIn("one passed: seed 256\n", self.main(["one", "--seed", "commit"], table)[1])
+        if (ROOT / ".git").exists():
+            commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=ROOT, text=True)
+            self.assertEqual(nightly.parse_seed("commit"), int(commit[:7], 16) + 1)
 
     def test_each_night_has_new_seeds(self):
         self.assertNotIn("--seed", (ROOT / ".github/workflows/nightly.yml").read_text())

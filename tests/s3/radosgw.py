@@ -207,7 +207,7 @@ def radosgw(capacity=4 << 30):
     Exits with 77, which CTest takes for a skipped test, if radosgw is not installed.
     """
     if not all(shutil.which(program) for program in ("radosgw", "ceph-mon", "ceph-osd")):
-        print("skipped: radosgw, the S3 server, is not installed; `./dev test` installs it where apt can")
+        print("skipped: radosgw, the S3 server, is not installed; `./dev test --all` installs it if apt can")
         sys.exit(77)
     daemons = []
     with tempfile.TemporaryDirectory(prefix="radosgw-") as folder:

@@ -175,7 +175,7 @@ nemesis {{ at_ms: 5000 op {{ power_loss {{ host: "n1" restart_after_ms: 100 }} }
 SCENARIO_NEXT = """Next steps:
   {path}: edit the description, the marks to reach and the faults. sim/framework/scenario.proto lists the fields.
   Try it with ./dev sim --scenario {name} --seeds 100
-  ./dev test now runs it with a few seeds."""
+  ./dev test --all now runs it with a few seeds."""
 MUTANT = """id: "{name}"  class: EASY  expect: "PP-3"  kind: EXPR
 description: "Describe the bug in one sentence."
 edit {{ file: "engine/…"  old: "the correct code, which must occur once in the file"  new: "the wrong code" }}
