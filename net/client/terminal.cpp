@@ -34,7 +34,7 @@ Result<std::string> argument_bytes(const std::string& argument) {
 
 Result<std::string> argument_text(const std::string& argument) {
   TRY(bytes, argument_bytes(argument));
-  Result<std::string> text = text_of_file(std::move(bytes));
+  Result<std::string> text = utf8_of_file(std::move(bytes));
   if (text && wire::utf8_prefix(*text) == text->size()) return text;
   return fail(Code::invalid, "'" + one_line(argument, 80) + "' is not text in UTF-8 or UTF-16");
 }

@@ -12,7 +12,7 @@ namespace perdure::net::client {
 
 // The argument itself, the bytes of the file for "@FILE", or standard input for "-" and "@-".
 Result<std::string> argument_bytes(const std::string& argument);
-// The same as UTF-8, from any encoding that text_of_file() accepts.
+// The same as UTF-8, from any encoding that utf8_of_file() accepts.
 Result<std::string> argument_text(const std::string& argument);
 // Each is "NAME: VALUE" or "NAME=VALUE".
 Result<io::Headers> header_arguments(const std::vector<std::string>& arguments);

@@ -36,12 +36,10 @@ std::string_view take_word(std::string_view& line) {
   return word;
 }
 
-// Removes the first line from `text`, and returns it. A line ends with LF, CR LF or CR.
+// Removes the first line from `text`, and returns it.
 std::string_view take_line(std::string_view& text) {
-  const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
-  text.remove_prefix(line.size());
-  if (text.starts_with('\r')) text.remove_prefix(1);
-  if (text.starts_with('\n')) text.remove_prefix(1);
+  const std::string_view line = text.substr(0, text.find('\n'));
+  text.remove_prefix(std::min(line.size() + 1, text.size()));
   return line;
 }
 
