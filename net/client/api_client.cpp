@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "engine/wire/json.h"
+#include "engine/wire/response_text.h"
 #include "engine/wire/values.h"
 #include "net/client/text.h"
 #include "net/config/addresses.h"
@@ -54,7 +55,7 @@ Result<nlohmann::json> json_of_response(const ApiClient& client, const std::stri
   if (parsed) return parsed;
   return fail(Code::conflict,
               fmt::format("{} did not respond with JSON, but with '{}'{}", client.name(),
-                          one_line(body, foreign_body_bytes_shown), client.advice));
+                          wire::response_excerpt(body), client.advice));
 }
 
 }  // namespace
@@ -115,7 +116,7 @@ std::unexpected<Error> ApiClient::refusal(const Answer& answer) const {
       wire::json_from_text<nlohmann::json>(answer.body).value_or(nlohmann::json());
   std::string why = printable_lines(member_text(body, "message"));
   if (why.empty()) {
-    why = name() + " responded with '" + one_line(answer.body, foreign_body_bytes_shown) + "'";
+    why = name() + " responded with '" + wire::response_excerpt(answer.body) + "'";
     if (answer.status == 404 || answer.status == 405) why += advice;
   }
   why += fmt::format(" (status {})", answer.status);
