@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <optional>
+#include <set>
 
 #include "engine/base/percent.h"
 #include "engine/io/media_type.h"
@@ -9,6 +11,21 @@
 
 namespace perdure::admin {
 namespace {
+
+// The parser would keep the last value. Deeper levels may hold a user's own JSON.
+std::optional<std::string> repeated_field(const std::string& object) {
+  using nlohmann::json;
+  std::set<std::string> names;
+  std::optional<std::string> repeated;
+  const auto note_name = [&](int depth, json::parse_event_t event, const json& parsed) {
+    if (depth == 1 && event == json::parse_event_t::key &&
+        !names.insert(parsed.get<std::string>()).second)
+      repeated = parsed.get<std::string>();
+    return depth == 0;  // No value is kept.
+  };
+  const json emptied = json::parse(object, note_name);
+  return repeated;
+}
 
 bool says_json(const io::Request& request) {
   const std::string* type = io::find_header(request.headers, "content-type");
@@ -91,6 +108,8 @@ std::variant<Reply, Json> json_body(const Call& call) {
   auto parsed = wire::json_from_text<Json>(call.body);
   if (!parsed)
     return plain(400, "Failed to parse the request body as JSON: " + parsed.error().detail);
+  if (const auto name = repeated_field(call.body))
+    return wrong_shape("duplicate field `" + *name + "`");
   return std::move(*parsed);
 }
 template std::variant<Reply, nlohmann::json> json_body(const Call&);

@@ -53,4 +53,17 @@ std::string wrong_query(std::string_view query, const io::Headers& headers) {
   return {};
 }
 
+std::string wrong_awakeable_query(std::string_view query, bool has_body) {
+  for (const auto range : std::views::split(query, '&')) {
+    const std::string_view pair(range);
+    const std::string name = form_decode(pair.substr(0, pair.find('=')));
+    const std::string letters = wire::letters_of(name);
+    if (name.empty() || (has_body && !letters.starts_with("dry") && !letters.starts_with("delay")))
+      continue;
+    return "bad query parameter '" + name +
+           "': an awakeable completes at once, with the body as its value or reason";
+  }
+  return {};
+}
+
 }  // namespace perdure::ingress

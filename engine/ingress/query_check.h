@@ -12,4 +12,8 @@ namespace perdure::ingress {
 // Returns why the query is refused, or "".
 std::string wrong_query(std::string_view query, const io::Headers& headers);
 
+// The same for the completion of an awakeable, which reads no parameter. The sender of a webhook
+// may add its own to the URL, so beside a body only a dry run and a delay are refused.
+std::string wrong_awakeable_query(std::string_view query, bool has_body);
+
 }  // namespace perdure::ingress

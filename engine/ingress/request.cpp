@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "engine/base/match.h"
+#include "engine/ingress/query_check.h"
 #include "engine/ingress/reads.h"
 #include "engine/ingress/request_common.h"
 #include "engine/io/admission.h"
@@ -270,14 +271,13 @@ std::optional<Reply> Request::awakeable(const route::Awakeable& found) {
   if (!id) {
     return refused(bad("bad awakeable id '" + std::string(found.id) + "': " + id.error().detail));
   }
-  if (target_.query && !target_.query->empty()) {
-    const std::string name(target_.query->substr(0, target_.query->find_first_of("=&")));
-    return refused(bad("bad query parameter '" + name +
-                       "': an awakeable takes none; send its value or its reason as the body"));
-  }
   auto read = read_body(options_.body_bytes_max);
   if (auto* instead = std::get_if<MaybeReply>(&read)) return std::move(*instead);
   std::string& body = std::get<Body>(read).bytes;
+  if (target_.query) {
+    const std::string wrong = wrong_awakeable_query(*target_.query, !body.empty());
+    if (!wrong.empty()) return refused(bad(wrong));
+  }
   // Numbers below are signals of the system's own, and prom_1… counts entries of a journal
   // format that never was in our log: nobody waits for either here, as for any unknown id.
   if (id->signal < wire::first_awakeable_signal || found.id.starts_with("prom_")) return accepted();

@@ -77,10 +77,16 @@ test("the ingress refuses parameters that were meant for it, and passes others o
     }
     await assertRefused(port, "POST", `${prefix}/restate/awakeables/sign_1${"A".repeat(36)}EQ/reject?reason=late`, undefined, "'reason'");
   }
+  const resolve = `/restate/awakeables/sign_1${"A".repeat(36)}EQ/resolve`;
+  await assertRefused(world.ingress, "POST", `${resolve}?dry_run=true`, "1", "'dry_run'");
+  assert.equal((await world.raw(`${resolve}?signature=abc`, 1)).status, 202);
   assert.equal(await world.call("/Echo/call?relay=3&delayed=true&token=a&token=b", "hi"), "hi");
   const limited = await fetch(`http://127.0.0.1:${world.admin}/console/call/Echo/call`, { method: "POST", headers: { "x-restate-limit-key": "a" } });
   assert.match(await limited.text(), /limit-key requires a scope/);
 });
+
+test("a field that is given twice is refused", () =>
+  assertRefused(world.admin, "POST", "/deployments/prune", '{"dry_run": true, "dry_run": false}', "duplicate field `dry_run`"));
 
 test("a field of the wrong type is named", async (t) => {
   const { uri, body: { id } } = await declare(t, { name: "Typed", ty: "VIRTUAL_OBJECT", handlers: [{ name: "a" }] });
