@@ -4,6 +4,7 @@
 #include <sys/wait.h>
 
 #include <algorithm>
+#include <csignal>
 #include <thread>
 
 #include "net/client/text.h"
@@ -15,6 +16,7 @@ namespace {
 constexpr std::chrono::milliseconds poll_interval{100};
 constexpr std::chrono::seconds scan_interval{1};
 constexpr std::chrono::seconds usual_start_time{5};
+constexpr std::chrono::seconds old_worker_grace{2};
 constexpr int probe_doublings_max = 10;
 
 }  // namespace
@@ -27,6 +29,7 @@ Result<void> CommandWatcher::run(const std::stop_token& stop) {
     note_edits();
     update_ports();
     if (node_watch_.has_missed_edit()) start_command();
+    if (await_old_workers()) continue;
     for (auto& [number, port] : ports_) {
       if (Clock::now() >= port.next_probe && !stop.stop_requested()) probe_port(port, stop);
     }
@@ -74,7 +77,12 @@ void CommandWatcher::update_ports() {
   std::erase_if(ports_, [this](const auto& entry) {
     const Port& port = entry.second;
     if (std::ranges::all_of(port.sockets, &ListeningSocket::is_open)) return false;
-    if (port.registered) needs_.registrar.release(port.registered->uri);
+    if (!port.registered) return true;
+    needs_.registrar.release(port.registered->uri);
+    if (last_edit(needs_.command) == port.registered_edit) return true;
+    for (const ListeningSocket& socket : port.sockets) {
+      if (!socket.is_open()) old_workers_.emplace(socket.pid, Clock::now() + old_worker_grace);
+    }
     return true;
   });
   const bool is_starting = !is_serving() && report_at_ != Clock::time_point::max();
@@ -91,12 +99,30 @@ void CommandWatcher::update_ports() {
   }
 }
 
+// A worker that has stopped listening after an edit may wait for its open invocations, which can
+// take hours, while its reloader waits for it. Returns whether one is left.
+bool CommandWatcher::await_old_workers() {
+  std::erase_if(old_workers_, [](const auto& worker) {
+    const auto& [pid, grace_ends] = worker;
+    if (arguments_of(pid).empty()) return true;  // It has ended.
+    if (Clock::now() < grace_ends) return false;
+    if (listening_sockets_of({pid}).empty()) ::kill(pid, SIGKILL);
+    return true;
+  });
+  return !old_workers_.empty();
+}
+
 void CommandWatcher::probe_port(Port& port, const std::stop_token& stop) {
   const Result<Endpoint> endpoint = probe(port.sockets.front().address);
   const auto is_current = [&] {
     return !stop.stop_requested() && std::ranges::all_of(port.sockets, &ListeningSocket::is_open);
   };
   if (!is_current()) return;
+  // Other workers keep their socket while they wait like that.
+  if (port.registered && !endpoint && endpoint.error().code == Code::timed_out) {
+    needs_.registrar.release(std::exchange(port.registered, std::nullopt)->uri);
+    return start_command();
+  }
   Result<void> added;
   if (endpoint && *endpoint != port.registered) {
     // The worker that has responded may have started during the probe.
@@ -107,8 +133,10 @@ void CommandWatcher::probe_port(Port& port, const std::stop_token& stop) {
     added = needs_.registrar.add(*endpoint, needs_.label);
   }
   if (endpoint && added) {
-    port = {
-        .sockets = port.sockets, .registered = *endpoint, .next_probe = Clock::time_point::max()};
+    port = {.sockets = port.sockets,
+            .registered = *endpoint,
+            .registered_edit = last_edit(needs_.command),
+            .next_probe = Clock::time_point::max()};
     return end_first_start();
   }
   probe_problem_ = endpoint ? "the server has refused it" : endpoint.error().detail;
@@ -128,9 +156,10 @@ void CommandWatcher::report_if_unavailable() {
   if (is_serving()) report_at_ = Clock::now() + usual_start_time;
   if (Clock::now() < report_at_) return;
   report_at_ = Clock::time_point::max();
-  needs_.reporter.report("waiting",
-                         needs_.label + ": no endpoint yet: " +
-                             (ports_.empty() ? "it listens on no TCP port" : probe_problem_));
+  needs_.reporter.report(
+      "waiting",
+      needs_.label + ": no endpoint yet: " +
+          (ports_.empty() || probe_problem_.empty() ? "it serves no TCP port" : probe_problem_));
   end_first_start();
 }
 

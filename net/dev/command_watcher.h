@@ -42,6 +42,7 @@ class CommandWatcher {
   struct Port {
     std::vector<ListeningSocket> sockets;
     std::optional<Endpoint> registered;
+    Edit registered_edit;  // the last one before that
     Clock::time_point next_probe;
     int failed_probes = 0;
     std::string last_error;  // of a registration, which is printed once
@@ -51,6 +52,7 @@ class CommandWatcher {
   Result<void> note_exit(int status);
   void note_edits();
   void update_ports();
+  bool await_old_workers();
   void probe_port(Port& port, const std::stop_token& stop);
   void report_if_unavailable();
   void end_first_start();
@@ -58,6 +60,7 @@ class CommandWatcher {
 
   const Needs needs_;
   std::map<std::uint16_t, Port> ports_;
+  std::map<pid_t, Clock::time_point> old_workers_;  // with the end of their grace period
   bool is_running_ = false, is_first_start_ = true;
   Edit edit_at_start_, last_edit_;
   NodeWatch node_watch_;

@@ -84,6 +84,10 @@ void Reporter::report_failed_attempt(const std::string& id, std::string_view cod
                                      std::string_view why) {
   const auto found = unfinished_.find(id);
   if (found == unfinished_.end() || (code == connection_failure && outages_ > 0)) return;
+  // Each layer adds the address to a connection error.
+  if (const std::size_t at = why.find("error connecting to ");
+      code == connection_failure && at != std::string_view::npos)
+    why.remove_prefix(at);
   const std::string failure = why.empty() ? "the error has no message" : summary_of(why);
   if (std::exchange(found->second.last_failure, failure) == failure) return;
   report_invocation(code == journal_mismatch ? "broken" : "failing", found->second.target, id,

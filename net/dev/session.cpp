@@ -10,6 +10,7 @@
 #include <sstream>
 
 #include "build_info/build_info.h"
+#include "engine/base/bytes.h"
 #include "engine/wire/time_text.h"
 #include "net/client/text.h"
 #include "net/config/environment.h"
@@ -51,6 +52,22 @@ Result<void> check_for_development(const Serve& server) {
   return {};
 }
 
+// Inside the project, every write of the server would make some file watchers reload the service.
+Result<std::string> default_data_dir() {
+  namespace fs = std::filesystem;
+  fs::path state = environment_value("XDG_STATE_HOME");
+  if (!state.is_absolute()) state = fs::path(environment_value("HOME")) / ".local/state";
+  std::error_code error;
+  const fs::path project = fs::current_path(error);
+  if (!error) fs::create_directories(state / "perdure", error);
+  if (error) {
+    return fail(Code::failed,
+                fmt::format("cannot create a data directory in {}: {}; give --data-dir",
+                            state.string(), error.message()));
+  }
+  return fmt::format("{}/perdure/dev-{:016x}", state.string(), hash64(project.string()));
+}
+
 void bypass_proxy_on_loopback(std::string& no_proxy) {
   for (const char* const variable : {"no_proxy", "NO_PROXY"}) {
     if (no_proxy.empty()) no_proxy = environment_value(variable);
@@ -62,6 +79,10 @@ void bypass_proxy_on_loopback(std::string& no_proxy) {
 
 Result<std::unique_ptr<Session>> Session::create(Serve& server) {
   TRY_VOID(check_for_development(server));
+  if (!server.origins.contains("data-dir")) {
+    TRY(directory, default_data_dir());
+    server.settings.process.data_dir = std::move(directory);
+  }
   auto session = std::make_unique<Session>();
   const std::vector<std::string>& commands = *server.dev_commands;
   for (const std::string& command : commands) {

@@ -108,6 +108,18 @@ class Dev(TerminalTest):
         self.expect(r"registered node: .* \(HTTP/1.1\)")
         self.expect(rf"succeeded +\S+ {invocation}")
 
+    def test_an_open_invocation_does_not_hold_up_a_reload(self):
+        python = self.python()
+        app = self.folder / "app.py"
+        app.write_text(app.read_text().replace("milliseconds=100", "hours=1"))
+        self.develop(python)
+        self.expect("registered")
+        invocation = self.send("Python/a/waits")
+        self.wait_until(lambda: "Sleep" in self.perdure("invocations", "show", invocation), "its sleep")
+        self.edit("app.py", ("first step", "another step"))
+        self.expect(rf"broken +\S+ {invocation}")
+        self.assertEqual({path.name for path in self.folder.iterdir()}, {"app.py", "output.log"})  # nothing to watch
+
     def test_no_process_stays_however_it_ends(self):
         daemon = """(setsid sh -c 'trap "" TERM; echo "umask $(umask)"; sleep 600' &); sleep 600"""
         os.umask(0o022)

@@ -17,7 +17,7 @@ TIMEOUT_S = 90
 class TerminalTest(unittest.TestCase):
     def setUp(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="perdure-")))
-        self.variables = {"PATH": os.environ["PATH"]}
+        self.variables = {"PATH": os.environ["PATH"], "HOME": self.enterContext(tempfile.TemporaryDirectory())}
         self.server = None
         self.mark = 0
 
