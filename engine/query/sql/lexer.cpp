@@ -18,7 +18,7 @@ void skip_separators(std::string_view& rest) {
   while (true) {
     take_while(rest, is_blank);
     if (take_prefix(rest, "--")) {
-      take_while(rest, [](char c) { return c != '\n'; });
+      take_while(rest, [](char c) { return c != '\n' && c != '\r'; });
     } else if (take_prefix(rest, "/*")) {
       for (int depth = 1; depth > 0 && !rest.empty();) {
         if (take_prefix(rest, "*/")) {
