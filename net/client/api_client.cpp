@@ -119,6 +119,7 @@ std::unexpected<Error> ApiClient::refusal(const Answer& answer) const {
     why = name() + " responded with '" + wire::response_excerpt(answer.body) + "'";
     if (answer.status == 404 || answer.status == 405) why += advice;
   }
+  if (why.starts_with("bad path: ")) why += advice;  // The ingress says so of an admin route.
   why += fmt::format(" (status {})", answer.status);
   if (const std::string* const location = io::find_header(answer.headers, "location"))
     why += "; it redirects to " + one_line(*location);

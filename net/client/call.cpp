@@ -24,6 +24,7 @@ Result<std::string> path_of_target(std::string_view target) {
   const std::size_t first = target.find('/'), last = target.rfind('/');
   if (first == 0 || first == std::string_view::npos || last + 1 == target.size())
     return fail(Code::invalid, typed + "must be SERVICE/HANDLER or OBJECT/KEY/HANDLER");
+  if (last == first + 1) return fail(Code::invalid, typed + "has an empty key");
   const std::string_view handler = target.substr(last + 1);
   if (handler.contains('?'))
     return fail(Code::invalid, typed + "has a query; use flags such as --delay instead");
@@ -93,7 +94,8 @@ Result<void> run(const ApiClient& ingress, const Call& call, Output output) {
   TRY(body, body_of_call(call, headers));
   auto answer = ingress.send({.method = "POST", .target = path, .headers = headers}, body);
   if (!answer && answer.error().code == Code::timed_out)
-    answer.error().detail += "; if the invocation has started, it continues";
+    answer.error().detail +=
+        "; if the invocation has started, it continues, and 'perdure invocations list' shows it";
   if (!answer) return std::unexpected(answer.error());
   const bool succeeded = answer->status / 100 == 2;
   if (output == Output::json || (succeeded && !call.sends && !call.delay)) {
@@ -107,6 +109,10 @@ Result<void> run(const ApiClient& ingress, const Call& call, Output output) {
     error.detail.insert(0, one_line(*id) + " failed: ");
   } else if (call.target.ends_with("/send")) {
     error.detail += "; to start a call without waiting, use --send";
+  } else if (error.detail.starts_with("bad path")) {
+    error.detail = "the target '" + one_line(call.target) +
+                   "' does not fit its service: an object or a workflow needs NAME/KEY/HANDLER, "
+                   "and any other service NAME/HANDLER";
   }
   return std::unexpected(std::move(error));
 }

@@ -54,8 +54,13 @@ Result<void> run(const ApiClient& admin, const RegisterDeployment& wanted, Outpu
                           .headers = {{"content-type", "application/json"}}},
                          json_text(body)));
   const auto deployment = wire::json_from_text<nlohmann::json>(answer.body, 256);
-  if (answer.status / 100 != 2 || !deployment || !deployment->contains("id"))
-    return admin.refusal(answer);
+  if (answer.status / 100 != 2 || !deployment || !deployment->contains("id")) {
+    Error error = admin.refusal(answer).error();
+    constexpr std::string_view field = "use_http_11";
+    if (const std::size_t at = error.detail.find(field); at != std::string::npos)
+      error.detail.replace(at, field.size(), "--use-http-11");
+    return std::unexpected(std::move(error));
+  }
   if (output == Output::json) {
     print(answer.body + "\n");
     return {};

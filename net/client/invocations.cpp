@@ -129,6 +129,10 @@ Result<void> run(const ApiClient& admin, const ListInvocations& list, Output out
                one_line(failure.substr(0, failure.find('\n')), failure_bytes_listed)});
   }
   print(output == Output::json ? json_text({{"rows", rows}}) + "\n" : table.text());
+  if (rows.empty() && list.service) {
+    const auto service = admin.text("GET", "/services/" + s3::uri_encode(*list.service));
+    if (!service) print_note(service.error().detail);
+  }
   if (has_more) print_note(fmt::format("These are the newest {}. --limit shows more.", list.limit));
   return {};
 }

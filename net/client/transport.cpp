@@ -64,6 +64,8 @@ Result<Answer> round_trip(io::Http& http, const io::HttpTarget& target, io::Requ
                           const std::string& body, Instant now, Duration timeout) {
   const Instant deadline = now + timeout;
   auto call = http.call(target, std::move(request), now + std::min(timeout, connect_timeout));
+  if (!call && call.error().code == Code::timed_out && timeout > connect_timeout)
+    return fail(Code::failed, "no connection within 10s");
   if (!call) return std::unexpected(call.error());
   // A server may refuse a request before it has read the body. That response counts.
   if (!body.empty()) (void)(*call)->write(body, deadline);
@@ -128,7 +130,13 @@ Result<Answer> ApiClient::send(io::Request request, const std::string& body) con
     detail.erase(0, at + prefix.size());
   const std::string why = "no response from " + name() + ": " + detail;
   if (answer.error().code == Code::timed_out) return fail(Code::timed_out, why);
-  return fail(Code::failed, why + advice);
+  if (detail.contains("certificate"))
+    return fail(Code::failed,
+                why + "; check --tls-ca for the server's certificate, and --tls-cert for yours");
+  return fail(
+      Code::failed,
+      why + advice +
+          (detail.contains("refused") || advice.empty() ? "" : ", and whether it uses TLS"));
 }
 
 }  // namespace perdure::net::client

@@ -1,8 +1,13 @@
 #include "net/verbs/client_commands.h"
 
+#include <unistd.h>
+
 #include <CLI/CLI.hpp>
+#include <condition_variable>
 #include <cstdio>
 #include <memory>
+#include <mutex>
+#include <thread>
 
 #include "net/client/commands.h"
 #include "net/verbs/help.h"
@@ -70,6 +75,16 @@ int exit_code_of_client(const Result<void>& result) {
   return complain(result.error().detail, code == Code::conflict ? refused : unreachable);
 }
 
+// A server waits minutes for a partition that has no leader.
+void note_long_wait(const std::stop_token& finished) {
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any().wait_for(lock, finished, std::chrono::seconds(10),
+                                         [] { return false; });
+  if (!finished.stop_requested())
+    complain("still waiting; 'perdure cluster status' shows whether a partition is unavailable", 0);
+}
+
 // Makes `command` run a Request. Returns that for its flags to fill; it lives as long as `command`.
 template <class Request>
 Request& bind_request(CLI::App* command, Port port, const Chosen& chosen) {
@@ -78,6 +93,9 @@ Request& bind_request(CLI::App* command, Port port, const Chosen& chosen) {
   add_client_flags(command, port, *flags);
   const auto send = [request, flags, port]() -> Result<void> {
     TRY(server, client::ApiClient::from_flags(port, flags->server));
+    std::jthread reminder;
+    if (port == Port::admin && ::isatty(STDERR_FILENO) != 0)
+      reminder = std::jthread(note_long_wait);
     return client::run(server, *request, flags->json ? client::Output::json : client::Output::text);
   };
   command->callback([chosen, send] { chosen([send] { return exit_code_of_client(send()); }); });

@@ -68,6 +68,9 @@ class Clients(TerminalTest):
         self.assertRegex(self.send("Task/stamp", "1", "-H", "Idempotency-Key: once"), f"{first}\n.*already existed")
         self.wait_for_status(self.perdure("call", "Task/stamp", "--delay", "1 day").strip(), "scheduled")
         self.assertRegex(self.perdure("call", "Task/refuse", status=1), r"inv_\w+ failed: refused in .*status 418")
+        self.assertIn("NAME/KEY/HANDLER", self.perdure("call", "List/append", "1", status=1))
+        self.assertIn("empty key", self.perdure("call", "List//append", "1", status=64))
+        self.assertIn("'list' does not exist", self.perdure("invocations", "list", "--service", "list"))
         self.assertIn("it continues", self.perdure("call", "Task/hold", "--timeout", "1s", status=69))
         self.endpoint.new_era.set()
 
@@ -117,6 +120,9 @@ class Clients(TerminalTest):
                          ["z        m      a", 'ü"},     NULL   1', r"x\x1b\n  y     22", "(2 rows)"])
         self.assertEqual(self.perdure("sql", "--json", "--", "-- A_b\nSELECT 'A' AS b"), '{"rows":[{"b":"A"}]}\n')
         self.assertEqual(self.perdure("sql", "-", piped=b"SELECT id FROM sys_invocation;\n"), "(0 rows)\n")
+        self.assertEqual(self.perdure("sql", "SELECT 1 -- one\r WHERE false"), "(0 rows)\n")
+        ingress = self.variables["PERDURE_INGRESS"]
+        self.assertIn("check that --admin", self.perdure("sql", "SELECT 1", "--admin", ingress, status=1))
         self.assertIn("nothing", self.perdure("sql", "SELECT * FROM nothing", status=1))
         self.assertEqual(self.perdure("sql"), self.perdure("sql", "--markdown"))
 
@@ -130,7 +136,7 @@ class Clients(TerminalTest):
         self.serve("--admin-tls-cert", "cert", "--admin-tls-key", "key", "--admin-tls-client-ca", "cert",
                    "--admin-tokens-file", "tokens", "--ingress-tokens-file", "tokens", "--ingress", "unix:in.sock")
         certificate = ("--tls-cert", "cert", "--tls-key", "key")
-        self.assertIn("certificate", self.register(*certificate, status=69))
+        self.assertIn("check --tls-ca", self.register(*certificate, status=69))
         self.register("--tls-ca", "cert", status=69)
         self.assertIn("RESTATE_AUTH_TOKEN", self.register("--tls-ca", "cert", *certificate, status=1))
         self.assertNotIn(token, self.register("--token-file", "tokens", status=64))
