@@ -256,9 +256,19 @@ RestateValues all_restate_values(const std::vector<TomlEntry>& file,
                                   .text = entry.substr(start.size())};
     }
   }
+  std::map<std::string, std::string> tables;  // such as default-replication = {zone = 2, node = 3}
   for (const TomlEntry& entry : file) {
+    const std::string table = entry.key.substr(0, entry.key.rfind('.'));
+    if (table != entry.key && table.ends_with("replication")) {
+      std::string& scopes = tables[table];
+      scopes.append(scopes.empty() ? "" : ", ").append(entry.key.substr(table.size() + 1));
+      scopes.append(": ").append(entry.text.value_or(""));
+      continue;
+    }
     values.emplace(entry.key, RestateValue{.shown = entry.key, .text = entry.text.value_or("")});
   }
+  for (const auto& [key, scopes] : tables)
+    values.emplace(key, RestateValue{.shown = key, .text = "{" + scopes + "}"});
   return values;
 }
 

@@ -350,6 +350,13 @@ TEST_F(Config, TheTranslationNamesAllThatItLeavesOut) {
   }
 }
 
+TEST_F(Config, AReplicationThatIsATableIsTranslated) {
+  const std::string ours =
+      config_translate(file("default-replication = {zone = 2, node = 3}"), {}).value();
+  EXPECT_EQ(value_of("replication", {"--config", file(ours)}),
+            value_of("replication", {"--replication", "{zone: 2, node: 3}"}));
+}
+
 TEST_F(Config, EveryReaderOfTextTakesAnyLineEnds) {
   const std::string path = file("vq_1\rvq_2\r\nvq_3\r\r\nvq_4\n\r");
   EXPECT_EQ(read_text_file(path).value(), "vq_1\nvq_2\nvq_3\nvq_4\n\n");
