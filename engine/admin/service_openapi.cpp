@@ -237,7 +237,8 @@ void add_retrieval(ordered_json& paths, const std::string& verb, const std::stri
   operation["tags"] = ordered_json::array({"Invocations"});
   ordered_json& responses = operation["responses"];
   responses["200"]["description"] = verb == "status" ? "The status" : "The handler's result";
-  if (verb == "status") responses["200"]["content"] = json_of("RestateInvocationStatus");
+  responses["200"]["content"]["application/json"]["schema"] =
+      verb == "status" ? ref("schemas", "RestateInvocationStatus") : ordered_json::object();
   responses["404"] = ref("responses", "InvocationNotFoundError");
   if (verb == "output") responses["470"] = ref("responses", "InvocationNotReadyError");
   responses["default"] = ref("responses", "GenericError");

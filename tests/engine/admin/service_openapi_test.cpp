@@ -99,6 +99,8 @@ TEST(ServiceOpenApi, EveryBodyHasASchema) {
   EXPECT_EQ(content("application/json")["application/json"]["schema"], json::object());
   EXPECT_EQ(content("*/*")["application/json"]["schema"], json::object());
   EXPECT_EQ(content("image/png")["image/png"]["schema"]["format"], "binary");
+  json attach = document_of({})["paths"]["/restate/attach/{invocationId}"]["get"];
+  EXPECT_EQ(attach["responses"]["200"]["content"]["application/json"]["schema"], json::object());
 }
 
 }  // namespace
