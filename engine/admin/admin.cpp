@@ -2,6 +2,7 @@
 
 #include "engine/admin/routes.h"
 #include "engine/admin/text.h"
+#include "engine/admin/unexpanded_variables.h"
 #include "engine/admin/unread_fields.h"
 #include "engine/base/match.h"
 #include "engine/io/admission.h"
@@ -41,8 +42,13 @@ MaybeReply answer(io::Exchange& exchange, const Needs& needs, const Options& opt
   if (*instead) return **instead;
   const auto unread = unread_fields(call, *found.row);
   if (!unread) return unread.error();
+  std::string warning;
+  if (found.row->method != "GET" && found.row->function != run_query) {
+    warning = unexpanded_variable_warning(call.request.target);
+    if (warning.empty()) warning = unexpanded_variable_warning(call.body);
+  }
   MaybeReply reply = found.row->function(call);
-  if (reply) report_unread_fields(*unread, found.row->contract, *reply);
+  if (reply) report_unread_fields(*unread, warning, found.row->contract, *reply);
   return reply;
 }
 

@@ -230,32 +230,39 @@ std::expected<std::set<std::string>, Reply> unread_fields(const Call& call, cons
   return check.take_unread();
 }
 
-void report_unread_fields(const std::set<std::string>& names, const Contract& contract,
-                          Reply& reply) {
-  if (names.empty()) return;
-  if (reply.response.status == 422 && !reply.body.starts_with('{')) {
+void report_unread_fields(const std::set<std::string>& names, const std::string& warning,
+                          const Contract& contract, Reply& reply) {
+  if (!names.empty() && reply.response.status == 422 && !reply.body.starts_with('{')) {
     // One of them may have been meant as the field that is missing.
     reply.body += "; unknown fields:";
     for (const std::string& name : names) reply.body.append(" `").append(name).append("`");
   }
   if (reply.response.status >= 300) return;
-  std::string header, message = "Unknown fields, not applied:";
-  for (const std::string& name : names) {
-    header.append(header.empty() ? "" : ", ").append(name);
-    message.append(" '").append(name).append("'");
+  nlohmann::ordered_json info = nlohmann::ordered_json::array();
+  if (!names.empty()) {
+    std::string header, message = "Unknown fields, not applied:";
+    for (const std::string& name : names) {
+      header.append(header.empty() ? "" : ", ").append(name);
+      message.append(" '").append(name).append("'");
+    }
+    reply.response.headers.push_back({"x-perdure-ignored-fields", std::move(header)});
+    info.push_back({{"message", message}});
   }
-  reply.response.headers.push_back(
-      {.name = "x-perdure-ignored-fields", .value = std::move(header)});
+  if (!warning.empty()) {
+    reply.response.headers.push_back({"x-perdure-warning", warning});
+    info.push_back({{"message", warning}});
+  }
+  if (info.empty()) return;
 
   const auto members = members_of(contract.reply);
   if (members.contains("info")) {
     auto view = nlohmann::ordered_json::parse(reply.body);
-    view["info"].push_back({{"message", message}});
+    for (const nlohmann::ordered_json& item : info) view["info"].push_back(item);
     reply.body = view.dump();
   } else if (!members.empty() &&
              (reply.body.starts_with("{\"") || reply.body.starts_with("[{\""))) {
     // The body may be large, or have a user's JSON that must stay as it was written.
-    reply.body.insert(reply.body.find('"'), R"("info":[{"message":")" + message + R"("}],)");
+    reply.body.insert(reply.body.find('"'), R"("info":)" + info.dump() + ",");
   }
 }
 

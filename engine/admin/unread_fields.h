@@ -17,8 +17,9 @@ namespace perdure::admin {
 
 // Returns the names to report, or the refusal. Values of the wrong type are left to the route.
 std::expected<std::set<std::string>, Reply> unread_fields(const Call& call, const Row& row);
-void report_unread_fields(const std::set<std::string>& names, const Contract& contract,
-                          Reply& reply);
+// Adds the names to the reply, and `warning` unless it is empty.
+void report_unread_fields(const std::set<std::string>& names, const std::string& warning,
+                          const Contract& contract, Reply& reply);
 
 // Generated clients send null, false or an empty value for the fields that their user left out.
 bool asks_for_something(const nlohmann::json& value);

@@ -88,6 +88,12 @@ test("the ingress refuses parameters that were meant for it, and passes others o
 test("a field that is given twice is refused", () =>
   assertRefused(world.admin, "POST", "/deployments/prune", '{"dry_run": true, "dry_run": false}', "duplicate field `dry_run`"));
 
+test("a variable that the shell has not expanded gets a warning", async () => {
+  const preview = (key: string) => world.adminCall("POST", "/jobs", { action: "kill", filter: `target != '${key}'`, dry_run: true });
+  for (const key of ["${KEEP}", "a/$KEEP/b", "x${KEEP:-y}"]) assert.match(infoOf(await preview(key)), /\$KEEP was not expanded/);
+  for (const key of ["$5", "US$D", "$ref", "$.a", "$"]) assert.equal((await preview(key)).headers.get("x-perdure-warning"), null);
+});
+
 test("a field of the wrong type is named", async (t) => {
   const { uri, body: { id } } = await declare(t, { name: "Typed", ty: "VIRTUAL_OBJECT", handlers: [{ name: "a" }] });
   const { schemas } = (await world.adminCall("GET", "/openapi")).body.components;

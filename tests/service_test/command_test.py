@@ -148,6 +148,11 @@ class Command(SimulatorCase):
                 self.expect_test(status, f"{self.calls('Store/a/add 1')} --seeds 1 --admin {shlex.quote(request)}",
                                  f"--admin '.*{message}")
 
+    def test_a_variable_in_a_call_gets_a_warning(self):
+        for key in ("$KEY", "{clinet}"):
+            self.expect_test(0, f"{self.calls('Store/{client}/add 1', f'Store/{key}/add 1')} --seeds 1",
+                             "calls.txt:2: only {client} is replaced")
+
     def test_a_wrong_call_names_its_line(self):
         for call, message in [("Store/a/add {oops", "is not JSON: at its column 2"),
                               ("Store/a/add/send?dealy=1d 1", "unknown parameter 'dealy'"),

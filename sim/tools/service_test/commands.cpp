@@ -199,6 +199,14 @@ class TestCommand final : public cli::Verb {
     }
     TRY(text, trace::read_file(calls_file_));
     TRY(calls, parse_calls(calls_file_, text));
+    // A key may be any text, so this is no error.
+    const auto has_variable = [](const Call& call) {
+      const std::size_t at = call.path.find_first_of("${");
+      return at != std::string::npos &&
+             !std::string_view(call.path).substr(at).starts_with("{client}");
+    };
+    if (const auto call = std::ranges::find_if(calls, has_variable); call != calls.end())
+      fmt::print(stderr, "warning: {}: only {{client}} is replaced in a call\n", call->origin);
     workload_.calls = std::move(calls);
     return {};
   }
