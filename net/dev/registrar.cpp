@@ -72,6 +72,7 @@ Result<void> Registrar::add(const Endpoint& endpoint, const std::string& label) 
   for (const nlohmann::json& info : member(after, "info"))
     reporter_.report("warning", label + ": " + client::one_line(member_text(info, "message")));
   TRY_VOID(report_lost_handlers(before, after));
+  TRY_VOID(report_shared_services(after));
   return retry_invocations(after);
 }
 
@@ -125,6 +126,21 @@ Result<void> Registrar::report_lost_handlers(const nlohmann::json& before,
             "broken", member_text(row, "target"), member_text(row, "id"),
             is_gone ? "its handler no longer exists" : "its service now has another type");
       }
+    }
+  }
+  return {};
+}
+
+Result<void> Registrar::report_shared_services(const nlohmann::json& added) {
+  TRY(list, admin_.json("GET", "/deployments"));
+  for (const nlohmann::json& other : member(list, "deployments")) {
+    if (member(other, "id") == member(added, "id") || !served_uris_.contains(uri_of(other)))
+      continue;
+    for (const nlohmann::json& service : member(added, "services")) {
+      if (namesake_in(member(other, "services"), service).is_null()) continue;
+      reporter_.report("warning",
+                       fmt::format("{} also serves {}, but gets no new invocations of it now",
+                                   uri_of(other), member_text(service, "name")));
     }
   }
   return {};

@@ -26,6 +26,7 @@ class Registrar {
  private:
   Result<nlohmann::json> find_predecessor(const Endpoint& endpoint, nlohmann::json request) const;
   Result<void> report_lost_handlers(const nlohmann::json& before, const nlohmann::json& after);
+  Result<void> report_shared_services(const nlohmann::json& added);
   Result<void> retry_invocations(const nlohmann::json& deployment);
 
   const client::ApiClient admin_;

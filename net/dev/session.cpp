@@ -23,13 +23,16 @@ namespace {
 constexpr std::size_t commands_max = 32;
 constexpr std::chrono::milliseconds pause_poll_interval{250};
 
-// The name of the last program: "node" for "cd app && DEBUG=1 /usr/bin/node app.ts".
-std::string program_of(const std::string& command) {
-  const std::size_t chain = command.rfind("&&");
-  std::istringstream words(chain == std::string::npos ? command : command.substr(chain + 2));
-  for (std::string word; words >> word;) {
-    if (!word.contains('=') && word != "exec" && word != "env")
-      return client::one_line(word.substr(word.rfind('/') + 1), 20);
+// "node" for "cd app && DEBUG=1 /usr/bin/node app.ts".
+std::string program_of(std::string command) {
+  std::ranges::replace(command, '&', ';');
+  std::istringstream statements(command);
+  for (std::string statement; std::getline(statements, statement, ';');) {
+    std::istringstream words(statement);
+    for (std::string word; words >> word && word != "cd" && word != "." && word != "export";) {
+      if (!word.contains('=') && word != "exec" && word != "env")
+        return client::one_line(word.substr(word.rfind('/') + 1), 20);
+    }
   }
   return "sh";
 }

@@ -120,6 +120,12 @@ class Dev(TerminalTest):
         self.expect(rf"broken +\S+ {invocation}")
         self.assertEqual({path.name for path in self.folder.iterdir()}, {"app.py", "output.log"})  # nothing to watch
 
+    def test_a_service_that_two_commands_serve_is_named(self):
+        node = self.node()
+        self.develop(node, f"cd .; {node}")
+        self.expect("registered node#2")
+        self.expect("warning .* also serves Node")
+
     def test_no_process_stays_however_it_ends(self):
         daemon = """(setsid sh -c 'trap "" TERM; echo "umask $(umask)"; sleep 600' &); sleep 600"""
         os.umask(0o022)
