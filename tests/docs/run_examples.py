@@ -9,6 +9,7 @@ import functools
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -90,10 +91,14 @@ def start_shell(folder: pathlib.Path, build: pathlib.Path, actual: Substitutions
     (folder / ".curlrc").write_text("no-progress-meter\n")  # as on a terminal
     shutil.copytree(manual.ROOT / "examples/greeter", folder / "examples/greeter",
                     ignore=shutil.ignore_patterns("node_modules", "mail.txt"))
+    npm = folder / ".bin/npm"  # Debian's npm finds its modules only under Debian's Node.js.
+    npm.parent.mkdir()
+    npm.write_text(f'#!/bin/sh\nPATH={shlex.quote(os.environ["PATH"])}\nexec npm "$@"\n')
+    npm.chmod(0o755)
     node = E2E / "node_modules" / ".bin"
     return Shell(folder, {
         **npm_settings(),
-        "PATH": f"{build}:{node}:{PYTHON_SDK}:{os.environ['PATH']}",
+        "PATH": f"{build}:{npm.parent}:{node}:{PYTHON_SDK}:{os.environ['PATH']}",
         "HOME": str(folder),
         "PYTHONPATH": str(packages),
         "PERDURE_SHARDS": "2",  # the pages show the output of a machine with two cores
