@@ -43,10 +43,14 @@ Result<Turn> LiveAttempt::take_turn(const AttemptRequest& request) {
   }
   TRY_VOID(send(request));
   TRY(end, await_end_of_turn(request));
+  // A closure may have become slow and returned since the last turn. Its timers come first.
+  const bool was_unseen = std::exchange(became_slow_, false) && busy_ && end != TurnEnd::slow;
+  if (was_unseen) end = TurnEnd::slow;
   busy_ = end == TurnEnd::busy;
   const bool was_slow = std::exchange(slow_, end == TurnEnd::slow);
   const std::size_t through_closure = request.overlaps ? messages_through_first_closure() : 0;
-  const std::size_t count = busy_ && through_closure > 0 ? through_closure : messages_.size();
+  std::size_t count = busy_ && through_closure > 0 ? through_closure : messages_.size();
+  if (was_unseen) count = messages_before_outcome();
   Turn turn{.frames = hand_over(count, request.time), .end = end};
   if (slow_ || was_slow) turn.closure = {.took = unreported_, .reads_input = !request_ended_};
   if (!busy_ || was_slow) unreported_ = {};
@@ -57,7 +61,10 @@ void LiveAttempt::keep_pace(Duration simulated) {
   const Duration pause = std::min(heard_at_ + simulated - now(), run_.pacing_left);
   if (pause <= Duration(0)) return;
   run_.pacing_left -= pause;
-  (void)run_.network->fibers().sleep_until(now() + pause);
+  for (const Instant end = now() + pause; now() < end;) {
+    (void)run_.network->fibers().sleep_until(std::min(end, now() + slow_poll));
+    if (run_.has_closures()) run_.measure_closures();
+  }
 }
 
 Result<void> LiveAttempt::send(const AttemptRequest& request) {
@@ -132,7 +139,7 @@ Result<TurnEnd> LiveAttempt::await_end_of_turn(const AttemptRequest& request) {
       }
       return TurnEnd::waits;
     }
-    if (in_closure && now() - heard_at_ >= slow_poll) run_.measure_closures();
+    if (now() - heard_at_ >= slow_poll && run_.has_closures()) run_.measure_closures();
     if (is_slow()) return TurnEnd::slow;
     if (now() - entered_at >= busy_poll && may_wait_for_cluster()) return TurnEnd::busy;
   }
@@ -153,6 +160,7 @@ void LiveAttempt::count_closure_time(std::chrono::milliseconds span) {
     span = std::min(span, silence - closure_silence_);
     closure_silence_ += span;
     unreported_ += span;
+    became_slow_ = became_slow_ || is_slow();
     return;
   }
 }
@@ -256,6 +264,14 @@ std::size_t LiveAttempt::messages_through_first_closure() const {
   const auto run = std::ranges::find(messages_, wire::MessageType::run_command,
                                      [](const Message& each) { return each.header.type; });
   return run == messages_.end() ? 0 : static_cast<std::size_t>(run - messages_.begin()) + 1;
+}
+
+std::size_t LiveAttempt::messages_before_outcome() const {
+  const auto outcome = std::ranges::find_if(messages_, [](const Message& each) {
+    return each.header.type == wire::MessageType::propose_run_completion ||
+           ends_attempt(each.header.type);
+  });
+  return static_cast<std::size_t>(outcome - messages_.begin());
 }
 
 std::string LiveAttempt::hand_over(std::size_t count, SimulatedTime time) {

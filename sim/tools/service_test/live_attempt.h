@@ -25,6 +25,7 @@ struct LiveRun {
   // Passes the responsive time since its last call to all open attempts, and returns how much of it
   // all deployments have had.
   std::function<std::chrono::milliseconds()> measure_closures;
+  std::function<bool()> has_closures;               // that are executing, in any attempt
   std::function<std::uint64_t()> outside_requests;  // as in LiveHooks
   Duration pacing_left = std::chrono::seconds(2);
 };
@@ -43,6 +44,7 @@ class LiveAttempt {
       : run_(run), deployment_(deployment), address_(std::move(address)) {}
 
   bool is_at(const LiveDeployment& deployment) const { return &deployment == &deployment_; }
+  bool is_in_closure() const;
 
   // Errors continue the sentence "the endpoint ...". retry_later: the connection broke.
   Result<Turn> take_turn(const AttemptRequest& request);
@@ -64,13 +66,13 @@ class LiveAttempt {
   bool may_wait_for_cluster() const;
   Result<TurnEnd> await_end_of_turn(const AttemptRequest& request);
   void end_request_if_due(const AttemptRequest& request);
-  bool is_in_closure() const;
   bool is_slow() const;
   bool announces_waits(const AttemptRequest& request) const;
   Duration silence_allowed(const AttemptRequest& request) const;
   Result<bool> receive(Instant deadline);
   Result<void> parse_unread();
   std::size_t messages_through_first_closure() const;
+  std::size_t messages_before_outcome() const;
   std::string hand_over(std::size_t count, SimulatedTime time);
   std::uint64_t outside_requests() const;
   Instant now() const { return run_.network->fibers().now(); }
@@ -84,6 +86,7 @@ class LiveAttempt {
   int status_ = 0;
   bool streams_ = false, ends_late_ = false, request_ended_ = false, response_ended_ = false;
   bool busy_ = false, slow_ = false;  // as the last turn ended
+  bool became_slow_ = false;          // since then
   std::string unread_;
   std::deque<Message> messages_;  // not yet handed over
   HandlerActivity activity_;

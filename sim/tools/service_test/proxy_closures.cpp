@@ -64,8 +64,11 @@ void Proxy::hold_back_result(Attempt& attempt, std::string_view frames) {
   const Instant deadline = fibers.now() + hold_max;
   attempt.has_returned = true;
   slow_[attempt.invocation.number] = &attempt;
-  while (attempt.slow_for > attempt.progress.closure_time && fibers.now() < deadline) {
-    fibers.park(fibers.now() + slow_poll, io::Heed::deadline_only);
+  // A retry cancels this fiber. The execution is then wasted and must take no time, because the
+  // timer that it has outlasted may have been lost with it.
+  while (attempt.slow_for > attempt.progress.closure_time && fibers.now() < deadline &&
+         !attempt.is_cut) {
+    attempt.is_cut = !fibers.sleep_until(fibers.now() + slow_poll);
   }
   slow_.erase(attempt.invocation.number);
   attempt.has_returned = false;

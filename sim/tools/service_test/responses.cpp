@@ -79,6 +79,10 @@ LiveResponses::LiveResponses(const Endpoint& endpoint, LiveHooks hooks)
   attempts_->run.clock = clock_;
   attempts_->run.outside_requests = hooks_.outside_requests;
   attempts_->run.measure_closures = [this] { return attempts_->measure_closures(); };
+  attempts_->run.has_closures = [this] {
+    return std::ranges::any_of(attempts_->open,
+                               [](const auto& each) { return each.second.is_in_closure(); });
+  };
   for (std::size_t i = 0; i < endpoint.services().deployments().size(); ++i) {
     attempts_->deployments.push_back(
         {.address = &addresses_[i], .announces_waits = !addresses_[i].sdk.starts_with("perdure")});

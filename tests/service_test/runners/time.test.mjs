@@ -84,11 +84,13 @@ test("time skips again after the timeout of a closure that hangs, and that run r
   assert.match(replay.stdout, /replayed exactly/);
 });
 
+// With this many, some return before the simulation attends to them again (seed 5), or before it
+// notices that their timers were lost with a leader (seed 9).
 test("neither a fault nor another closure changes whether a closure is in time", () =>
-  simulated({ seeds: Math.max(seeds, 5) }, async (sim) => {
-    const jobs = [{ ms: 400, timeout: 750 }, { ms: 800, timeout: 150 }, { ms: 800, timeout: 150 }];
+  simulated({ seeds: Math.max(seeds, 9) }, async (sim) => {
+    const jobs = [{ ms: 400, timeout: 750 }, ...Array(12).fill({ ms: 800, timeout: 150 })];
     const work = (job, key) => connect({ url: sim.ingressUrl }).objectClient(timed, `${key}`).work(job);
-    assert.deepEqual(await Promise.all(jobs.map(work)), ["done", "late", "late"]);
+    assert.deepEqual(await Promise.all(jobs.map(work)), ["done", ...Array(12).fill("late")]);
   }));
 
 test("timers that fire during a closure do not repeat it", () =>
