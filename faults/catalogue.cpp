@@ -12,10 +12,13 @@ namespace {
 
 template <class Fault>
 concept LosesData = Fault::loses_data;
+template <class Fault>
+concept IsOptIn = Fault::is_opt_in;
 
 template <class Fault>
 constexpr Entry timed() {
-  return {Fault::kind, Fault::name, Fault::story, true, Fault::per_minute, LosesData<Fault>};
+  return {Fault::kind,       Fault::name,      Fault::story,  true,
+          Fault::per_minute, LosesData<Fault>, IsOptIn<Fault>};
 }
 template <class Weather>
 constexpr Entry always() {

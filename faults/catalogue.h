@@ -19,6 +19,8 @@ struct Entry {
   bool timed;              // a misfortune; else weather
   double per_minute;       // misfortunes of this kind, rough profile, one host or link
   bool loses_data;         // for good: only within a budget
+  // A swarm has it only if its rules name it, so that a new kind fails no existing simulation.
+  bool is_opt_in = false;
 };
 
 std::span<const Entry> catalogue();  // in the order of Kind

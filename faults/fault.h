@@ -21,11 +21,14 @@
 #include <vector>
 
 #include "engine/base/time.h"
+#include "faults/bucket/bucket_hang.h"
 #include "faults/bucket/bucket_outage.h"
 #include "faults/clock/clock_step.h"
 #include "faults/clock/clock_wobble.h"
+#include "faults/clock/wrong_clock.h"
 #include "faults/disk/bit_rot.h"
 #include "faults/disk/disk_full.h"
+#include "faults/disk/disk_refusal.h"
 #include "faults/disk/disk_stall.h"
 #include "faults/disk/misdirected_write.h"
 #include "faults/disk/read_errors.h"
@@ -35,6 +38,7 @@
 #include "faults/disk/write_errors.h"
 #include "faults/network/bridge.h"
 #include "faults/network/cut.h"
+#include "faults/network/distant_host.h"
 #include "faults/network/flap.h"
 #include "faults/network/partition.h"
 #include "faults/network/reset_connections.h"
@@ -43,12 +47,16 @@
 #include "faults/process/blackout.h"
 #include "faults/process/crash_at_mark.h"
 #include "faults/process/crash_loop.h"
+#include "faults/process/flapping_host.h"
+#include "faults/process/freeze.h"
+#include "faults/process/host_down.h"
 #include "faults/process/pause.h"
 #include "faults/process/power_loss.h"
 #include "faults/process/process_crash.h"
 #include "faults/process/rolling_restart.h"
 #include "faults/process/sigterm.h"
 #include "faults/process/slow_process.h"
+#include "faults/process/slow_responses.h"
 
 namespace perdure::faults {
 
@@ -57,7 +65,8 @@ using Fault =
     std::variant<ProcessCrash, PowerLoss, CrashAtMark, CrashLoop, Blackout, Pause, SlowProcess, Cut,
                  Partition, Bridge, Swizzle, Flap, SlowLink, ResetConnections, SlowDisk, DiskStall,
                  DiskFull, SyncErrors, ReadErrors, WriteErrors, BitRot, MisdirectedWrite, WipeDisk,
-                 ClockStep, ClockWobble, BucketOutage, Sigterm, RollingRestart>;
+                 ClockStep, ClockWobble, BucketOutage, Sigterm, RollingRestart, HostDown, Freeze,
+                 FlappingHost, SlowResponses, DiskRefusal, DistantHost, WrongClock, BucketHang>;
 
 struct Misfortune {
   Duration at = {};            // after the trigger, or else the beginning of the chaos

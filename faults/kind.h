@@ -56,6 +56,14 @@ enum class Kind : std::uint8_t {
   bucket_outage,
   sigterm,
   rolling_restart,
+  host_down,
+  freeze,
+  flapping_host,
+  slow_responses,
+  disk_refusal,
+  distant_host,
+  wrong_clock,
+  bucket_hang,
 };
 
 // How bad a run gets; scales the upper end of every range.

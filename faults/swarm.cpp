@@ -15,7 +15,7 @@ Swarm draw_swarm(io::Random& random, const SwarmRules& rules) {
                                            : Profile::hostile};
   for (const Entry& entry : catalogue()) {
     const bool coin = random.draw("swarm." + std::string(entry.name)) % 2 == 0;
-    const bool wanted = rules.only ? rules.only->contains(entry.kind) : true;
+    const bool wanted = rules.only ? rules.only->contains(entry.kind) : !entry.is_opt_in;
     const bool in = rules.always.contains(entry.kind) || (coin && wanted);
     if (in && !rules.forbid.contains(entry.kind)) swarm.kinds.insert(entry.kind);
   }

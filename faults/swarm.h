@@ -36,7 +36,7 @@ struct SwarmRules {
 };
 
 // calm 10 %, mild 30 %, rough 40 %, hostile 20 %; each kind that is not forbidden with
-// chance one half.
+// chance one half. An opt-in kind must be in `always` or `only`.
 Swarm draw_swarm(io::Random&, const SwarmRules& rules);
 inline Swarm draw_swarm(io::Random& random, const std::set<Kind>& forbidden = {}) {
   return draw_swarm(random, SwarmRules{.forbid = forbidden});

@@ -1,5 +1,9 @@
 #include "sim/framework/fault_text.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
 #include <cmath>
 
 #include "engine/base/check.h"
@@ -100,6 +104,12 @@ Result<faults::Fault> fault_of(const text::Op& op) {
   CHECK(fault.has_value());  // every op of the .proto is a fault
   const Take take{reflection.GetMessage(op, field)};
   std::visit([&take](auto& f) { f.fields(f, take); }, *fault);
+  const auto* const refusal = std::get_if<faults::DiskRefusal>(&*fault);
+  if (refusal && std::ranges::count(refusal->operations, refusal->operation) == 0) {
+    return fail(Code::invalid,
+                fmt::format("disk_refusal has the unknown operation '{}'; use one of {}",
+                            refusal->operation, fmt::join(refusal->operations, ", ")));
+  }
   return *fault;
 }
 

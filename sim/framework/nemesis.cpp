@@ -15,6 +15,7 @@ namespace perdure::sim {
 namespace {
 
 constexpr std::string_view self = "$self";
+constexpr Duration hold_interval = std::chrono::milliseconds(100);
 
 struct PutIn {
   std::string_view host;
@@ -36,6 +37,14 @@ bool crashes_self(const faults::Fault& fault) {
   const auto* crash = std::get_if<faults::ProcessCrash>(&fault);
   const auto* power = std::get_if<faults::PowerLoss>(&fault);
   return (crash != nullptr && crash->host == self) || (power != nullptr && power->host == self);
+}
+
+void refuse_operation(DiskStore& disk, std::string_view name) {
+  const auto& names = faults::DiskRefusal::operations;
+  const auto index = std::ranges::find(names, name) - names.begin();
+  CHECK(index < std::ssize(names));
+  const auto operation = static_cast<DiskStore::Operation>(index);
+  disk.refuse(operation, operation <= DiskStore::Operation::allocate ? Code::full : Code::failed);
 }
 
 }  // namespace
@@ -62,6 +71,14 @@ void Nemesis::begin() {
   universe_.recorder.watch([this](std::string_view host, std::string_view mark) {
     if (!*healed_) marked(host, mark);
   });
+}
+
+void Nemesis::inject(const faults::Fault& fault) {
+  if (*healed_) {
+    on_marks_.clear();
+    healed_ = std::make_shared<bool>(false);  // Earlier faults keep the old flag, and stay ended.
+  }
+  happen(fault);
 }
 
 void Nemesis::marked(std::string_view host, std::string_view mark) {
@@ -172,6 +189,35 @@ void Nemesis::flap(const faults::Flap& fault, Nanos until) {
   cut_off({fault.from}, {fault.to}, true, false, fault.every / 2);
   after(std::max<Duration>(fault.every, std::chrono::milliseconds(1)),
         [this, fault, until] { flap(fault, until); });
+}
+
+void Nemesis::hold_down(Host& host, Nanos until) {
+  if (universe_.loop.now() >= until) return host.restart_after(0);
+  host.crash(Death::power_loss);
+  after(hold_interval, [this, &host, until] { hold_down(host, until); });
+}
+
+void Nemesis::hold_frozen(Host& host, Nanos until,
+                          std::optional<std::uint32_t> frozen_incarnation) {
+  if (universe_.loop.now() >= until) return;
+  if (host.up() && host.incarnation() != frozen_incarnation) {
+    host.pause(until - universe_.loop.now());
+    frozen_incarnation = host.incarnation();
+  }
+  after(hold_interval, [=, this, &host] { hold_frozen(host, until, frozen_incarnation); });
+}
+
+void Nemesis::fail_repeatedly(Host& host, Nanos until, Dice dice) {
+  if (universe_.loop.now() >= until) return;
+  const Nanos away = dice.between(800 * millisecond, 3 * second);
+  if (dice.below(3) == 0) {
+    host.pause(away);
+  } else {
+    crash(host, dice.below(2) == 0 ? Death::power_loss : Death::process_crash, std::nullopt,
+          Duration(away));
+  }
+  const Duration next(away + dice.between(3 * second, 6 * second));
+  after(next, [=, this, &host] { fail_repeatedly(host, until, dice); });
 }
 
 void Nemesis::wobble(const faults::ClockWobble& fault, Nanos until, bool back) {
@@ -304,6 +350,42 @@ void Nemesis::inflict(const faults::Fault& fault) {
       },
       [&](const faults::ClockWobble& f) { wobble(f, now + nanos(f.lasts), true); },
       [&](const faults::BucketOutage& f) { universe_.bucket().out_until(now + nanos(f.lasts)); },
+      [&](const faults::BucketHang& f) { universe_.bucket().hang_until(now + nanos(f.lasts)); },
+      [&](const faults::HostDown& f) {
+        with_host(f.host, [&](Host& host) { hold_down(host, now + nanos(f.lasts)); });
+      },
+      [&](const faults::Freeze& f) {
+        with_host(f.host, [&](Host& host) { hold_frozen(host, now + nanos(f.lasts), {}); });
+      },
+      [&](const faults::FlappingHost& f) {
+        with_host(f.host, [&](Host& host) {
+          fail_repeatedly(host, now + nanos(f.lasts), universe_.dice("flapping", host.number()));
+        });
+      },
+      [&](const faults::SlowResponses& f) {
+        with_host(f.host, [&](Host& host) {
+          host.delay_responses(nanos(f.up_to));
+          after(f.lasts, [&host] { host.delay_responses(0); });
+        });
+      },
+      [&](const faults::DiskRefusal& f) {
+        with_host(f.host, [&](Host& host) {
+          refuse_operation(host.disk(), f.operation);
+          after(f.lasts, [&host] { host.disk().refuse_nothing(); });
+        });
+      },
+      [&](const faults::DistantHost& f) {
+        with_host(f.host, [&](Host& host) {
+          host.set_distance(nanos(f.delay));
+          after(f.lasts, [&host] { host.set_distance(0); });
+        });
+      },
+      [&](const faults::WrongClock& f) {
+        with_host(f.host, [&](Host& host) {
+          host.clocks().set_error(f.by);
+          after(f.lasts, [&host] { host.clocks().set_error({}); });
+        });
+      },
       [&](const faults::Sigterm& f) {
         with_host(f.host, [&](Host& host) {
           host.tell_to_stop(nanos(f.patience), nanos(f.restart_after));
@@ -326,9 +408,13 @@ void Nemesis::heal() {
   universe_.calm();
   universe_.network().heal();
   universe_.bucket().out_until(0);
+  universe_.bucket().hang_until(0);
   for (const auto& host : universe_.hosts()) {
     host->disk().heal();
     host->clocks().set_right();
+    host->clocks().set_error({});
+    host->set_distance(0);
+    host->delay_responses(0);
     host->slow_steps(1);
     host->spare();
     if (!host->up()) host->restart_after(0);

@@ -30,6 +30,8 @@ class Nemesis {
   Nemesis(Universe& universe, Budget& budget, faults::Schedule schedule);
   void begin();  // times count from now
   void heal();
+  // Adds a fault outside the schedule, also after heal(). The next heal() ends it. Between events.
+  void inject(const faults::Fault& fault);
 
   std::uint64_t inflicted() const { return inflicted_; }
   const faults::Schedule& schedule() const { return schedule_; }
@@ -47,6 +49,9 @@ class Nemesis {
   void cut_off(const std::vector<std::string>& side, const std::vector<std::string>& others,
                bool both_ways, bool breaking, Duration lasts);
   void flap(const faults::Flap& fault, Nanos until);
+  void hold_down(Host& host, Nanos until);
+  void hold_frozen(Host& host, Nanos until, std::optional<std::uint32_t> frozen_incarnation);
+  void fail_repeatedly(Host& host, Nanos until, Dice dice);
   void wobble(const faults::ClockWobble& fault, Nanos until, bool back);
   std::vector<std::string> all_but(const std::vector<std::string>& side) const;
 

@@ -263,6 +263,11 @@ void Experiment::end_faults() {
   if (nemesis_) nemesis_->heal();
 }
 
+void Experiment::inject(const faults::Fault& fault) {
+  CHECK(nemesis_ != nullptr);
+  nemesis_->inject(fault);
+}
+
 bool Experiment::heal(Duration within, const std::function<bool()>& done) {
   if (universe_->loop.stopped()) return false;
   end_faults();

@@ -128,6 +128,9 @@ class Experiment {
   bool chaos(const faults::Victims& victims, Duration lasts);
   // Ends all faults now, as heal() does first. An event may call it while chaos() runs.
   void end_faults();
+  // Adds a fault now, which end_faults() ends at the latest. Between events, once chaos() has
+  // begun.
+  void inject(const faults::Fault& fault);
   // Fair weather; runs until done(), for `within` and as long again as the most that a clock was
   // ever ahead.  Else a finding: liveness.stuck.
   bool heal(Duration within, const std::function<bool()>& done);

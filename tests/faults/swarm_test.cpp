@@ -55,6 +55,10 @@ TEST(Swarm, EachKindIsInAboutHalfOfTheRuns) {
     for (const Kind kind : draw_swarm(random).kinds) ++in[kind];
   }
   for (const Entry& entry : catalogue()) {
+    if (entry.is_opt_in) {
+      EXPECT_EQ(in[entry.kind], 0) << entry.name;
+      continue;
+    }
     EXPECT_GT(in[entry.kind], 140) << entry.name;
     EXPECT_LT(in[entry.kind], 260) << entry.name;
   }

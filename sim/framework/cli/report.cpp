@@ -86,7 +86,12 @@ void Report::add(const SeedResult& result) {
     sums->sim_ms += result.sim_ms;
     sums->wall_us += result.wall_us;
   }
-  for (const auto& [mark, hits] : result.marks) marks_[mark] += hits;
+  for (const auto& [mark, hits] : result.marks) {
+    marks_[mark] += hits;
+    if (!mark.starts_with("property.")) continue;
+    ++properties_[mark].applicable;
+    properties_[mark].evaluated += hits > 0 ? 1 : 0;
+  }
   if (json_) json_ << to_json(result) << '\n';
   if (!passed) {
     failures_.push_back(result);
@@ -115,6 +120,10 @@ void Report::print_progress(const SeedResult& last) const {
 }
 
 void Report::print_sums(double wall_seconds) const {
+  for (const auto& [property, seeds] : properties_) {
+    std::cout << fmt::format("{}: evaluated in {} of {} seeds\n", property, seeds.evaluated,
+                             seeds.applicable);
+  }
   if (by_scenario_.size() > 1) {
     for (const auto& [scenario, sums] : by_scenario_) {
       std::cout << fmt::format("{}: {} seeds, {} failed, {:.0f} simulated seconds in {:.1f} s\n",

@@ -77,6 +77,11 @@ class Report {
   std::vector<SeedResult> failures_;
   std::map<std::string, std::uint64_t> by_identity_;  // check, subject and scenario
   std::map<std::string, std::uint64_t> marks_;
+  // A seed has the mark "property.NAME" if that applies to it, with hits if it was evaluated.
+  struct PropertySeeds {
+    std::uint64_t applicable = 0, evaluated = 0;
+  };
+  std::map<std::string, PropertySeeds> properties_;
 };
 
 }  // namespace perdure::sim::cli

@@ -90,6 +90,7 @@ class DiskStore {
   // Every call of that kind fails with this code, although bytes_free() shows space.
   enum class Operation { create, allocate, write, sync, read, rename, remove, list };
   void refuse(Operation operation, Code code) { refused_ = {operation, code}; }
+  void refuse_nothing() { refused_.reset(); }
   Result<void> check_allowed(Operation operation) const;
   void set_physical_sector(std::size_t bytes) { physical_sector_ = bytes; }
   void heal();

@@ -40,6 +40,7 @@ Nanos Network::arrival(const Host& from, const Host& to) {
     delay *= 100;
   }
   if (now < link.slow_until) delay *= link.slow;
+  if (!from.helper() && !to.helper()) delay += std::max(from.distance(), to.distance());
   delay = std::min(delay, delay_max);
   // What meets a cut is sent again after it, later the longer it lasted.
   if (now < link.cut_until)

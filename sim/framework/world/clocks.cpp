@@ -25,8 +25,12 @@ Instant HostClocks::steady(Nanos t) const {
 }
 
 WallTime HostClocks::wall(Nanos t) const {
-  const Duration passed = Duration(scaled(t, shape_.wall_ppm)) + shape_.wall_offset;
+  const Duration passed = Duration(scaled(t, shape_.wall_ppm)) + shape_.wall_offset + error_;
   return shape_.begin + std::chrono::duration_cast<std::chrono::milliseconds>(passed);
+}
+
+WallTime HostClocks::true_time(Nanos t) const {
+  return shape_.begin + std::chrono::milliseconds(t / millisecond);
 }
 
 Nanos HostClocks::when(Instant instant) const {

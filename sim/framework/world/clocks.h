@@ -32,6 +32,7 @@ class HostClocks {
 
   Instant steady(Nanos t) const;
   WallTime wall(Nanos t) const;
+  WallTime true_time(Nanos t) const;
   // The first virtual time at which steady() is at least `instant`.
   Nanos when(Instant instant) const;
 
@@ -42,6 +43,9 @@ class HostClocks {
     total_steps_ += std::chrono::abs(by);
     most_ahead_ = std::max(most_ahead_, shape_.wall_offset);
   }
+  // Unlike a step, this error counts in none of the totals below, by which checks extend their
+  // deadlines. A system must withstand it without such an allowance.
+  void set_error(Duration error) { error_ = error; }
   bool stepped() const { return stepped_; }            // ever
   Duration most_ahead() const { return most_ahead_; }  // that the wall clock ever was
   // The sum of all steps, forward or back. It includes the corrections by set_right().
@@ -57,7 +61,7 @@ class HostClocks {
   std::int64_t base_ = 0;
   bool stepped_ = false;
   Duration most_ahead_;
-  Duration total_steps_ = {};
+  Duration total_steps_ = {}, error_ = {};
 };
 
 }  // namespace perdure::sim

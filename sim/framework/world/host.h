@@ -109,6 +109,10 @@ class Host {
   // For each byte of the frames that one of its shards sends to, or receives from, another host.
   void set_cpu_per_byte(Nanos time) { cpu_per_byte_ = time; }
   Nanos cpu_per_byte() const { return cpu_per_byte_; }
+  void set_distance(Nanos delay) { distance_ = delay; }  // see faults::DistantHost
+  Nanos distance() const { return distance_; }
+  void delay_responses(Nanos up_to) { response_delay_max_ = up_to; }  // see faults::SlowResponses
+  Nanos response_delay_max() const { return response_delay_max_; }
 
   HostClocks& clocks() { return clocks_; }
   DiskStore& disk() { return *disk_; }
@@ -158,7 +162,7 @@ class Host {
   bool powered_ = true;
   std::uint64_t crashes_ = 0, wipes_ = 0;
   std::uint32_t step_factor_ = 1;
-  Nanos cpu_per_byte_ = 0;
+  Nanos cpu_per_byte_ = 0, distance_ = 0, response_delay_max_ = 0;
   HostClocks clocks_;
   std::unique_ptr<DiskStore> disk_;
   std::unique_ptr<TableStore> tables_;

@@ -8,6 +8,8 @@
 #include <string>
 
 #include "engine/node/rooms.h"
+#include "sim/framework/disk/disk_store.h"
+#include "sim/framework/tables/tables.h"
 #include "sim/perdure/check/resources.h"
 #include "sim/perdure/cluster/node_guest.h"
 

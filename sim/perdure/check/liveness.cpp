@@ -14,6 +14,7 @@
 #include "engine/wire/features.h"
 #include "sim/framework/network/network.h"
 #include "sim/framework/world/guests.h"
+#include "sim/perdure/check/obligations.h"
 #include "sim/perdure/cluster/disk_accidents.h"
 #include "sim/perdure/cluster/node_guest.h"
 #include "sim/perdure/workloads/requests.h"
@@ -86,12 +87,14 @@ class LoggedHealth {
 class LivenessClient {
  public:
   LivenessClient(io::World& world, Experiment& experiment, const Fleet& fleet,
-                 const FleetShape& shape, const LastingFault& fault, const LoggedHealth& logged)
+                 const FleetShape& shape, const std::vector<faults::Fault>& active,
+                 const LoggedHealth& logged)
       : world_(world),
         experiment_(experiment),
         fleet_(fleet),
         shape_(shape),
-        fault_(fault),
+        faults_text_(show_all(active)),
+        owed_(obligations_under(active, fleet.names())),
         logged_(logged) {}
 
   void run(Duration settle, bool expects_replacement) {
@@ -127,13 +130,12 @@ class LivenessClient {
   void report(std::string check, const std::string& detail) {
     experiment_.report({.check = std::move(check),
                         .subject = "cluster",
-                        .detail = fmt::format("{}, and {}", fault_.describe(fleet_), detail)});
+                        .detail = fmt::format("under {}: {}", faults_text_, detail)});
   }
 
   const std::string& core_node() const {
-    std::size_t index = 0;
-    while (fault_.affects(index)) ++index;
-    return fleet_.names()[index];
+    return *std::ranges::find_if(fleet_.names(),
+                                 [this](const std::string& node) { return !owed_.concerns(node); });
   }
 
   Result<Answered> get(const std::string& node, std::string target) {
@@ -152,7 +154,7 @@ class LivenessClient {
     return response && response->status == 200 ? "" : text_of(response);
   }
 
-  // A node that has stopped reporting ready is excused, also if it has restarted since.
+  // A node that owes no progress must serve only for as long as it reports ready.
   void require_served(const std::string& node, const Asked& request) {
     const Instant deadline = world_.fibers.now() + served_within;
     const Host& host = experiment_.universe().host(node);
@@ -161,40 +163,45 @@ class LivenessClient {
     do {
       response = ask(world_, request, deadline);
       if (response && response->status / 100 == 2) return;
-      if (!why_unready(node).empty() || host.incarnation() != incarnation ||
-          !sleep(request_retry_pause))
-        return;
+      if (!owed_.owes_progress(node) && !why_unready(node).empty()) return;
+      if (owed_.may_exit(node) && host.incarnation() != incarnation) return;
+      if (!sleep(request_retry_pause)) return;
     } while (world_.fibers.now() < deadline);
-    report("liveness.served", fmt::format("{} reports ready but has not served {} {} within {}: {}",
-                                          node, request.method, request.target,
-                                          faults::show(served_within), text_of(response)));
+    report("liveness.served",
+           fmt::format("{} has not served {} {} within {}: {}", node, request.method,
+                       request.target, faults::show(served_within), text_of(response)));
   }
 
   void keep_asking(std::size_t index) {
     const std::string& node = fleet_.names()[index];
+    const Host& host = *fleet_.hosts()[index];
+    const std::uint64_t crashes = host.crashes();
     for (std::uint64_t round = 0; sleep(request_interval); ++round) {
+      if (host.crashes() != crashes && !owed_.may_exit(node))
+        report("no-harm", node + " has exited");
       if (const std::string why = why_unready(node); !why.empty()) {
-        check_core_is_ready(index, why);
+        check_core_is_ready(node, why);
         continue;
       }
-      unready_since_.erase(index);
+      unready_since_.erase(node);
       require_served(node, send_to(node, round + index));
       if (round % 4 == 0) require_served(node, admin_request(node, round % 8 == 0));
     }
   }
 
-  void check_core_is_ready(std::size_t index, const std::string& why) {
+  void check_core_is_ready(const std::string& node, const std::string& why) {
     const Instant now = world_.fibers.now();
-    unready_since_.try_emplace(index, now);
-    const auto stays_unready = [&](std::size_t node) {
-      const auto since = unready_since_.find(node);
+    unready_since_.try_emplace(node, now);
+    const auto stays_unready = [&](const std::string& each) {
+      const auto since = unready_since_.find(each);
       return since != unready_since_.end() && now - since->second >= served_within;
     };
-    // Either end of a broken link may be the one that is not ready.
-    const bool is_excused =
-        fault_.hits(index) || (fault_.affects(index) && !stays_unready(fault_.node));
-    if (stays_unready(index) && !is_excused)
-      report("liveness.ready", fmt::format("{} is not ready: {}", fleet_.names()[index], why));
+    if (stays_unready(node) && owed_.owes_progress(node))
+      report("liveness.ready", fmt::format("{} is not ready: {}", node, why));
+    for (const auto& [one, other] : owed_.broken_links) {
+      if (stays_unready(one) && stays_unready(other))
+        report("liveness.ready", fmt::format("neither {} nor {} is ready", one, other));
+    }
   }
 
   // Leaves each disk a little more than twice its reserve, less what its logs have grown since the
@@ -210,10 +217,10 @@ class LivenessClient {
               std::max(largest_replica_kib, shard->state->disk().report.largest_replica_kib);
       }
     }
-    for (std::size_t index = 0; index < fleet_.hosts().size(); ++index) {
-      Host* const host = fleet_.hosts()[index];
+    for (Host* host : fleet_.hosts()) {
       const std::vector<const node::Shard::Rooms*> shards = rooms_on(*host);
-      if (fault_.hits(index) || shards.empty() || !shards.front()->state) continue;
+      if (owed_.impaired.contains(host->name()) || shards.empty() || !shards.front()->state)
+        continue;
       std::uint64_t log_bytes = 0;
       for (const node::Shard::Rooms* shard : shards) {
         for (const auto& [stream, wal] : shard->wals) log_bytes += wal->disk_bytes();
@@ -274,14 +281,13 @@ class LivenessClient {
     for (const nlohmann::json& node : cluster.at("nodes")) {
       const auto name = node.at("name").get<std::string>();
       const auto id = node.at("id").get<std::uint64_t>();
-      const auto index = std::ranges::find(fleet_.names(), name) - fleet_.names().begin();
       const bool is_named = node.at("health") != "alive";
       if (is_named) named.insert(NodeId(id));
       const bool keeps_replicas = !is_named || node.value("defect", "") == "deployment_unreachable";
       if (!keeps_replicas) replaced.insert(NodeId(id));
       if (keeps_replicas && node.at("roles").get<std::string>().contains("worker"))
         ++healthy_workers;
-      if (is_named && !fault_.affects(static_cast<std::size_t>(index)))
+      if (is_named && !owed_.concerns(name))
         report("liveness.named", "status names a healthy node: " + node.dump());
       if (!metrics->body.contains(
               fmt::format("perdure_node_unhealthy{{node=\"N{}\"}} {:d}", id, is_named)))
@@ -289,13 +295,8 @@ class LivenessClient {
       if (logged_.names(core_node(), id) != is_named)
         report("liveness.named", "the log disagrees with the status of " + name);
     }
-    // In a large cluster, two nodes may have no use for their link.
-    // Nor has a node that leads nothing for a deployment.
-    const bool cuts_deployment = fault_.kind == LastingFault::Kind::deployment_cut;
-    const bool may_go_unnoticed = (fault_.cuts_link() && shape_.nodes > 4) || cuts_deployment;
-    const std::size_t faults = (fault_.hits_bucket() ? 0 : 1) + fault_.others.size();
-    if (fault_.hits_bucket()) check_backup_status(cluster.at("backup"));
-    if (named.size() > faults || named.size() < faults - (may_go_unnoticed ? 1 : 0))
+    if (owed_.is_bucket_impaired) check_backup_status(cluster.at("backup"));
+    if (named.size() > owed_.named_max() || named.size() < owed_.named_min)
       return report("liveness.named", fmt::format("status names {} nodes", named.size()));
     if (expects_replacement && healthy_workers >= shape_.copies) check_copies(cluster, replaced);
   }
@@ -331,39 +332,43 @@ class LivenessClient {
   Experiment& experiment_;
   const Fleet& fleet_;
   const FleetShape& shape_;
-  const LastingFault fault_;
+  const std::string faults_text_;
+  const Obligations owed_;
   const LoggedHealth& logged_;
-  std::map<std::size_t, Instant> unready_since_;
+  std::map<std::string, Instant> unready_since_;
   std::map<const Host*, std::uint64_t> first_log_bytes_, log_bytes_max_;
 };
 
+Duration settling_time(Duration from) {
+  return served_within + (from > Duration() ? settles_after_other_faults : Duration());
+}
+
 }  // namespace
 
+Duration liveness_check_time(Duration from) {
+  return settling_time(from) + filling_time + replacing_time + quiet_time + wrap_up_time;
+}
+
 Nanos check_liveness(Experiment& experiment, const Fleet& fleet, const FleetShape& shape,
-                     const LastingFault& fault, Duration replace_after) {
+                     const LastingFaults& lasting, Duration replace_after) {
   Universe& universe = experiment.universe();
-  const bool follows_faults = fault.from > Duration();
-  const Duration settle =
-      served_within + (follows_faults ? settles_after_other_faults : Duration());
-  const Nanos end = universe.loop.now() + nanos(fault.from + settle + filling_time +
-                                                replacing_time + quiet_time + wrap_up_time);
+  const bool follows_faults = lasting.from > Duration();
   const bool expects_replacement = replace_after > Duration() && replace_after <= replacing_time;
   const auto logged = std::make_shared<LoggedHealth>();
   universe.recorder.observe([logged](const TraceEvent& event) { logged->see(event); });
   const auto client = [=, &experiment, &fleet, &shape](io::World& world) {
-    LivenessClient(world, experiment, fleet, shape, fault, *logged)
-        .run(settle, expects_replacement);
+    LivenessClient(world, experiment, fleet, shape, lasting.faults, *logged)
+        .run(settling_time(lasting.from), expects_replacement);
   };
-  universe.loop.after(
-      nanos(fault.from), Life(), Kind::nemesis, 0, [=, &experiment, &universe, &fleet] {
-        experiment.end_faults();
-        // A cut that has healed would otherwise hold back frames until its planned end.
-        if (follows_faults) universe.network().reset_connections_among(universe.hosts());
-        inflict(fault, universe, fleet, end);
-        for (const LastingFault& other : fault.others) inflict(other, universe, fleet, end);
-        universe.add_host({.name = "liveness", .helper = true}).start(on_shard_0(client));
-      });
-  return end;
+  universe.loop.after(nanos(lasting.from), Life(), Kind::nemesis, 0, [=, &experiment, &universe] {
+    experiment.end_faults();
+    // A cut that has healed would otherwise hold back frames until its planned end.
+    if (follows_faults) universe.network().reset_connections_among(universe.hosts());
+    universe.recorder.count("check.lasting_faults", 1);
+    for (const faults::Fault& fault : lasting.faults) experiment.inject(fault);
+    universe.add_host({.name = "liveness", .helper = true}).start(on_shard_0(client));
+  });
+  return universe.loop.now() + nanos(lasting.from + liveness_check_time(lasting.from));
 }
 
 }  // namespace perdure::sim

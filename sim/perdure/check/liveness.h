@@ -14,9 +14,12 @@
 
 namespace perdure::sim {
 
-// Call it just before Experiment::chaos(). It ends those faults at `fault.from`, inflicts this one,
-// and returns the time at which the fault and the checks end. The experiment must not heal before.
+// How long the check takes, if it begins that long after the other faults.
+Duration liveness_check_time(Duration from);
+
+// Call it just before Experiment::chaos(). It ends those faults at `lasting.from`, injects these,
+// and returns the time at which they and the checks end. The experiment must not heal before.
 Nanos check_liveness(Experiment& experiment, const Fleet& fleet, const FleetShape& shape,
-                     const LastingFault& fault, Duration replace_after);
+                     const LastingFaults& lasting, Duration replace_after);
 
 }  // namespace perdure::sim

@@ -61,6 +61,12 @@ std::uint32_t FleetShape::roles_of(std::uint32_t index) const {
   return membership::every_role & ~static_cast<std::uint32_t>(missing);
 }
 
+std::vector<std::string> FleetShape::names() const {
+  std::vector<std::string> all;
+  for (std::uint32_t i = 0; i < nodes; ++i) all.push_back(fmt::format("{}{}", prefix, i + 1));
+  return all;
+}
+
 std::string FleetShape::zone_of(std::uint32_t index) const {
   return fmt::format("z{}", index % std::max(zones, 2U));
 }
@@ -97,13 +103,12 @@ FleetShape draw_fleet(Experiment& experiment) {
 
 Fleet::Fleet(Experiment& experiment, const FleetShape& shape, const node::Options& options,
              Replicas& replicas, RaftGroup& group, const Prepare& prepare)
-    : shape_(shape) {
+    : shape_(shape), names_(shape.names()) {
   Universe& universe = experiment.universe();
   for (std::uint32_t i = 0; i < shape.nodes; ++i) {
-    names_.push_back(fmt::format("{}{}", shape.prefix, i + 1));
     const std::uint32_t shards_max =
         std::max(shape.shards[i], shape.restarts_change_settings ? restart_shards_max : 1);
-    hosts_.push_back(&universe.add_host({.name = names_.back(), .shards = shards_max}));
+    hosts_.push_back(&universe.add_host({.name = names_[i], .shards = shards_max}));
     hosts_.back()->use_shards(shape.shards[i]);
   }
   for (std::uint32_t i = 0; i < shape.nodes; ++i) {

@@ -44,6 +44,7 @@ struct FleetShape {
   std::uint32_t upgraded_from = released_levels.back();  // the feature level before an upgrade
 
   std::uint32_t voters() const { return splits_roles ? 3 : nodes; }
+  std::vector<std::string> names() const;  // of the hosts
   // Of the node with that index.
   std::uint32_t roles_of(std::uint32_t index) const;
   std::string zone_of(std::uint32_t index) const;

@@ -12,6 +12,8 @@
 #include "sim/perdure/check/idle_cluster.h"
 #include "sim/perdure/check/latent_corruption.h"
 #include "sim/perdure/check/liveness.h"
+#include "sim/perdure/check/obligations.h"
+#include "sim/perdure/check/properties.h"
 #include "sim/perdure/check/replicas.h"
 #include "sim/perdure/check/resources.h"
 #include "sim/perdure/check/trims.h"
@@ -19,6 +21,7 @@
 #include "sim/perdure/cluster/checked_cluster.h"
 #include "sim/perdure/cluster/disk_accidents.h"
 #include "sim/perdure/cluster/disk_rotation.h"
+#include "sim/perdure/cluster/drill.h"
 #include "sim/perdure/cluster/faults_at_rest.h"
 #include "sim/perdure/cluster/fleet.h"
 #include "sim/perdure/cluster/full_cluster.h"
@@ -118,7 +121,10 @@ class ClusterRun {
                                  original_.shape().nodes, original_.shape().copies,
                                  original_.metadata_group().elections(), original_.epochs().moves(),
                                  restored_ ? "; restored" : "");
-    if (lasting_) verdict.drawn += "; " + lasting_->describe(fleet());
+    if (lasting_) verdict.drawn += "; " + show_all(lasting_->faults);
+    for (const std::string_view mark : property::all) {
+      if (has_fault_drill_) verdict.marks.try_emplace(std::string(mark), 0);
+    }
     // A check that never looked proves nothing.
     verdict.marks["check.replicas.compared"] = original_.replicas().compared();
     verdict.marks["check.replicas.openings"] = original_.replicas().openings();
@@ -165,6 +171,7 @@ class ClusterRun {
     if (accidents_.early_snapshot_at > Duration())
       take_snapshot_after(accidents_.early_snapshot_at);
     if (!forms()) return;
+    if (forms_first_) true_time_.emplace(universe_, fleet().hosts(), original_.replicas());
     if (is_steady_ && workload_.ends_all_work()) resources_.emplace(*experiment_, fleet());
     if (survives_faults()) {
       const bool can_restore = restores_ && !backup_->latest_cut().empty();
@@ -189,7 +196,9 @@ class ClusterRun {
     if (!feature_ && !lasting_) memory_.emplace(experiment, options_);
     workload_.configure(experiment, original_.shape(), options_);
     Dice dice = experiment.dice("cluster.backups");
-    const bool needs_bucket = lasting_ && lasting_->hits_bucket();
+    const bool needs_bucket =
+        lasting_ &&
+        obligations_under(lasting_->faults, original_.shape().names()).is_bucket_impaired;
     const bool draws_backups = dice.below(3) == 0;
     if (!feature_ && (experiment.extra("limit.backups", draws_backups) != 0 || needs_bucket)) {
       backup_.emplace(experiment);
@@ -248,7 +257,7 @@ class ClusterRun {
     const std::uint64_t soon_ms =
         experiment.extra("limit.replace_after_ms", dice.below(2) * dice.between(1000, 20'000));
     if (soon_ms > 0) options_.replace_after = milliseconds(soon_ms);
-    lasting_ = draw_lasting_fault(experiment, original_.shape());
+    lasting_ = draw_lasting_faults(experiment, original_.shape());
     if (!lasting_) return;
     options_.segment_bytes = experiment.setting(
         "limit.segment_bytes", std::min(options_.segment_bytes, lasting_segment_bytes_max));
@@ -258,6 +267,7 @@ class ClusterRun {
     Experiment& experiment = *experiment_;
     probe_within_ = milliseconds(
         experiment.extra("limit.failover_within_ms", failover_at_most / milliseconds(1)));
+    has_fault_drill_ = experiment.extra("limit.fault_drill", 1) != 0;
     // A disk that is lost before the others know what was on it is lost for good.
     const bool forms_first =
         experiment.dice("cluster.forms_first").below(3) != 0 || disks_go_ || lasting_;
@@ -366,15 +376,21 @@ class ClusterRun {
 
   bool repairs_bucket() {
     backup_->damage_bucket(experiment_->dice("cluster.bucket_damage"));
-    return comes_to_be(*experiment_, heal_ + verification_pause_max, "backup-repaired",
-                       [this] { return backup_->bucket().unrepaired(); });
+    universe_.weather.bucket_list_lag = seconds(experiment_->dice("cluster.list_lag").below(11));
+    const bool is_repaired =
+        comes_to_be(*experiment_, heal_ + verification_pause_max, "backup-repaired",
+                    [this] { return backup_->bucket().unrepaired(); });
+    universe_.calm();
+    return is_repaired;
   }
 
   bool survives_faults_at_rest(CheckedCluster& cluster) {
     Experiment& experiment = *experiment_;
     const Fleet& nodes = cluster.fleet();
     const bool has_snapshot = snapshot_ && &cluster == &original_;
+    TrueTime* const true_time = true_time_ && &cluster == &original_ ? &*true_time_ : nullptr;
     return goes_on_without_one(experiment, nodes, probe_within_) &&
+           (!has_fault_drill_ || passes_drill(experiment, nodes, cluster.shape(), true_time)) &&
            (!accidents_.fills_disk_at_rest || goes_on_beside_full_disk(experiment, nodes)) &&
            (!accidents_.fills_all_disks || recovers_by_purge(experiment, nodes)) &&
            (!accidents_.has_quota_at_rest || starts_under_quota(experiment, nodes)) &&
@@ -476,11 +492,12 @@ class ClusterRun {
   Host* corrupted_ = nullptr;
   Duration heal_ = {}, probe_within_ = {}, loses_disk_at_ = {};
   bool restores_ = false, disks_go_ = false, forms_first_ = false, loses_disk_at_rest_ = false;
-  bool operated_ = false, corrupts_ = false, is_steady_ = false;
+  bool operated_ = false, corrupts_ = false, is_steady_ = false, has_fault_drill_ = false;
   Accidents accidents_;
   WrongVolumes::Counts wrong_volumes_;
   std::optional<VolumeSnapshot> snapshot_;
-  std::optional<LastingFault> lasting_;
+  std::optional<LastingFaults> lasting_;
+  std::optional<TrueTime> true_time_;
 };
 
 }  // namespace

@@ -3,28 +3,107 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
-#include <set>
+#include <iterator>
+#include <string>
 #include <utility>
-#include <vector>
 
 #include "engine/base/check.h"
 #include "engine/log/quorum.h"
-#include "sim/framework/bucket/bucket.h"
-#include "sim/framework/network/network.h"
+#include "sim/perdure/check/liveness.h"
+#include "sim/perdure/check/obligations.h"
 
 namespace perdure::sim {
 namespace {
 
-using LastingKind = LastingFault::Kind;
+// The values of the limits `lasting_fault` and `lasting_second_fault`.
+enum class LastingAlias : std::uint8_t {
+  down = 1,
+  frozen = 2,
+  isolated = 3,  // from the other nodes, but not from clients
+  disk_hangs = 4,
+  disk_crawls = 5,
+  disk_refuses = 6,
+  link_cut = 7,
+  link_cut_one_way = 8,
+  deployment_cut = 9,
+  flaps = 10,
+  bucket_down = 11,
+  bucket_hangs = 12,
+};
 
-constexpr std::array<std::string_view, 8> refusable_operations = {
-    "create", "allocate", "write", "sync", "read", "rename", "remove", "list"};
+constexpr const auto& refusable_operations = faults::DiskRefusal::operations;
 constexpr std::uint64_t lasting_from_ms_max = 15'000;
-constexpr Nanos hold_down_interval = 100 * millisecond;
 constexpr std::uint32_t crawl_factor = 3000;
 // The node is then up while its status is checked, but does not count as stable yet.
-constexpr Nanos steady_at_the_end = 22 * second;
+constexpr Duration steady_at_the_end = std::chrono::seconds(22);
+
+struct AliasTarget {
+  std::string node, peer, refused;
+  Duration lasts;
+};
+
+std::vector<faults::Fault> faults_of(LastingAlias alias, const AliasTarget& target,
+                                     const FleetShape& shape) {
+  const std::string& node = target.node;
+  const Duration lasts = target.lasts;
+  const auto cut = [&](std::string to, bool both_ways) {
+    return faults::Cut{.from = node, .to = std::move(to), .both_ways = both_ways, .lasts = lasts};
+  };
+  using enum LastingAlias;
+  switch (alias) {
+    case down: return {faults::HostDown{.host = node, .lasts = lasts}};
+    case frozen: return {faults::Freeze{.host = node, .lasts = lasts}};
+    case disk_hangs: return {faults::DiskStall{.host = node, .lasts = lasts}};
+    case disk_crawls:
+      return {faults::SlowDisk{.host = node, .times = crawl_factor, .lasts = lasts}};
+    case disk_refuses:
+      return {faults::DiskRefusal{.host = node, .operation = target.refused, .lasts = lasts}};
+    case link_cut: return {cut(target.peer, true)};
+    case link_cut_one_way: return {cut(target.peer, false)};
+    case deployment_cut: return {cut("handlers", true)};
+    case flaps: return {faults::FlappingHost{.host = node, .lasts = lasts - steady_at_the_end}};
+    case bucket_down: return {faults::BucketOutage{.lasts = lasts}};
+    case bucket_hangs: return {faults::BucketHang{.lasts = lasts}};
+    case isolated: break;
+  }
+  std::vector<faults::Fault> cuts;
+  for (const std::string& other : shape.names()) {
+    if (other != node) cuts.emplace_back(cut(other, true));
+  }
+  return cuts;
+}
+
+void add_second_fault(Experiment& experiment, const FleetShape& shape, std::uint32_t first_node,
+                      AliasTarget target, LastingFaults& lasting) {
+  const std::vector<std::string> names = shape.names();
+  const Obligations owed = obligations_under(lasting.faults, names);
+  std::vector<std::uint32_t> dispensable;
+  for (std::uint32_t i = 0; i < shape.nodes; ++i) {
+    if (!owed.concerns(names[i]) && others_suffice(shape, {first_node, i}))
+      dispensable.push_back(i);
+  }
+  // After earlier faults, one node and the bucket may have the only copies of trimmed records.
+  if (owed.is_bucket_impaired && lasting.from > Duration()) dispensable.clear();
+  Dice dice = experiment.dice("cluster.second_lasting_fault");
+  constexpr std::uint64_t kinds = std::to_underlying(LastingAlias::disk_refuses);
+  const std::uint64_t kind =
+      experiment.extra("limit.lasting_second_fault",
+                       dispensable.empty() || dice.below(4) == 0 ? 0 : dice.between(1, kinds));
+  if (kind == 0) return;
+  if (kind > kinds || dispensable.empty()) {
+    return experiment.report(
+        {.check = "harness.plan",
+         .subject = "file",
+         .detail = fmt::format("lasting_second_fault must be 1 to {}, and the cluster must be able "
+                               "to do without two of its nodes",
+                               kinds)});
+  }
+  target.node = names[dispensable[dice.below(dispensable.size())]];
+  std::ranges::move(faults_of(static_cast<LastingAlias>(kind), target, shape),
+                    std::back_inserter(lasting.faults));
+}
+
+}  // namespace
 
 bool others_suffice(const FleetShape& shape, const std::set<std::uint32_t>& absent) {
   std::vector<log::Member> servers;
@@ -38,102 +117,16 @@ bool others_suffice(const FleetShape& shape, const std::set<std::uint32_t>& abse
          log::is_write_quorum(servers, {.copies = shape.copies, .zones = shape.zones}, present);
 }
 
-// Restarts that earlier faults have scheduled must not end the fault.
-void hold_down(Universe& universe, Host& host, bool freezes, Nanos until,
-               std::uint32_t frozen_life) {
-  if (universe.loop.now() >= until) return;
-  if (!freezes) {
-    host.crash(Death::power_loss);
-  } else if (host.up() && host.incarnation() != frozen_life) {
-    host.pause(until - universe.loop.now());
-    frozen_life = host.incarnation();
-  }
-  universe.loop.after(hold_down_interval, Life(), Kind::nemesis, 0, [=, &universe, &host] {
-    hold_down(universe, host, freezes, until, frozen_life);
-  });
-}
-
-void flap(Universe& universe, Host& host, Dice dice, Nanos until) {
-  if (universe.loop.now() >= until) return;
-  const Nanos away = dice.between(800 * millisecond, 3 * second);
-  if (host.up() && dice.below(3) == 0) {
-    host.pause(away);
-  } else if (host.up()) {
-    host.crash(dice.below(2) == 0 ? Death::power_loss : Death::process_crash);
-    host.restart_after(away);
-  }
-  const Nanos next = away + dice.between(3 * second, 6 * second);
-  universe.loop.after(next, Life(), Kind::nemesis, 0,
-                      [=, &universe, &host] { flap(universe, host, dice, until); });
-}
-
-void draw_second_fault(Experiment& experiment, const FleetShape& shape, LastingFault& first) {
-  std::vector<std::uint32_t> dispensable;
-  for (std::uint32_t i = 0; i < shape.nodes; ++i) {
-    if (!first.affects(i) && others_suffice(shape, {first.node, i})) dispensable.push_back(i);
-  }
-  // After earlier faults, one node and the bucket may have the only copies of trimmed records.
-  if (first.hits_bucket() && first.from > Duration()) dispensable.clear();
-  Dice dice = experiment.dice("cluster.second_lasting_fault");
-  constexpr std::uint64_t kinds = std::to_underlying(LastingKind::disk_refuses);
-  const std::uint64_t kind =
-      experiment.extra("limit.lasting_second_fault",
-                       dispensable.empty() || dice.below(4) == 0 ? 0 : dice.between(1, kinds));
-  if (kind == 0) return;
-  if (kind > kinds || dispensable.empty()) {
-    return experiment.report(
-        {.check = "harness.plan",
-         .subject = "file",
-         .detail = fmt::format("lasting_second_fault must be 1 to {}, and the cluster must be able "
-                               "to do without two of its nodes",
-                               kinds)});
-  }
-  first.others.push_back({.kind = static_cast<LastingKind>(kind),
-                          .node = dispensable[dice.below(dispensable.size())],
-                          .refused = first.refused});
-}
-
-std::string describe_one(const LastingFault& fault, const Fleet& fleet) {
-  const std::string& name = fleet.names()[fault.node];
-  switch (fault.kind) {
-    case LastingKind::down: return name + " stays down";
-    case LastingKind::frozen: return name + " stays frozen";
-    case LastingKind::isolated: return name + " stays isolated";
-    case LastingKind::disk_hangs: return "the disk of " + name + " hangs";
-    case LastingKind::disk_crawls: return "the disk of " + name + " crawls";
-    case LastingKind::disk_refuses:
-      return fmt::format("the disk of {} refuses to {}", name,
-                         refusable_operations.at(std::to_underlying(fault.refused)));
-    case LastingKind::link_cut:
-      return name + " and " + fleet.names()[fault.peer] + " cannot reach each other";
-    case LastingKind::link_cut_one_way:
-      return name + " cannot send to " + fleet.names()[fault.peer];
-    case LastingKind::deployment_cut: return name + " cannot reach the deployment";
-    case LastingKind::flaps: return name + " keeps failing and returning";
-    case LastingKind::bucket_down: return "the bucket stays down";
-    case LastingKind::bucket_hangs: return "the bucket hangs";
-  }
-  UNREACHABLE();
-}
-
-}  // namespace
-
-std::string LastingFault::describe(const Fleet& fleet) const {
-  std::string text = describe_one(*this, fleet);
-  for (const LastingFault& other : others) text += ", " + describe_one(other, fleet);
-  return text;
-}
-
-std::optional<LastingFault> draw_lasting_fault(Experiment& experiment, const FleetShape& shape) {
+std::optional<LastingFaults> draw_lasting_faults(Experiment& experiment, const FleetShape& shape) {
   std::vector<std::uint32_t> dispensable;
   for (std::uint32_t i = 0; i < shape.nodes; ++i) {
     if (others_suffice(shape, {i})) dispensable.push_back(i);
   }
   Dice dice = experiment.dice("cluster.lasting_fault");
-  constexpr std::uint64_t kinds = std::to_underlying(LastingKind::bucket_hangs);
+  constexpr std::uint64_t kinds = std::to_underlying(LastingAlias::bucket_hangs);
   // There are eight operations to refuse, so that kind is drawn more often.
   std::uint64_t drawn = dice.between(1, kinds + 2);
-  if (drawn > kinds) drawn = std::to_underlying(LastingKind::disk_refuses);
+  if (drawn > kinds) drawn = std::to_underlying(LastingAlias::disk_refuses);
   const std::uint64_t kind = experiment.extra(
       "limit.lasting_fault", dice.below(2) == 0 && !dispensable.empty() ? drawn : 0);
   const std::uint64_t node = experiment.extra("limit.lasting_node", dice.below(shape.nodes));
@@ -154,52 +147,16 @@ std::optional<LastingFault> draw_lasting_fault(Experiment& experiment, const Fle
   }
   CHECK(shape.nodes > 1);
   const std::uint32_t victim = dispensable[node % dispensable.size()];
-  LastingFault fault{
-      .kind = static_cast<LastingKind>(kind),
-      .node = victim,
-      .peer = static_cast<std::uint32_t>((victim + 1 + peer % (shape.nodes - 1)) % shape.nodes),
-      .refused = static_cast<DiskStore::Operation>(refused),
-      .from = std::chrono::milliseconds(from_ms)};
-  draw_second_fault(experiment, shape, fault);
-  return fault;
-}
-
-void inflict(const LastingFault& fault, Universe& universe, const Fleet& fleet, Nanos until) {
-  Host& host = *fleet.hosts()[fault.node];
-  const Nanos lasts = until - universe.loop.now();
-  universe.recorder.count("check.lasting_faults", 1);
-  if (universe.recorder.telling())
-    universe.recorder.tell_fault(host.life(), "lasting", describe_one(fault, fleet), lasts);
-  switch (fault.kind) {
-    case LastingKind::down:
-    case LastingKind::frozen:
-      return hold_down(universe, host, fault.kind == LastingKind::frozen, until, UINT32_MAX);
-    case LastingKind::isolated:
-      for (Host* other : fleet.hosts()) {
-        if (other != &host) universe.network().cut(host, *other, lasts, true, false);
-      }
-      return;
-    case LastingKind::disk_hangs: return host.disk().stall_until(until);
-    case LastingKind::disk_crawls: return host.disk().slow(crawl_factor);
-    case LastingKind::disk_refuses: {
-      // As under a quota, or without free inodes.
-      const bool needs_space = fault.refused <= DiskStore::Operation::allocate;
-      return host.disk().refuse(fault.refused, needs_space ? Code::full : Code::failed);
-    }
-    case LastingKind::link_cut:
-    case LastingKind::link_cut_one_way:
-      return universe.network().cut(host, *fleet.hosts()[fault.peer], lasts,
-                                    fault.kind == LastingKind::link_cut, false);
-    case LastingKind::deployment_cut:
-      for (const auto& other : universe.hosts()) {
-        if (other->name() == "handlers") universe.network().cut(host, *other, lasts, true, false);
-      }
-      return;
-    case LastingKind::flaps:
-      return flap(universe, host, universe.dice("lasting.flaps", 0), until - steady_at_the_end);
-    case LastingKind::bucket_down: return universe.bucket().out_until(until);
-    case LastingKind::bucket_hangs: return universe.bucket().hang_until(until);
-  }
+  const std::vector<std::string> names = shape.names();
+  const Duration from = std::chrono::milliseconds(from_ms);
+  const AliasTarget target{.node = names[victim],
+                           .peer = names[(victim + 1 + peer % (shape.nodes - 1)) % shape.nodes],
+                           .refused = std::string(refusable_operations.at(refused)),
+                           .lasts = liveness_check_time(from)};
+  LastingFaults lasting{.faults = faults_of(static_cast<LastingAlias>(kind), target, shape),
+                        .from = from};
+  add_second_fault(experiment, shape, victim, target, lasting);
+  return lasting;
 }
 
 }  // namespace perdure::sim

@@ -8,6 +8,7 @@
 #include "sim/framework/network/network.h"
 #include "sim/framework/world/host.h"
 #include "sim/framework/world/universe.h"
+#include "sim/perdure/http/shard_http.h"
 
 namespace perdure::sim {
 
@@ -195,7 +196,8 @@ class SimHttpServer final : public io::HttpServer {
 
 Result<std::unique_ptr<io::HttpServer>> SimHttp::serve(std::string_view address,
                                                        io::HttpLimits limits, Serve serve) {
-  auto server = std::make_unique<SimHttpServer>(shard_, limits, std::move(serve));
+  auto server = std::make_unique<SimHttpServer>(shard_, limits,
+                                                with_response_delay(shard_, std::move(serve)));
   TRY_VOID(server->open(address));
   return server;
 }

@@ -16,7 +16,8 @@ class FramedHttp final : public io::Http {
  public:
   FramedHttp(Shard& shard, io::Streams& streams, io::Fibers& fibers, io::Clock& clock,
              io::Trace& trace)
-      : dice_(shard.universe().dice("http.limits", shard.host().number())),
+      : shard_(shard),
+        dice_(shard.universe().dice("http.limits", shard.host().number())),
         narrow_(dice_.below(2) == 0 && !shard.universe().usual_http_limits),
         window_(std::size_t{512} << dice_.below(9)),
         streams_(1u << dice_.below(5)),
@@ -33,7 +34,7 @@ class FramedHttp final : public io::Http {
       limits.body_buffer_bytes = std::min(limits.body_buffer_bytes, window_);
       limits.streams_per_connection = std::min(limits.streams_per_connection, streams_);
     }
-    return http_.serve(address, limits, std::move(serve));
+    return http_.serve(address, limits, with_response_delay(shard_, std::move(serve)));
   }
   Result<std::unique_ptr<io::HttpCall>> call(const io::HttpTarget& target, io::Request request,
                                              Instant deadline) override {
@@ -51,6 +52,7 @@ class FramedHttp final : public io::Http {
             .stream_id_max = stream_id_max_};
   }
 
+  Shard& shard_;
   Dice dice_;
   const bool narrow_;
   const std::size_t window_;
@@ -60,6 +62,16 @@ class FramedHttp final : public io::Http {
 };
 
 }  // namespace
+
+io::Http::Serve with_response_delay(Shard& shard, io::Http::Serve serve) {
+  return [&shard, serve = std::move(serve)](io::Exchange& exchange) {
+    if (const Nanos delay_max = shard.host().response_delay_max(); delay_max > 0) {
+      const Duration delay(shard.dice("http.response_delay").below(delay_max));
+      if (!shard.fibers().sleep_until(shard.fibers().now() + delay)) return;
+    }
+    serve(exchange);
+  };
+}
 
 std::unique_ptr<io::Http> make_shard_http(Shard& shard, io::Streams& streams, io::Clock& clock,
                                           io::Trace& trace) {

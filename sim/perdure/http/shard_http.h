@@ -12,4 +12,7 @@ namespace perdure::sim {
 std::unique_ptr<io::Http> make_shard_http(Shard& shard, io::Streams& streams, io::Clock& clock,
                                           io::Trace& trace);
 
+// Makes each request wait first, while the shard's host has the fault `slow_responses`.
+io::Http::Serve with_response_delay(Shard& shard, io::Http::Serve serve);
+
 }  // namespace perdure::sim

@@ -266,11 +266,32 @@ class BackupRun {
       if (mark == "backup.log.skipped" && !is_restored && !may_have_gaps()) {
         fail("backup-gap", fmt::format("{} found records trimmed that were not archived", host));
       }
+      if (mark == "backup.restore.done") restored_at_ = universe_.loop.now();
+      if (mark == "backup.restore.applied") founded_at_ = universe_.loop.now();
+      if (mark == "backup.point.created" && !is_restored)
+        original_points_at_.push_back(universe_.loop.now());
+      if (mark == "invoker.attempt.started" && is_restored && !resumed_ && was_original_writing()) {
+        fail("no-harm",
+             fmt::format("{} started a handler although the original was still writing its backup",
+                         host));
+      }
       if (mark == "invoker.attempt.started" && is_restored && starts_paused_ && !resumed_) {
         fail("restore-paused",
              fmt::format("{} started a handler while the cluster was paused", host));
       }
     });
+  }
+
+  // Whether it kept making points, with no gap that a restore could take for its end.
+  bool was_original_writing() const {
+    Nanos last = restored_at_;
+    int points = 0;
+    for (const Nanos at : original_points_at_) {
+      if (at <= last || at - last >= 2 * second) continue;
+      last = at;
+      ++points;
+    }
+    return points >= 5 && last >= founded_at_ && !migration_.uses_export();
   }
 
   // The deployment is in a restore point, and no disk holds the only copy of the cluster's
@@ -322,7 +343,7 @@ class BackupRun {
     if (!heals([this] { return restored_.fleet().unformed(); })) return;
     const backup::Point* const point = restored_point();
     if (point == nullptr) return;
-    if (starts_paused_) resume();
+    if (starts_paused_ || original_survives_) resume();
     if (!migration_.keeps_backups()) transfers_.expect_no_backups();
     transfers_.start_audit(restored_.fleet().names(), *point);
     if (!experiment_->heal(backup_heal, [this] { return transfers_.audited(); })) return;
@@ -453,6 +474,8 @@ class BackupRun {
 
   std::optional<VolumeSnapshot> old_copy_;
   std::uint64_t copied_at_ = 0;  // the generation of the catalog
+  Nanos restored_at_ = 0, founded_at_ = 0;
+  std::vector<Nanos> original_points_at_;
   Duration restore_at_ = {};
   bool original_survives_ = false, restores_manual_point_ = false, damages_snapshots_ = false;
   bool starts_paused_ = false, loses_local_copies_ = false;

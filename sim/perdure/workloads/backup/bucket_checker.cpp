@@ -98,16 +98,21 @@ void BucketChecker::catalog_written(const std::string& key, const std::string& b
   if (replaces_lost) {
     // Its copy is older, and may name what has become garbage since.
     lost_catalog_ = *before;
+    if (!before->points.empty()) {
+      const std::uint64_t newest = before->points.back().number;
+      if (universe_.bucket().has(backup::Keys(next.cluster).point(newest)) &&
+          std::ranges::count(next.points, newest, &backup::Point::number) == 0)
+        return fail(
+            "its-word",
+            fmt::format(
+                "restore point {} has vanished with the catalog, although its copy is intact",
+                newest));
+    }
     for (const auto& [written, hash] : hashes_) {
       if (!universe_.bucket().has(written)) damaged_.insert(written);
     }
   }
-  // What replaced a lost catalog may be older than its copies. A coordinator then goes past them.
-  const bool catches_up = lost_catalog_ && before != nullptr && next.is_behind &&
-                          before->generation <= lost_catalog_->generation &&
-                          next.generation > lost_catalog_->generation;
-  if (before != nullptr && !replaces_lost && !catches_up &&
-      next.generation != before->generation + 1) {
+  if (before != nullptr && !replaces_lost && next.generation != before->generation + 1) {
     return fail("backup-monotonic",
                 fmt::format("generation {} of the catalog replaced generation {}", next.generation,
                             before->generation));

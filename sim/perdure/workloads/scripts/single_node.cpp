@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "sim/framework/disk/disk_store.h"
 #include "sim/perdure/check/history_export.h"
 #include "sim/perdure/check/replicas.h"
 #include "sim/perdure/check/trims.h"
@@ -23,6 +24,13 @@ const std::vector<std::string> crash_marks = {
     "tables.snapshot.taken",    "node.checkpoint.started",    "node.checkpoint.done",
     "log.chains.extended",      "processor.leader.announced", "node.shard.opened",
     "processor.outbox.delayed", "invoker.attempt.failed"};
+
+// docs/user/recovery.md says that a single server writes each of these again.
+void lose_dispensable_files(DiskStore& disk, Dice dice) {
+  for (const char* name : {"life.0", "life.1", "nodes", "nodes.copy", "write-marks"}) {
+    if (dice.below(4) != 0) (void)disk.remove(name);
+  }
+}
 
 }  // namespace
 
@@ -53,7 +61,12 @@ Verdict single_node(const Config& config) {
   node.use_shards(shards);
   node::Options options = draw_node_options(*experiment);
   options.witness = &replicas.witness(node);
-  node.start([&universe, &node, options, changes](std::span<const io::World> worlds) {
+  const bool loses_files =
+      experiment->extra("limit.lose_small_files",
+                        experiment->dice("node.small_files").below(3) == 0) != 0;
+  node.start([&universe, &node, options, changes, loses_files](std::span<const io::World> worlds) {
+    if (loses_files)
+      lose_dispensable_files(node.disk(), universe.dice("node.lost_files", node.crashes()));
     node::Options this_time = options;
     if (changes) change_settings(universe, node, this_time);
     // Never smaller, or a record that was accepted might not fit any more.

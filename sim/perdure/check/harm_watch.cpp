@@ -1,0 +1,44 @@
+#include "sim/perdure/check/harm_watch.h"
+
+#include <fmt/format.h>
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+namespace perdure::sim {
+
+HarmWatch::HarmWatch(const nlohmann::json& status, Obligations owed) : owed_(std::move(owed)) {
+  for (const nlohmann::json& node : status.at("nodes"))
+    names_[node.at("id").get<std::uint64_t>()] = node.at("name").get<std::string>();
+  for (const nlohmann::json& replica : status.at("partitions")) {
+    if (replica.at("mode") == "leader")
+      leaders_[replica.at("id").get<std::uint64_t>()] =
+          names_[replica.at("node").get<std::uint64_t>()];
+  }
+}
+
+std::string HarmWatch::see(const TraceEvent& event) {
+  const std::string host(event.host);
+  is_upgrading_ = is_upgrading_ || event.name == "node.features.in_use";
+  if (event.name == "processor.leader.announced")
+    return see_takeover(event.number("partition"), host);
+  const bool is_verdict =
+      event.name == "node.sick" || (event.name == "node.health" && event.text("is") != "alive");
+  const bool is_harm =
+      (is_verdict && owed_.owes_progress(host) && !owed_.concerns(names_[event.number("node")])) ||
+      (event.name == "process.exits" && !owed_.may_exit(host)) ||
+      (event.name == "raft.leads" && owed_.impaired.empty() && owed_.broken_links.empty());
+  return is_harm ? fmt::format("{} logged {} {}", host, event.name, show_fields(event)) : "";
+}
+
+std::string HarmWatch::see_takeover(std::uint64_t partition, const std::string& leader) {
+  const std::string before = std::exchange(leaders_[partition], leader);
+  // The other leaders are balanced again when a node loses its partitions. A leader announces a new
+  // feature level by taking over from itself.
+  const bool has_cause =
+      before != leader ? owed_.named_max() > 0 : owed_.concerns(leader) || is_upgrading_;
+  return has_cause ? ""
+                   : fmt::format("{} took over partition {} from {}", leader, partition, before);
+}
+
+}  // namespace perdure::sim

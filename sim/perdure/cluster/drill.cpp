@@ -1,0 +1,352 @@
+#include "sim/perdure/cluster/drill.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "engine/base/number.h"
+#include "engine/io/fibers.h"
+#include "sim/framework/disk/disk_store.h"
+#include "sim/framework/network/network.h"
+#include "sim/framework/world/guests.h"
+#include "sim/perdure/check/harm_watch.h"
+#include "sim/perdure/check/properties.h"
+#include "sim/perdure/cluster/drill_plan.h"
+#include "sim/perdure/cluster/faults_at_rest.h"
+#include "sim/perdure/workloads/requests.h"
+
+namespace perdure::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr Duration accepted_within = seconds(10);  // docs/user/cluster.md
+constexpr Duration alerted_within = seconds(12), normal_within = seconds(20);
+constexpr Duration quiet_before_drill = seconds(4);  // longer than a leader waits to renew a loglet
+constexpr Duration drill_poll = milliseconds(250), drill_at_most = std::chrono::minutes(9);
+constexpr std::size_t drill_keys = 8;
+using Latencies = std::array<Duration, drill_keys>;
+
+// What the recorder's observer, which outlives the drill, shares with it.
+struct DrillState {
+  std::optional<HarmWatch> harm;
+  bool has_ended = false;
+};
+
+std::uint64_t gauge_in(std::string_view metrics, std::string_view series) {
+  const std::string start = fmt::format("\n{} ", series);
+  const std::size_t at = metrics.find(start);
+  CHECK(at != std::string_view::npos);
+  metrics.remove_prefix(at + start.size());
+  return number_in(metrics.substr(0, metrics.find('\n'))).value();
+}
+
+class Drill {
+ public:
+  struct Parts {
+    Experiment& experiment;
+    const Fleet& fleet;
+    const FleetShape& shape;
+    TrueTime* true_time;
+    DrillPlan plan;
+    std::shared_ptr<DrillState> state;
+  };
+
+  Drill(io::World& world, Parts parts)
+      : world_(world),
+        parts_(std::move(parts)),
+        owed_(obligations_under(parts_.plan.faults, parts_.fleet.names())),
+        serving_(parts_.fleet.names()) {
+    std::erase_if(serving_, [this](const std::string& node) { return !owed_.owes_progress(node); });
+  }
+
+  // Error: cancelled, or there was a finding.
+  Result<void> run() {
+    TRY_VOID(set_stage());
+    TRY(normal, measure_latencies());
+    const std::uint64_t takeovers_before = takeovers();
+    const bool is_safe = node_port("GET", "/cluster/safe").has_value();
+    if (is_safe && parts_.plan.lowers_replication_after) {
+      TRY_VOID(end_outage_by_lower_replication(*parts_.plan.lowers_replication_after));
+    } else if (is_safe || owed_.impaired.empty()) {
+      TRY_VOID(serve_through_faults());
+    } else {
+      inject_faults();
+      if (!write_all(alerted_within)) TRY_VOID(expect_alert());
+    }
+    TRY_VOID(set_stage());
+    // The way to another leader may be longer.
+    if (parts_.plan.distance && takeovers() != takeovers_before) return {};
+    return expect_latencies(normal);
+  }
+
+ private:
+  Universe& universe() const { return parts_.experiment.universe(); }
+  Instant now() const { return world_.fibers.now(); }
+  Result<void> sleep(Duration time) { return world_.fibers.sleep_until(now() + time); }
+  void count(std::string_view property) const { universe().recorder.count(property, 1); }
+  std::uint64_t takeovers() const { return universe().recorder.hits("processor.leader.announced"); }
+
+  Result<void> require(const Result<void>& outcome, const char* check, const char* subject,
+                       std::string_view context) {
+    if (outcome || outcome.error().code == Code::cancelled) return outcome;
+    parts_.experiment.report(
+        {.check = check,
+         .subject = subject,
+         .detail = fmt::format("in a drill with {}, {}: {}", show_all(parts_.plan.faults), context,
+                               outcome.error().detail)});
+    return outcome;
+  }
+
+  Result<void> retry_for(Duration time, const std::function<Result<void>()>& attempt) {
+    for (const Instant deadline = now() + time;;) {
+      Result<void> outcome = attempt();
+      if (outcome || now() + drill_poll >= deadline) return outcome;
+      TRY_VOID(sleep(drill_poll));
+    }
+  }
+
+  // --- requests ---
+
+  Result<std::string> request(const Asked& asked, Instant deadline) {
+    TRY(response, ask(world_, asked, deadline));
+    if (response.status / 100 == 2) return std::move(response.body);
+    return fail(Code::failed, fmt::format("{} {}", response.status, response.body));
+  }
+
+  Result<std::string> node_port(const char* method, const char* target, std::string body = {}) {
+    return request({.authority = serving_.front() + ":5122",
+                    .method = method,
+                    .target = target,
+                    .body = std::move(body)},
+                   now() + accepted_within);
+  }
+
+  Result<nlohmann::json> status() {
+    TRY(text, node_port("GET", "/cluster/status"));
+    return nlohmann::json::parse(text);
+  }
+
+  // A repeated key adds a record, but no invocation.
+  Result<void> send(std::size_t key, Instant deadline) {
+    TRY_VOID(request({.authority = serving_[key % serving_.size()] + ":8080",
+                      .method = "POST",
+                      .target = "/Echo/echo/send",
+                      .headers = {{"content-type", "text/plain"},
+                                  {"idempotency-key", fmt::format("drill{}", key)}},
+                      .body = "x"},
+                     deadline));
+    return {};
+  }
+
+  Result<Latencies> write_all(Duration within) {
+    Result<Latencies> latencies;
+    const Instant began = now();
+    io::Group writing(world_.fibers);
+    for (std::size_t key = 0; key < drill_keys; ++key) {
+      const auto write = [&, key] {
+        const Result<void> sent = retry_for(within, [&] { return send(key, began + within); });
+        if (!sent) latencies = std::unexpected(sent.error());
+        if (latencies) latencies->at(key) = now() - began;
+      };
+      writing.start("drill.write", write, io::Stack::large);
+    }
+    writing.join();
+    return latencies;
+  }
+
+  Result<Latencies> require_writes(const char* subject, std::string_view context) {
+    Result<Latencies> written = write_all(accepted_within);
+    if (!written) TRY_VOID(require(std::unexpected(written.error()), "its-word", subject, context));
+    return written;
+  }
+
+  Result<void> set_replication(std::uint32_t copies) {
+    const std::string text = log::to_text({.copies = copies, .zones = parts_.shape.zones});
+    const auto post = [&]() -> Result<void> {
+      TRY_VOID(node_port("POST", "/cluster/replication", text));
+      return {};
+    };
+    return require(retry_for(accepted_within, post), "its-word", "replication",
+                   "the replication cannot be changed");
+  }
+
+  // --- phases ---
+
+  void inject_faults() {
+    universe().loop.after(0, Life(), Kind::nemesis, 0, [this] {
+      for (const faults::Fault& fault : parts_.plan.faults) parts_.experiment.inject(fault);
+    });
+  }
+
+  static std::size_t count_named(const nlohmann::json& cluster) {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        cluster.at("nodes"),
+        [](const nlohmann::json& node) { return node.at("health") != "alive"; }));
+  }
+
+  // Ends all faults but the distance, and waits until the cluster has been at rest for a while.
+  Result<void> set_stage() {
+    universe().loop.after(0, Life(), Kind::nemesis, 0, [this] {
+      parts_.experiment.end_faults();
+      if (parts_.plan.distance) parts_.experiment.inject(*parts_.plan.distance);
+    });
+    const auto changes = [this] {
+      const Recorder& recorder = universe().recorder;
+      return takeovers() + recorder.hits("node.plan.changed") + recorder.hits("node.health") +
+             recorder.hits("node.recovered");
+    };
+    const auto is_at_rest = [&]() -> Result<void> {
+      if (std::string unrest = parts_.fleet.unrest(); !unrest.empty())
+        return fail(Code::failed, std::move(unrest));
+      const std::uint64_t before = changes();
+      TRY_VOID(sleep(quiet_before_drill));
+      for (const std::string& node : parts_.fleet.names()) {
+        TRY(text,
+            request({.authority = node + ":5122", .method = "GET", .target = "/cluster/status"},
+                    now() + accepted_within));
+        if (count_named(nlohmann::json::parse(text)) > 0) return fail(Code::failed, text);
+      }
+      return changes() == before ? Result<void>() : fail(Code::failed, "it keeps changing");
+    };
+    return require(retry_for(rest_at_most, is_at_rest), "back-to-normal", "cluster",
+                   "the cluster does not come to rest");
+  }
+
+  Result<void> serve_through_faults() {
+    TRY(before, status());
+    parts_.state->harm.emplace(before, owed_);
+    if (parts_.true_time != nullptr) parts_.true_time->set_strict(true);
+    inject_faults();
+    std::size_t new_key = drill_keys;
+    for (const Instant end = now() + parts_.plan.lasts; now() < end;) {
+      TRY_VOID(require_writes("safe", "a cluster that was safe and ready accepts no write"));
+      (void)send(new_key++, now() + accepted_within);  // It gives the deployment work.
+      TRY_VOID(sleep(seconds(1)));
+    }
+    parts_.state->harm.reset();
+    if (parts_.true_time != nullptr) parts_.true_time->set_strict(false);
+    count(property::no_harm);
+    if (!owed_.impaired.empty()) count(property::its_word);
+    return expect_named();
+  }
+
+  Result<void> expect_named() {
+    std::vector<faults::Fault> active = parts_.plan.faults;
+    std::erase_if(active, [this](faults::Fault& fault) {
+      return *faults::lasting(fault) <= parts_.plan.lasts;
+    });
+    const std::size_t named_min = obligations_under(active, parts_.fleet.names()).named_min;
+    if (named_min == 0) return {};
+    count(property::not_silent);
+    TRY(cluster, status());
+    if (count_named(cluster) >= named_min) return {};
+    return require(fail(Code::failed, cluster.at("nodes").dump()), "not-silent", "status",
+                   "the status names no node");
+  }
+
+  Result<void> end_outage_by_lower_replication(Duration outage) {
+    const FleetShape& shape = parts_.shape;
+    TRY_VOID(set_replication(shape.nodes - (shape.splits_roles ? 1 : 0)));
+    TRY_VOID(sleep(quiet_before_drill));
+    inject_faults();
+    if (!write_all(outage) && outage >= alerted_within) TRY_VOID(expect_alert());
+    TRY_VOID(set_replication(shape.copies));
+    TRY_VOID(require_writes("replication", "writes do not resume with a lower replication"));
+    count(property::its_word);
+    return {};
+  }
+
+  // The conditions of PerdureNodeNotReady and PerdurePartitionsWithoutLeader.
+  Result<void> expect_alert() {
+    count(property::not_silent);
+    std::uint64_t partitions = 0, leaders = 0;
+    for (const std::string& node : serving_) {
+      TRY(metrics, request({.authority = node + ":5122", .method = "GET", .target = "/metrics"},
+                           now() + accepted_within));
+      if (gauge_in(metrics, "perdure_ready") == 0) return {};
+      partitions = gauge_in(metrics, "perdure_cluster_partitions");
+      leaders += gauge_in(metrics, R"(perdure_partitions{mode="leader"})");
+    }
+    if (leaders < partitions) return {};
+    return require(fail(Code::failed, "all nodes are ready, and all partitions are led"),
+                   "not-silent", "metrics", "writes are stuck without an alert");
+  }
+
+  // The worst of a few rounds. The first round also opens the connections, and does not count.
+  Result<Latencies> measure_latencies() {
+    Latencies worst = {};
+    for (int round = 0; round < 4; ++round) {
+      TRY(latencies, require_writes("ready", "a cluster at rest accepts no write"));
+      for (std::size_t key = 0; round > 0 && key < drill_keys; ++key)
+        worst.at(key) = std::max(worst.at(key), latencies.at(key));
+    }
+    return worst;
+  }
+
+  Result<void> expect_latencies(const Latencies& normal) {
+    count(property::back_to_normal);
+    const auto is_normal = [&]() -> Result<void> {
+      TRY(latencies, write_all(accepted_within));
+      for (std::size_t key = 0; key < drill_keys; ++key) {
+        if (latencies.at(key) <= 2 * normal.at(key) + milliseconds(20)) continue;
+        return fail(Code::failed, fmt::format("{} instead of {}", faults::show(latencies.at(key)),
+                                              faults::show(normal.at(key))));
+      }
+      return {};
+    };
+    return require(retry_for(normal_within, is_normal), "back-to-normal", "latency",
+                   "a write stays slow after the fault");
+  }
+
+  io::World& world_;
+  const Parts parts_;
+  const Obligations owed_;
+  std::vector<std::string> serving_;
+};
+
+}  // namespace
+
+bool passes_drill(Experiment& experiment, const Fleet& fleet, const FleetShape& shape,
+                  TrueTime* true_time) {
+  // Damage that no node has read yet would be a second fault.
+  const auto is_damaged = [](Host* host) { return host->disk().damaged(); };
+  if (shape.nodes < 3 || std::ranges::any_of(fleet.hosts(), is_damaged)) return true;
+  Universe& universe = experiment.universe();
+  const Drill::Parts parts{.experiment = experiment,
+                           .fleet = fleet,
+                           .shape = shape,
+                           .true_time = true_time,
+                           .plan = draw_drill(experiment.dice("cluster.drill"), shape),
+                           .state = std::make_shared<DrillState>()};
+  universe.recorder.observe([parts](const TraceEvent& event) {
+    const std::string harm = parts.state->harm ? parts.state->harm->see(event) : "";
+    if (harm.empty()) return;
+    parts.experiment.report(
+        {.check = "no-harm",
+         .subject = std::string(event.name),
+         .detail = fmt::format("in a drill with only {}, {}", show_all(parts.plan.faults), harm)});
+  });
+  // A cut that has healed would otherwise hold back frames until its planned end.
+  universe.network().reset_connections_among(universe.hosts());
+  universe.add_host({.name = "drill", .helper = true}).start(on_shard_0([parts](io::World& world) {
+    const Result<void> done = Drill(world, parts).run();
+    parts.state->has_ended = true;
+    if (!done && done.error().code != Code::cancelled)
+      parts.experiment.report(
+          {.check = "liveness.served", .subject = "drill", .detail = done.error().detail});
+  }));
+  if (!comes_to_be(experiment, drill_at_most, "liveness.served",
+                   [&] { return parts.state->has_ended ? "" : "the drill does not end"; }))
+    return false;
+  experiment.end_faults();
+  return comes_to_rest(experiment, fleet);
+}
+
+}  // namespace perdure::sim

@@ -1,0 +1,20 @@
+// A fault drill: one fault hits a cluster that is at rest, so all that follows has a known cause.
+//
+//     measure latency ─► ask whether it is safe ─► fault, under load ─► heal ─► measure again
+//
+// The drill sees what clients and operators see, and checks the five properties of
+// docs/design/simulator.md.
+#pragma once
+
+#include "sim/framework/scenario.h"
+#include "sim/perdure/check/true_time.h"
+#include "sim/perdure/cluster/fleet.h"
+
+namespace perdure::sim {
+
+// Runs between events until the cluster has recovered, and returns false after a finding.
+// `true_time` may be null.
+bool passes_drill(Experiment& experiment, const Fleet& fleet, const FleetShape& shape,
+                  TrueTime* true_time);
+
+}  // namespace perdure::sim
