@@ -93,6 +93,7 @@ std::optional<Risk> risk_of_partition(const RedundancyFacts& facts, const Partit
   }
   if (last_loglet_on_removed_node(copies.chain, facts.nodes))
     return risk("still has log records that were stored on a removed node");
+  if (placement.frozen) return risk("is frozen, so it would not fail over");
   return std::nullopt;
 }
 
@@ -158,10 +159,36 @@ Result<void> check_vote_dispensable(NodeId node, const std::vector<NodeId>& vote
   return fail(Code::conflict, "a vote without which the metadata group has no majority");
 }
 
+std::string why_no_spare(const membership::Nodes& nodes, log::Replication replication) {
+  std::vector<log::Member> servers;
+  log::Nodes all;
+  for (const NodeEntry& node : nodes.nodes) {
+    if (node.state != NodeState::active || !node.has(NodeRole::log)) continue;
+    servers.push_back({.node = node.id, .zone = node.zone, .region = node.region});
+    all.push_back(node.id);
+  }
+  std::string needed;
+  for (const NodeId node : all) {
+    log::Nodes others = all;
+    std::erase(others, node);
+    if (!log::is_write_quorum(servers, replication, others))
+      needed += (needed.empty() ? "" : " or ") + nodes.find(node)->name;
+  }
+  if (replication.copies < 2 || needed.empty()) return {};
+  return "replication " + log::to_text(replication) +
+         " leaves no node to spare: a write waits for "
+         "all of its copies, so writes stop without node " +
+         needed +
+         "; add a node with the log role, or run 'perdure cluster reconfigure' with a lower "
+         "--replication";
+}
+
 std::vector<Risk> risks_of_next_loss(const RedundancyFacts& facts) {
   if (facts.replication.copies < 2) return {{Risk::Kind::configuration, "the replication is 1"}};
   std::vector<Risk> risks;
   add_risks_of_nodes(facts, risks);
+  if (std::string why = why_no_spare(facts.nodes, facts.replication); !why.empty())
+    risks.push_back({Risk::Kind::no_spare, std::move(why)});
   for (const NodeId node : facts.unresponsive) {
     CHECK(facts.usable.contains(node));
     risks.push_back(

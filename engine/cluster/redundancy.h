@@ -37,12 +37,17 @@ Result<void> check_dispensable(NodeId node, const PartitionCopies& copies);
 Result<void> check_vote_dispensable(NodeId node, const std::vector<NodeId>& voters,
                                     const std::set<NodeId>& present);
 
-// A reason why the loss of one more node could lose data, or stop the metadata group.
+// Names the nodes without any one of which the replication cannot be met. Empty if there are none,
+// or if there is only one copy.
+std::string why_no_spare(const membership::Nodes& nodes, log::Replication replication);
+
+// A reason why the loss of one more node could lose data, or stop writes or the metadata group.
 struct Risk {
   enum class Kind : std::uint8_t {
     configuration,  // Only an operator can end it.
     node_down,
     restoring,  // It ends by itself.
+    no_spare,   // No data would be lost, but writes would wait for the node.
   };
   Kind kind = Kind::restoring;
   std::string why;

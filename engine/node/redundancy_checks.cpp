@@ -45,6 +45,7 @@ std::string_view reason_code(Risk::Kind kind) {
     case Risk::Kind::configuration: return "configuration";
     case Risk::Kind::node_down: return "node_down";
     case Risk::Kind::restoring: return "restoring";
+    case Risk::Kind::no_spare: return "no_spare";
   }
   UNREACHABLE();
 }
@@ -68,6 +69,14 @@ Result<void> check_replaceable(Shard::Rooms& shard, NodeId node) {
   TRY(needs, survey_needs(shard));
   const std::vector<NodeId> members = cluster::members_of(shard.state->nodes(), NodeId(0));
   return cluster::survey_dispensable(needs, node, known_voters(shard).value_or(members));
+}
+
+// A cluster that is still forming has no spare either.
+void warn_if_no_spare(Shard::Rooms& shard) {
+  const membership::Nodes& nodes = shard.state->nodes();
+  const std::string why = cluster::why_no_spare(nodes, shard.state->replication());
+  if (!why.empty() && nodes.nodes.size() >= std::max<std::size_t>(3, shard.options.join.size()))
+    shard.world.trace.event(io::Level::warn, "node.replication.no_spare", {{"why", why}});
 }
 
 ops::Reasons probe_safety(Shard::Rooms& shard) {

@@ -18,4 +18,7 @@ ops::Reasons probe_safety(Shard::Rooms& shard);
 // are restored. An orchestrator thus waits before it takes the next node.
 ops::Reasons why_still_restoring(Shard::Rooms& shard);
 
+// Logs a warning at a start, if writes would stop without one of the nodes.
+void warn_if_no_spare(Shard::Rooms& shard);
+
 }  // namespace perdure::node

@@ -23,6 +23,7 @@
 #include "engine/node/monitoring.h"
 #include "engine/node/node_port.h"
 #include "engine/node/opening.h"
+#include "engine/node/redundancy_checks.h"
 #include "engine/node/rollback_watch.h"
 #include "engine/node/rooms.h"
 #include "engine/replica/snapshot_fetch.h"
@@ -215,6 +216,7 @@ Result<void> open_rooms(Shard::Rooms& r) {
   TRY_VOID(open_cluster(r));
   r.health_watch->start();
   report_features(r);
+  if (r.first()) warn_if_no_spare(r);
 
   r.schema = std::make_unique<SchemaView>(r.world, *r.metadata, *r.state);
   TRY_VOID(r.schema->open(r.world.clock.steady() + cluster::open_patience));

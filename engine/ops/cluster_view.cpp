@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "engine/cluster/redundancy.h"
 #include "engine/io/clock.h"
 #include "engine/io/peers.h"
 #include "engine/ops/backup_routes.h"
@@ -78,6 +79,13 @@ Json replica_json(io::ShardAddress at, const PartitionView& view) {
           {"snapshot_lsn", view.snapshot_lsn},
           {"snapshot_at",
            view.snapshot_at ? Json(wire::instant_text(*view.snapshot_at, 3, "Z")) : Json()}};
+}
+
+Json warnings_json(const cluster::ClusterState& state) {
+  Json warnings = Json::array();
+  if (std::string why = cluster::why_no_spare(state.nodes(), state.replication()); !why.empty())
+    warnings.push_back(std::move(why));
+  return warnings;
 }
 
 Json metadata_json(const raft::Raft* raft) {
@@ -183,6 +191,7 @@ std::string cluster_text(const StatusSources& r) {
                     {"partitions", std::move(partitions)},
                     {"metadata", metadata_json(r.raft)},
                     {"paused", r.state.is_paused()},
+                    {"warnings", warnings_json(r.state)},
                     {"data_loss", r.loss_reports},
                     {"backup", r.backup ? backup_json(*r.backup) : Json()}});
 }

@@ -8,6 +8,7 @@
 #include "engine/base/number.h"
 #include "engine/cluster/joining.h"
 #include "engine/cluster/reconfigure.h"
+#include "engine/cluster/redundancy.h"
 #include "engine/cluster/removal.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
@@ -196,7 +197,11 @@ Result<std::string> Operations::change_replication(std::string_view text) {
           }));
   world_.trace.event(io::Level::warn, "node.replication.changed",
                      {{"to", log::to_text(config.replication)}});
-  return plan_text(world_, *store);
+  TRY(plan, plan_text(world_, *store));
+  Json changed = Json::parse(plan);
+  if (std::string why = cluster::why_no_spare(nodes, config.replication); !why.empty())
+    changed["warning"] = std::move(why);
+  return json_line(changed);
 }
 
 Result<std::string> Operations::resume() {

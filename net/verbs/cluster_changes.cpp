@@ -108,6 +108,9 @@ int reconfigure(const ToldOfCluster& told, bool of_partition) {
     const auto answer = post(told, step.path, step.body);
     if (!answer) return answer.error();
     plan = answer->body;
+    const Result<Json> changed = wire::json_from_text<Json>(plan);
+    if (changed && changed->contains("warning"))
+      complain("warning: " + text_of(*changed, "warning"), 0);
   }
   return show_plan(told, plan);
 }

@@ -80,6 +80,9 @@ std::string notices_text(const Json& status) {
     text += "disk: node " + text_of(node, "name") +
             (disk == "low" ? " is low on space\n" : " is full, and takes no new work\n");
   }
+  for (const std::string& warning : status.value("warnings", std::vector<std::string>())) {
+    text += "warning: " + warning + "\n";
+  }
   for (const std::string& report : status.value("data_loss", std::vector<std::string>())) {
     text += "DATA LOSS: " + report + "\n";
   }

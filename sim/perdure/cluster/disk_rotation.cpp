@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,6 +20,12 @@ constexpr std::size_t disks_replaced = 3;
 constexpr Duration poll_interval = std::chrono::milliseconds(100);
 constexpr Duration poll_timeout = std::chrono::seconds(5);
 
+// Without a spare node, writes wait for the replacement, but the data must survive.
+bool lacks_only_a_spare(const Answered& response) {
+  return response.body.contains("no_spare") &&
+         nlohmann::json::parse(response.body).at("reasons").size() == 1;
+}
+
 // Polls each node in turn until it responds with status 200.
 bool wait_for(Experiment& experiment, const std::string& client,
               const std::vector<std::string>& nodes, const std::string& target) {
@@ -28,7 +35,7 @@ bool wait_for(Experiment& experiment, const std::string& client,
       const Result<Answered> response =
           ask(world, {.authority = *node + ":5122", .method = "GET", .target = target},
               world.fibers.now() + poll_timeout);
-      if (response && response->status == 200) {
+      if (response && (response->status == 200 || lacks_only_a_spare(*response))) {
         ++node;
         continue;
       }

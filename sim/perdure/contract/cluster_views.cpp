@@ -4,6 +4,7 @@
 #include <map>
 
 #include "engine/base/number.h"
+#include "sim/perdure/cluster/lasting_fault.h"
 #include "sim/perdure/contract/cases.h"
 
 namespace perdure::sim::contract {
@@ -17,7 +18,7 @@ constexpr Rule shows_gauges = {"monitoring.md#metrics", "The gauges agree with t
 constexpr Rule shows_replication = {"cluster.md#choose-the-replication",
                                     "The replication is the one that was set."};
 constexpr Rule is_safe = {"recovery.md#a-lost-disk",
-                          "A healthy cluster of three voters and two copies can lose a node."};
+                          "A healthy cluster is safe if writes go on without any one node."};
 
 // Null if the series is missing.
 Json gauge_in(const std::string& metrics, const std::string& series) {
@@ -79,10 +80,12 @@ void check_cluster_views(Session& s) {
     }
     s.expect_equal(shows_status, leaders, Json::array({line.at("leader")}));
   }
-  if (shape.copies > 1 && shape.voters() >= 3)
-    s.eventually(
-        is_safe, [&] { return s.node_port("GET /cluster/safe", asked).json.at("status"); }, "safe",
-        std::chrono::seconds(5));
+  bool has_spare = true;
+  for (std::uint32_t node = 0; node < shape.nodes; ++node)
+    has_spare &= others_suffice(shape, {node});
+  s.eventually(
+      is_safe, [&] { return s.node_port("GET /cluster/safe", asked).json.at("status"); },
+      has_spare ? "safe" : "unsafe", std::chrono::seconds(5));
 
   s.admin_ok("GET /health");
   s.admin_ok("GET /openapi");

@@ -83,7 +83,7 @@ class RedundancyDriver {
   }
 
   std::string risks(const tests::Command& c) const {
-    constexpr std::array kinds = {"configuration", "node down", "restoring"};
+    constexpr std::array kinds = {"configuration", "node down", "restoring", "no spare"};
     const std::vector<NodeId> unresponsive = tests::numbers<NodeId>(c, "unresponsive");
     std::string text;
     for (const Risk& risk :
