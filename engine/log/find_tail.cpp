@@ -119,6 +119,14 @@ std::optional<Relocation> plan_relocation(const std::vector<Member>& nodeset,
                                           Replication replication,
                                           const std::vector<TailAnswer>& answers,
                                           const std::vector<Member>& spares, Doubtful doubtful) {
+  return plan_relocation(nodeset, replication, answers, spares, doubtful, replication);
+}
+
+std::optional<Relocation> plan_relocation(const std::vector<Member>& nodeset,
+                                          Replication replication,
+                                          const std::vector<TailAnswer>& answers,
+                                          const std::vector<Member>& spares, Doubtful doubtful,
+                                          Replication required) {
   const Seen seen = look(nodeset, answers);
   if (!is_f_majority(nodeset, replication, seen.believed_and_sealed) ||
       is_write_quorum(nodeset, replication, seen.all))
@@ -132,15 +140,22 @@ std::optional<Relocation> plan_relocation(const std::vector<Member>& nodeset,
     widened.push_back(spare);
     usable.push_back(spare.node);
   }
+  const bool is_lowered = !is_write_quorum(widened, replication, usable);
+  if (is_lowered) {
+    replication = {.copies = std::min(replication.copies, required.copies),
+                   .zones = std::min(replication.zones, required.zones),
+                   .regions = std::min(replication.regions, required.regions)};
+  }
   Relocation relocation{.first = seen.committed.next(),
                         .last = last,
                         .from = seen.all,
-                        .to = choose_copyset(widened, replication, usable)};
+                        .to = choose_copyset(widened, replication, usable),
+                        .replication = replication};
   if (relocation.to.empty()) return std::nullopt;
   for (const Member& member : widened | std::views::drop(nodeset.size())) {
     if (std::ranges::count(relocation.to, member.node) > 0) relocation.added.push_back(member);
   }
-  CHECK(!relocation.added.empty());
+  CHECK(is_lowered || !relocation.added.empty());
   CHECK(is_write_quorum(widened, replication, relocation.to));
   return relocation;
 }

@@ -96,6 +96,7 @@ struct Relocation {
   Offset first, last;
   Nodes from, to;
   std::vector<Member> added;
+  Replication replication = {};  // that `to` meets, and that the chain then records
 };
 // Empty if there is no such repair, or if find_tail() needs none. `spares` are in order of
 // preference, and members of the nodeset among them are ignored.
@@ -103,5 +104,13 @@ std::optional<Relocation> plan_relocation(const std::vector<Member>& nodeset,
                                           Replication replication,
                                           const std::vector<TailAnswer>& answers,
                                           const std::vector<Member>& spares, Doubtful doubtful);
+// The same, but if the loglet's replication cannot be met, `required` is enough. That is the
+// cluster's present replication, which an operator may have lowered. The tail is still decided by
+// an f-majority of the loglet's own replication.
+std::optional<Relocation> plan_relocation(const std::vector<Member>& nodeset,
+                                          Replication replication,
+                                          const std::vector<TailAnswer>& answers,
+                                          const std::vector<Member>& spares, Doubtful doubtful,
+                                          Replication required);
 
 }  // namespace perdure::log

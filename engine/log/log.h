@@ -32,6 +32,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -64,6 +65,8 @@ struct Options {
   std::uint64_t window_bytes = 16 << 20;
   Duration open_timeout = std::chrono::seconds(30);
   Duration stall_timeout = std::chrono::seconds(10);  // without a commit: the log ends
+  // If set, it replaces `replication`, which an operator may lower while the log waits for nodes.
+  std::function<Replication()> current_replication = {};
 };
 
 // How a log reaches other nodes; a log that stands alone has none.

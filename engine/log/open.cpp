@@ -160,10 +160,12 @@ class Opening {
       ++left;
       sealing.start("log.seal", [this, i, &chain, &failure, &left, &ended] {
         Loglet& last = chain.loglets.back();
-        const auto end = seal_with_spares(reach_to(last.id), trace_, last, deadline_);
+        const auto end = seal_with_spares(reach_to(last.id), trace_, last, deadline_,
+                                          options_.current_replication);
         if (end) {
           tails_[i] = last.base + (end->last - Offset(0));
           last.nodeset.insert(last.nodeset.end(), end->added.begin(), end->added.end());
+          last.replication = end->replication.value_or(last.replication);
         } else {
           failure = end.error();
         }
@@ -196,8 +198,10 @@ class Opening {
   }
 
   Result<Chain> extend(PartitionId partition, Chain chain, Lsn tail) {
+    const Replication replication =
+        options_.current_replication ? options_.current_replication() : options_.replication;
     TRY(nodeset, choose_nodeset({.partition = partition,
-                                 .replication = options_.replication,
+                                 .replication = replication,
                                  .size = options_.nodeset_size,
                                  .sequencer = options_.node,
                                  .readers = options_.readers},
@@ -205,7 +209,7 @@ class Opening {
     Loglet next{.id = next_loglet_id(partition, chain),
                 .base = chain.loglets.empty() ? Lsn(1) : tail,
                 .nodeset = std::move(nodeset),
-                .replication = options_.replication,
+                .replication = replication,
                 .sequencer = options_.node,
                 .incarnation = options_.incarnation};
     proposed_[next.id] = next;

@@ -52,7 +52,8 @@ class Journey {
   Journey(const Reach& reach, io::Trace& trace, const Loglet& loglet, Instant deadline)
       : reach_(reach), trace_(trace), loglet_(loglet), deadline_(deadline) {}
 
-  Result<SealedLoglet> seal(Instant uses_spares_from) {
+  Result<SealedLoglet> seal(Instant uses_spares_from, std::function<Replication()> required = {}) {
+    required_ = std::move(required);
     uses_spares_from_ = uses_spares_from;
     while (true) {
       TRY(decision,
@@ -170,17 +171,20 @@ class Journey {
         spares.push_back(candidate.member);
     }
     return plan_relocation(place.nodeset, place.replication,
-                           as_answers(survey.answers(), reach_.states()), spares, doubtful_);
+                           as_answers(survey.answers(), reach_.states()), spares, doubtful_,
+                           required_ ? required_() : place.replication);
   }
 
   Result<SealedLoglet> relocate(const Relocation& relocation) {
     PROBE("log.tail_relocated");
+    PROBE_IF(relocation.replication != placement().replication, "log.replication_lowered");
     TRY_VOID(carry_out({.first = relocation.first,
                         .last = relocation.last,
                         .from = relocation.from,
                         .to = relocation.to},
                        relocation.first.prev()));
-    return SealedLoglet{.last = relocation.last, .added = relocation.added};
+    return SealedLoglet{
+        .last = relocation.last, .added = relocation.added, .replication = relocation.replication};
   }
 
   Result<SealedLoglet> repair(const Repair& repair) {
@@ -302,6 +306,7 @@ class Journey {
   Doubtful doubtful_ = Doubtful::kept;
   TransferTimeout transfer_timeout_;
   Instant uses_spares_from_ = io::never;
+  std::function<Replication()> required_;
   std::optional<Relocation> relocation_;  // if the latest answers need one
   Duration digest_patience_ = ask_anew;   // with who may hold what no other does; grows
 };
@@ -316,7 +321,13 @@ Result<Offset> seal_loglet(const Reach& reach, io::Trace& trace, const Loglet& l
 
 Result<SealedLoglet> seal_with_spares(const Reach& reach, io::Trace& trace, const Loglet& loglet,
                                       Instant deadline) {
-  return Journey(reach, trace, loglet, deadline).seal(reach.fibers.now() + spares_after);
+  return seal_with_spares(reach, trace, loglet, deadline, {});
+}
+
+Result<SealedLoglet> seal_with_spares(const Reach& reach, io::Trace& trace, const Loglet& loglet,
+                                      Instant deadline, std::function<Replication()> required) {
+  return Journey(reach, trace, loglet, deadline)
+      .seal(reach.fibers.now() + spares_after, std::move(required));
 }
 
 Result<TailDecision> look_for_tail(const Reach& reach, const Loglet& loglet, Instant deadline) {

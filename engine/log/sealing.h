@@ -29,9 +29,13 @@ Result<Offset> seal_loglet(const Reach& reach, io::Trace& trace, const Loglet& l
 struct SealedLoglet {
   Offset last;
   std::vector<Member> added;
+  std::optional<Replication> replication = {};  // If set, that change also records this.
 };
 Result<SealedLoglet> seal_with_spares(const Reach& reach, io::Trace& trace, const Loglet& loglet,
                                       Instant deadline);
+// The same, with the `required` of plan_relocation(). It may be empty, and may change meanwhile.
+Result<SealedLoglet> seal_with_spares(const Reach& reach, io::Trace& trace, const Loglet& loglet,
+                                      Instant deadline, std::function<Replication()> required);
 
 // What is known of the end of a loglet without touching it: a tail at least that high.
 // Errors: timed_out, cancelled.

@@ -73,21 +73,24 @@ log::NodesetWish Replica::wish() const {
           .readers = line ? line->replicas : std::vector<NodeId>()};
 }
 
-Result<void> Replica::open_log() {
+log::Options Replica::log_options() const {
   const membership::NodeEntry* const self = needs_.state.nodes().find(needs_.layout.node);
   log::NodesetWish wished = wish();
+  return {.node = wished.sequencer,
+          .incarnation = log::Incarnation(needs_.layout.incarnation),
+          .zone = self ? self->zone : std::string(),
+          .replication = wished.replication,
+          .nodeset_size = wished.size,
+          .readers = std::move(wished.readers),
+          .window_records = knob("log.window_records", log::Options().window_records),
+          .window_bytes = knob("log.window_bytes", needs_.options.bounds.append_bytes),
+          .current_replication = [this] { return needs_.state.replication(); }};
+}
+
+Result<void> Replica::open_log() {
   TRY(logs,
       log::open_logs({{.partition = id_, .store = needs_.loglets_of(id_)}}, needs_.chains,
-                     needs_.world.fibers, needs_.world.trace,
-                     {.node = wished.sequencer,
-                      .incarnation = log::Incarnation(needs_.layout.incarnation),
-                      .zone = self ? self->zone : std::string(),
-                      .replication = wished.replication,
-                      .nodeset_size = wished.size,
-                      .readers = std::move(wished.readers),
-                      .window_records = knob("log.window_records", log::Options().window_records),
-                      .window_bytes = knob("log.window_bytes", needs_.options.bounds.append_bytes)},
-                     &needs_.cluster));
+                     needs_.world.fibers, needs_.world.trace, log_options(), &needs_.cluster));
   standing_->log = std::move(logs.front());
   return {};
 }

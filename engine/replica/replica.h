@@ -101,6 +101,7 @@ class Replica {
   void trim_for_who_leaves();
   Result<void> follow();
   Result<Epoch> mint_epoch();
+  log::Options log_options() const;
   Result<void> open_log();
   Result<void> read_and_apply();
   Result<void> replace_stale_tables();

@@ -1,7 +1,8 @@
 // Asks find_tail() from text.  `nodes` begins anew: nodes n=3 copies=2, or with gone=3; after
 // `full` nothing can be repaired for want of room.  Each `says` adds or replaces one answer and
 // prints the decision: says by=1 last=7 committed=5 sealed=1 wiped=0.
-// `relocate spares=4,5` prints the repair that uses those nodes.
+// `relocate spares=4,5` prints the repair that uses those nodes, and `required=2` lowers the
+// replication.
 #include "engine/log/find_tail.h"
 
 #include <algorithm>
@@ -15,7 +16,9 @@ namespace {
 class Bench {
  public:
   std::string operator()(const tests::Command& c) {
-    if (c.verb == "relocate") return relocate(tests::numbers<NodeId>(c, "spares"));
+    if (c.verb == "relocate")
+      return relocate(tests::numbers<NodeId>(c, "spares"),
+                      tests::number(c, "required", replication_.copies));
     if (c.verb == "nodes") {
       nodeset_.clear(), answers_.clear(), states_.clear();
       if (number(c, "gone") != 0) states_[NodeId(number(c, "gone"))] = StorageState::gone;
@@ -41,14 +44,16 @@ class Bench {
   }
 
  private:
-  std::string relocate(const Nodes& nodes) const {
+  std::string relocate(const Nodes& nodes, std::uint64_t required) const {
     std::vector<Member> spares;
     for (const NodeId node : nodes) spares.push_back({.node = node});
-    const auto plan = plan_relocation(nodeset_, replication_, answers_, spares, doubtful_);
+    const auto plan = plan_relocation(nodeset_, replication_, answers_, spares, doubtful_,
+                                      {.copies = static_cast<std::uint32_t>(required)});
     if (!plan) return "none\n";
     std::string text = show(Repair{.first = plan->first, .last = plan->last}) + " on";
     for (const NodeId node : plan->to) text += " n" + std::to_string(node.raw());
     for (const Member& member : plan->added) text += ", add n" + std::to_string(member.node.raw());
+    if (plan->replication != replication_) text += ", as " + to_text(plan->replication);
     return text + "\n";
   }
 
