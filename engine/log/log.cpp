@@ -34,6 +34,7 @@ Log::Log(Parts parts, const Options& options, VersionedChain chain)
              .here = &parts.store,
              .servers = parts.cluster == nullptr ? nullptr : &parts.cluster->servers,
              .fibers = parts.fibers},
+      server_(parts.cluster == nullptr ? nullptr : &parts.cluster->server),
       chain_(std::move(chain)),
       sequencer_(sequencer_options(options, chain_.chain), Offset(1)),
       committed_(open().base.prev()),
@@ -46,6 +47,12 @@ Log::Log(Parts parts, const Options& options, VersionedChain chain)
     trim_point_ = std::max(trim_point_, lsn_of(first, held->trim_point));
   }
   trim_point_ = std::min(trim_point_, committed_);
+  attach(options);
+}
+
+// Begins to write to the last loglet of the chain.
+void Log::attach(const Options& options) {
+  sequencer_ = Sequencer(sequencer_options(options, chain_.chain), Offset(1));
   copies_here_ = std::ranges::find(open().nodeset, node_, &Member::node) != open().nodeset.end();
   store_.watch(open().id, {.node = node_, .incarnation = options.incarnation}, *this);
   // Sealed, or even replaced, since the chain was extended and before we knew that it was.
@@ -53,25 +60,26 @@ Log::Log(Parts parts, const Options& options, VersionedChain chain)
   PROBE_IF(copy.sealed || copy.replaced, "log.sealed_before_opened");
   if (copy.sealed || copy.replaced) sealed(open().id);
   if (open().nodeset.size() == 1 && copies_here_) return;
-  CHECK(parts.cluster != nullptr);
+  CHECK(server_ != nullptr);
   replicator_ =
       std::make_unique<Replicator>(Replicator::Parts{.log = *this,
                                                      .sequencer = sequencer_,
                                                      .loglet = open(),
                                                      .self = node_,
-                                                     .servers = parts.cluster->servers,
-                                                     .server = parts.cluster->server,
+                                                     .servers = *reach_.servers,
+                                                     .server = *server_,
                                                      .fibers = fibers_,
                                                      .trace = trace_,
                                                      .stall_timeout = options.stall_timeout});
   replicator_->start();
-  group_.start("log.chain_watch", [this] { watch_chain(); });
+  chain_watch_.emplace(fibers_).start("log.chain_watch", [this] { watch_chain(); });
 }
 
 Log::~Log() { store_.unwatch(open().id, *this); }
 
 void Log::stop() {
   if (replicator_) replicator_->stop();
+  if (chain_watch_) chain_watch_->stop();
   group_.stop();
 }
 

@@ -15,7 +15,8 @@
 // somebody sealed it, or no write quorum answers.  Then it takes no more (`failed`,
 // `fenced`), what was appended and is not committed is of unknown outcome, and whoever wants
 // to go on opens it again, which seals and extends the chain.  It never reopens itself: its
-// user has to settle what is unknown first.
+// user has to settle what is unknown first.  While it has not ended, renew() moves it to a new
+// loglet.
 //
 // The copy of this node goes straight into its Wal, in the turn of the append; those of
 // others leave at the end of the turn.  A log of one copy has no fiber and sends nothing.
@@ -126,6 +127,10 @@ class Log final : private CopyWatcher, private Replicated {
   // Takes no more, and waits for what is in flight: before a planned reopening, so that
   // nothing is of unknown outcome.  Parks.  Errors: timed_out, cancelled, that of the end.
   Result<void> drain(Instant deadline);
+  // Continues on a new loglet, whose nodeset is chosen now. Records in flight keep their LSNs and
+  // are committed in either loglet, so the observer notices nothing. Meanwhile append() says
+  // retry_later. Parks. After an error, the log has either ended or is as it was.
+  Result<void> renew(const Options& options, Duration drain_timeout);
   // Ends its fibers: before it goes, unless it stands alone.  Parks.
   void stop();
 
@@ -149,6 +154,11 @@ class Log final : private CopyWatcher, private Replicated {
   Log(Parts parts, const Options& options, VersionedChain chain);
 
   const Loglet& open() const { return chain_.chain.loglets.back(); }
+  void attach(const Options& options);
+  std::vector<std::string> detach();
+  Result<VersionedChain> extend_own_chain(const Options& options);
+  Result<void> continue_with(VersionedChain chain, const Options& options,
+                             std::vector<std::string> in_flight);
   void durable(LogletId loglet, Offset last) override;
   void sealed(LogletId loglet) override;
   void failed(LogletId loglet, const Error& why) override;
@@ -172,6 +182,7 @@ class Log final : private CopyWatcher, private Replicated {
   io::Fibers& fibers_;
   io::Trace& trace_;
   const Reach reach_;
+  Server* const server_;  // null if the log stands alone
   VersionedChain chain_;
   Sequencer sequencer_;
   std::unique_ptr<Replicator> replicator_;  // of a log whose nodeset has other nodes
@@ -185,6 +196,7 @@ class Log final : private CopyWatcher, private Replicated {
   bool trimming_chain_ = false;
   std::optional<Timed> timed_append_, timed_commit_;
   io::Group group_;  // of errands to other nodes
+  std::optional<io::Group> chain_watch_;
 };
 
 // Where a partition's copies lie on this node.

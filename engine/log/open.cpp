@@ -22,6 +22,20 @@ class Opening {
   }
 
   Result<std::vector<std::unique_ptr<Log>>> run() {
+    TRY(chains, extend_chains(std::nullopt));
+    return open(std::move(chains));
+  }
+
+  // Error: fenced, if another writer has extended the chain beyond `own`.
+  Result<VersionedChain> run_after(LogletId own) {
+    CHECK(places_.size() == 1);
+    TRY(chains, extend_chains(own));
+    TRY_VOID(drop_strays(places_.front(), chains.front().chain));
+    return std::move(chains.front());
+  }
+
+ private:
+  Result<std::vector<VersionedChain>> extend_chains(std::optional<LogletId> own) {
     while (true) {
       TRY(found, chains_.read(partitions_));
       CHECK(found.size() == places_.size());
@@ -29,8 +43,11 @@ class Opening {
       TRY_VOID(check_held(found));
       if (std::ranges::all_of(found,
                               [this](const VersionedChain& c) { return is_ours(c.chain); })) {
-        return open(std::move(found));
+        return std::move(found);
       }
+      if (own &&
+          (found.front().chain.loglets.empty() || found.front().chain.loglets.back().id != *own))
+        return fail(Code::fenced, "another writer extended the log's chain");
       TRY_VOID(seal_all(found));
       auto swapped = extend_all(found);
       if (!swapped && !worth_another_look(swapped.error())) {
@@ -39,7 +56,6 @@ class Opening {
     }
   }
 
- private:
   // A swap of unknown outcome, or one that lost a race: the chains themselves tell.
   bool worth_another_look(const Error& error) {
     const bool may_pass = error.code == Code::failed || error.code == Code::timed_out ||
@@ -277,6 +293,14 @@ class Opening {
   std::map<LogletId, Loglet> proposed_;
   std::map<PartitionId, Loglet> replaced_;  // the last proposal's
 };
+
+Result<VersionedChain> Log::extend_own_chain(const Options& options) {
+  const std::vector<Place> places = {{.partition = partition_, .store = store_}};
+  std::optional<Cluster> cluster;
+  if (server_ != nullptr) cluster.emplace(Cluster{.servers = *reach_.servers, .server = *server_});
+  return Opening(places, chains_, fibers_, trace_, options, cluster ? &*cluster : nullptr)
+      .run_after(open().id);
+}
 
 Result<std::vector<std::unique_ptr<Log>>> open_logs(const std::vector<Place>& places,
                                                     Chains& chains, io::Fibers& fibers,

@@ -128,7 +128,7 @@ class Sequencer {
   void advance();
   void settle(Offset last, Outcome outcome);
 
-  const SequencerOptions options_;
+  SequencerOptions options_;
   std::vector<Peer> peers_;  // as in the nodeset
   Offset committed_;
   Offset next_;

@@ -20,6 +20,7 @@ namespace {
 constexpr Duration metadata_patience = std::chrono::seconds(30);  // with the metadata store
 constexpr Duration drain_patience = std::chrono::seconds(1);
 constexpr Duration copies_pause = std::chrono::seconds(10);  // between two tries to restore them
+constexpr Duration renewal_pause = std::chrono::milliseconds(250);  // after one has failed
 constexpr Duration handover_poll_interval = std::chrono::milliseconds(250);
 
 // A leader that was frozen or cut off may still see itself in an old placement. If it led again, it
@@ -128,10 +129,10 @@ Result<void> Replica::lead() {
   return std::unexpected(*partition_->broken());
 }
 
-// Until the plan says otherwise, the log has ended, or is better opened anew.
+// Until the plan says otherwise, the log has ended, or a new feature level must be announced.
 Result<void> Replica::lead_while_planned() {
   io::Clock& clock = needs_.world.clock;
-  bool over = false, restoring = false, trimming = false;
+  bool over = false, restoring = false, trimming = false, renewing = false;
   io::Group watching(needs_.world.fibers);
   watching.start("node.replica.leads", [this, &over] {
     over = partition_->wait_until_it_leads_no_longer().has_value();
@@ -172,14 +173,24 @@ Result<void> Replica::lead_while_planned() {
         trimming = false;
       });
     }
-    const LogRenewal::Step step = renewal.poll(fitness_of_log(), clock.steady());
-    if (step == LogRenewal::Step::renew) break;
-    const bool wants_restart = step == LogRenewal::Step::drain_and_renew || is_behind();
-    may_restart = wants_restart && needs_.prepare_handover(id_);
-    if (may_restart && step == LogRenewal::Step::drain_and_renew) {
-      (void)standing_->log->drain(clock.steady() + drain_patience);
-      break;
+    const LogRenewal::Step step =
+        renewing ? LogRenewal::Step::keep : renewal.poll(fitness_of_log(), clock.steady());
+    if (step != LogRenewal::Step::keep) {
+      renewing = true;
+      renewal = {};
+      watching.start(
+          "node.replica.renews_log",
+          [this, step, &renewing] {
+            const Duration drain = step == LogRenewal::Step::renew ? Duration() : drain_patience;
+            if (!standing_->log->renew(log_options(), drain))
+              (void)needs_.world.fibers.sleep_until(needs_.world.fibers.now() + renewal_pause);
+            renewing = false;
+            changed_.notify_all();
+          },
+          io::Stack::large);
     }
+    const bool wants_restart = is_behind();
+    may_restart = wants_restart && needs_.prepare_handover(id_);
     if (!keeps_leading()) break;
     waited = changed_.wait(wants_restart ? clock.steady() + handover_poll_interval
                                          : renewal.deadline().value_or(io::never));

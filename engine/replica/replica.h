@@ -13,7 +13,7 @@
 //                   replay, announce; anew when more features are in use than it announced
 //     to follow     read what others write, apply it; with tables that begin after the trim
 //                   point fetch a snapshot first (snapshot_fetch.h)
-//     the log       opened anew when its nodes cannot be written to, or when better ones are
+//     the log       renewed when its nodes cannot be written to, or when better ones are
 //                   there for a while; copies that were lost with a disk are made again;
 //                   trimmed, even if nothing happens, while nodes that leave have some of it
 //     broken        made anew from what is on disk; by rot: from what of it can be read whole

@@ -68,6 +68,10 @@ void LogHistory::appended(PartitionId partition, const log::Loglet& loglet, Lsn 
   written_[loglet.id].base = loglet.base;
 }
 
+void LogHistory::may_append_again(LogletId loglet, Lsn lsn, std::string_view bytes) {
+  given_.try_emplace({loglet, lsn}, appends_.find(bytes));
+}
+
 void LogHistory::acknowledged(PartitionId partition, const log::Loglet& loglet, Lsn lsn,
                               std::string_view bytes) {
   ++acks_;

@@ -45,6 +45,7 @@ class LogHistory {
 
   // A writer was given that place for these bytes, which nobody else appends.
   void appended(PartitionId, const log::Loglet&, Lsn, std::string_view bytes);
+  void may_append_again(LogletId loglet, Lsn lsn, std::string_view bytes);  // after a renewal
   void acknowledged(PartitionId, const log::Loglet&, Lsn, std::string_view bytes);
   // Everybody starts with `begun`; reader is a number of its own.
   void reader_begun(std::uint64_t reader, PartitionId, Lsn from);

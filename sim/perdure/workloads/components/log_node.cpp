@@ -34,10 +34,16 @@ class Writing final : public log::Observer {
   }
   void committed(Lsn last) override {
     while (!in_flight_.empty() && in_flight_.front().first <= last) {
-      arena_.history.acknowledged(log_.partition(), loglet(), in_flight_.front().first,
-                                  in_flight_.front().second);
+      arena_.history.acknowledged(log_.partition(), loglet_of(in_flight_.front().first),
+                                  in_flight_.front().first, in_flight_.front().second);
       in_flight_.pop_front();
     }
+  }
+  void renew(const log::Options& options, Duration drain_timeout) {
+    // Any of these may be appended again, and be found by a sealer before renew() returns.
+    const LogletId next = log::next_loglet_id(log_.partition(), log_.chain());
+    for (const auto& [lsn, bytes] : in_flight_) arena_.history.may_append_again(next, lsn, bytes);
+    (void)log_.renew(options, drain_timeout);
   }
   void ended(const Error& why) override {
     if (arena_.ended) arena_.ended(loglet(), why);
@@ -45,6 +51,9 @@ class Writing final : public log::Observer {
 
  private:
   const log::Loglet& loglet() const { return log_.chain().loglets.back(); }
+  const log::Loglet& loglet_of(Lsn lsn) const {
+    return log_.chain().loglets[log::spot_of(log_.chain(), lsn).value().loglet];
+  }
 
   LogArena& arena_;
   log::Log& log_;
@@ -193,20 +202,23 @@ class LogNode final : public Guest, private wal::Listener {
   }
   bool may_write() const { return !arena_.calm || arena_.heir == host_.node(); }
 
+  log::Options log_options() const {
+    return {.node = host_.node(),
+            .incarnation = log::Incarnation(incarnation_),
+            .zone = {},
+            .replication = arena_.replication,
+            .nodeset_size = arena_.nodeset_size,
+            .window_records = arena_.window_records,
+            .window_bytes = 64 << 10,
+            .open_timeout = seconds(20),
+            .stall_timeout = seconds(5)};
+  }
+
   void write_for_ever(PartitionId partition) {
     while (pause(arena_.calm ? milliseconds(100) : draw("writer.rest", arena_.rest_most))) {
       if (!may_write()) continue;
       const std::vector<log::Place> places = {{.partition = partition, .store = *store_}};
-      auto opened = log::open_logs(places, chains_, world_.fibers, world_.trace,
-                                   {.node = host_.node(),
-                                    .incarnation = log::Incarnation(incarnation_),
-                                    .zone = {},
-                                    .replication = arena_.replication,
-                                    .nodeset_size = arena_.nodeset_size,
-                                    .window_records = arena_.window_records,
-                                    .window_bytes = 64 << 10,
-                                    .open_timeout = seconds(20),
-                                    .stall_timeout = seconds(5)},
+      auto opened = log::open_logs(places, chains_, world_.fibers, world_.trace, log_options(),
                                    cluster_.get());
       if (!opened) {
         world_.trace.event(io::Level::info, "writer.refused", {{"why", opened.error().detail}});
@@ -238,6 +250,8 @@ class LogNode final : public Guest, private wal::Listener {
       }
       if (!arena_.full.empty()) trim(log);
       if (!has_said_enough(log)) write_some(log, writing);
+      if (!arena_.calm && !log.ended() && chance("writer.renews", 0.05))
+        writing.renew(log_options(), draw("writer.drains_for", milliseconds(1)));
       if (!scrubbed && somebody_lost_data() && chance("writer.scrubs", arena_.calm ? 1 : 0.1)) {
         scrubbed = scrub(log);
       }

@@ -1,0 +1,54 @@
+#include <gtest/gtest.h>
+
+#include "tests/engine/log/log_nodes.h"
+
+namespace perdure::log::renew_test {
+namespace {
+
+Options options_of_first(std::uint32_t copies) {
+  return {.node = NodeId(1),
+          .incarnation = Incarnation(1),
+          .replication = {.copies = copies},
+          .current_replication = [copies] { return Replication{.copies = copies}; }};
+}
+
+TEST(Renewal, CommitsTheRecordsInFlightWithALowerReplication) {
+  LogNodes nodes(3);
+  nodes.replication = {.copies = 3};
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& log = *nodes.must_open(1);
+    EXPECT_TRUE(nodes.commits(log, "a"));
+    nodes.isolate(3);
+    EXPECT_FALSE(nodes.commits(log, "b", std::chrono::seconds(1)));
+    EXPECT_TRUE(log.renew(options_of_first(2), {}));
+    EXPECT_TRUE(nodes.commits(log, "c"));
+    EXPECT_EQ(log.chain().loglets.size(), 2U);
+    EXPECT_EQ(log.read(Lsn(2), 1).value().front().second, "b");
+    EXPECT_EQ(log.read(Lsn(3), 1).value().front().second, "c");
+    log.stop();
+  }));
+}
+
+TEST(Renewal, LeavesTheLogletOfASuccessorAlone) {
+  LogNodes nodes(3);
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& replaced = *nodes.must_open(1);
+    EXPECT_TRUE(nodes.commits(replaced, "a"));
+    // Its seal cannot finish before the successor has extended the chain.
+    nodes.isolate(1);
+    io::Group renewing(nodes.loop.fibers);
+    renewing.start("renew", [&] { EXPECT_FALSE(replaced.renew(options_of_first(2), {})); });
+    Log& successor = *nodes.must_open(2);
+    nodes.isolate(1, false);
+    renewing.join();
+    EXPECT_EQ(replaced.ended().value().code, Code::fenced);
+    EXPECT_TRUE(nodes.commits(successor, "b"));
+    replaced.stop();
+    successor.stop();
+  }));
+}
+
+}  // namespace
+}  // namespace perdure::log::renew_test
