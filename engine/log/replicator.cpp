@@ -36,6 +36,7 @@ Replicator::Replicator(Parts parts)
     if (member.node != parts_.self) {
       Link link;
       link.node = member.node;
+      link.is_preferred = std::ranges::count(parts_.sequencer.copyset(), link.node) > 0;
       if (is_dead_spare(link.node, parts_.sequencer, parts_.servers)) {
         parts_.sequencer.lost(link.node);
         link.find_at = parts_.fibers.now() + dead_spare_poll;
@@ -103,6 +104,7 @@ void Replicator::keep_time(Instant now) {
   was_in_flight_ = in_flight;
   committed_before_ = sequencer.committed();
   for (Link& link : links_) keep_time(link, now);
+  if (in_flight) tend_copyset(now);
   if (in_flight && now - progress_at_ >= parts_.stall_timeout) {
     PROBE("log.stalled");
     parts_.log.end({Code::failed, "no write quorum of loglet " +
@@ -136,6 +138,7 @@ void Replicator::keep_time(Link& link, Instant now) {
     link.hedge_at = io::never;
     if (sequencer.hedge(link.node)) {
       parts_.trace.count("log.hedges");
+      link.next_trial = now + lost_pause;
       parts_.trace.event(io::Level::debug, "log.hedged",
                          {{"loglet", parts_.loglet.id.raw()}, {"late", link.node.raw()}});
       return;
@@ -309,6 +312,7 @@ void Replicator::answered(Link& link, Offset durable) {
   link.gap_in_a_row = false;
   while (!link.unanswered.empty() && link.unanswered.front().last <= durable) {
     link.patience.answered(now - link.unanswered.front().at);
+    link.latencies.at(link.answers++ % link.latencies.size()) = now - link.unanswered.front().at;
     parts_.trace.took("log.replication", now - link.unanswered.front().at);
     link.unanswered.pop_front();
   }

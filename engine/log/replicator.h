@@ -16,6 +16,8 @@
 //     it says broken, or is lost      a spare at once; tried again after a pause
 //     it says sealed                  somebody ends this loglet: the log is told
 //
+// A node that was replaced is tried again later, beside the spare (copyset_trials.cpp).
+//
 // When nothing is committed for `stall_timeout` though something is to be, the log is told
 // too: its owner opens it anew, among nodes that are there.
 //
@@ -23,6 +25,7 @@
 // into the Wal (log.h).
 #pragma once
 
+#include <array>
 #include <deque>
 #include <functional>
 #include <map>
@@ -82,6 +85,11 @@ class Replicator final : private StoreAnswers {
     Offset told_committed;
     bool gap_in_a_row = false;
     Patience patience;
+    bool is_preferred = false;               // It was in the loglet's first copyset.
+    std::array<Duration, 4> latencies = {};  // of its latest answers
+    std::uint64_t answers = 0;               // since it was last tried
+    Instant next_trial;
+    std::uint32_t failed_trials = 0;
   };
 
   void stored(NodeId by, const Stored& stored) override;
@@ -100,11 +108,20 @@ class Replicator final : private StoreAnswers {
   Duration transfer_time() const;
   void begin_again(Link& link);
   void lose(Link& link);
+  // --- copyset_trials.cpp ---
+  void tend_copyset(Instant now);
+  void begin_trial(Instant now);
+  void judge_trial(Instant now);
+  std::vector<Link*> slowest_first();
+  static Duration least_latency(const Link& link);
+
   Link* find(NodeId node);
   StoreHead head(const Link& link, Offset first) const;
 
   Parts parts_;
   std::vector<Link> links_;  // to all nodes of the nodeset but this one
+  Link* on_trial_ = nullptr;
+  Instant next_review_;  // of the copyset
   io::Event work_;
   bool wanted_ = false, stopping_ = false, was_in_flight_ = false;
   Offset committed_before_;

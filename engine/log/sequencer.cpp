@@ -75,6 +75,7 @@ void Sequencer::rewind(NodeId node) {
 bool Sequencer::hedge(NodeId slow) {
   Peer* const from = find(slow);
   if (sealed_ || from == nullptr || !from->in_copyset) return false;
+  if (release(slow)) return true;
   for (Peer& spare : peers_) {
     if (spare.in_copyset || !spare.reachable) continue;
     Nodes with = copyset();
@@ -86,6 +87,21 @@ bool Sequencer::hedge(NodeId slow) {
     return true;
   }
   return false;
+}
+
+void Sequencer::add(NodeId node) {
+  Peer* const peer = find(node);
+  if (peer != nullptr && !peer->in_copyset) join(*peer);
+}
+
+bool Sequencer::release(NodeId node) {
+  Nodes others;
+  for (const Peer& peer : peers_) {
+    if (peer.node != node && peer.in_copyset && peer.reachable) others.push_back(peer.node);
+  }
+  if (!is_write_quorum(options_.nodeset, options_.replication, others)) return false;
+  if (Peer* const peer = find(node)) peer->in_copyset = false;
+  return true;
 }
 
 // All that is in flight and not surely there, in order.

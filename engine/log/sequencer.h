@@ -89,6 +89,10 @@ class Sequencer {
   void rewind(NodeId node);
   // A spare takes the place of `slow` in the copyset; false when none can.
   bool hedge(NodeId slow);
+  // Enlarges the copyset. Records then commit with whichever write quorum is the fastest.
+  void add(NodeId node);
+  // Takes the node out of the copyset. False if the reachable others in it are no write quorum.
+  bool release(NodeId node);
 
   // Until the next call.  Empty vectors when there is nothing to do.
   const SequencerEffects& take_effects();

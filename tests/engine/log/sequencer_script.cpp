@@ -29,6 +29,10 @@ class Bench {
       sequencer_->found(NodeId(number(c, "node", 0)));
     } else if (c.verb == "rewind") {
       sequencer_->rewind(NodeId(number(c, "node", 0)));
+    } else if (c.verb == "add") {
+      sequencer_->add(NodeId(number(c, "n", 0)));
+    } else if (c.verb == "release") {
+      if (!sequencer_->release(NodeId(number(c, "n", 0)))) return "needed\n";
     } else if (c.verb == "hedge") {
       if (!sequencer_->hedge(NodeId(number(c, "slow", 0)))) return "no spare\n";
     } else {
