@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "engine/log/copy_pacer.h"
+
 namespace perdure::cluster {
 namespace {
 
@@ -55,6 +57,12 @@ Result<void> LogServers::tell(NodeId node, PartitionId partition, std::string fr
   const auto to = needs_.address_of(node, partition);
   if (!to) return unknown(node);
   return rpc_.tell(*to, rpc::Verb::log_frame, frame);
+}
+
+log::CopyPacer* LogServers::pacer(NodeId node, io::Fibers& fibers) {
+  std::shared_ptr<log::CopyPacer>& found = pacers_[node];
+  if (!found) found = std::make_shared<log::CopyPacer>(fibers);
+  return found.get();
 }
 
 }  // namespace perdure::cluster

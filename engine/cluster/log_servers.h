@@ -11,6 +11,8 @@
 #pragma once
 
 #include <functional>
+#include <map>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -40,12 +42,14 @@ class LogServers final : public log::Servers {
                           Instant deadline) override;
   Result<void> tell(NodeId node, PartitionId partition, std::string frame) override;
   std::vector<log::Candidate> members() const override { return needs_.members(); }
+  log::CopyPacer* pacer(NodeId node, io::Fibers& fibers) override;
 
  private:
   rpc::Rpc& rpc_;
   const Needs needs_;
   std::optional<std::uint64_t> watching_;  // links, under that number
   std::optional<std::uint64_t> watching_silence_;
+  std::map<NodeId, std::shared_ptr<log::CopyPacer>> pacers_;
 };
 
 }  // namespace perdure::cluster

@@ -1,7 +1,9 @@
 #include "engine/log/reach.h"
 
 #include <algorithm>
+#include <type_traits>
 
+#include "engine/log/copy_pacer.h"
 #include "engine/log/loglet_store.h"
 
 namespace perdure::log {
@@ -17,6 +19,12 @@ void put_the_missed_last(std::vector<Member>& order, const std::vector<Candidate
 
 }  // namespace
 namespace {
+
+std::size_t size_of_all(const std::vector<std::string>& records) {
+  std::size_t bytes = 0;
+  for (const std::string& record : records) bytes += record.size();
+  return bytes;
+}
 
 // Counting on from where no loglet comes would end us.
 bool is_sound(const TailReply& reply) {
@@ -54,6 +62,26 @@ Result<Reply> Reach::put(NodeId node, Ask asked, Instant deadline) const {
   return reply;
 }
 
+template <class Reply, class Ask>
+Result<Reply> Reach::put_paced(NodeId node, Ask asked, Instant deadline) const {
+  CopyPacer* const pacer =
+      is_bulk && node != self && servers != nullptr ? servers->pacer(node, fibers) : nullptr;
+  if (pacer == nullptr) return put<Reply>(node, std::move(asked), deadline);
+  const Duration timeout = deadline - fibers.now();
+  if constexpr (std::is_same_v<Ask, ReadAsk>) {
+    TRY(permit, pacer->acquire(asked.bytes_max));
+    asked.bytes_max = permit.bytes;
+    Result<Reply> reply = put<Reply>(node, asked, fibers.now() + timeout);
+    pacer->release(permit, reply ? size_of_all(reply->records) : 0);
+    return reply;
+  } else {
+    TRY(permit, pacer->acquire(size_of_all(asked.records)));
+    Result<Reply> reply = put<Reply>(node, std::move(asked), fibers.now() + timeout);
+    pacer->release(permit, reply ? permit.bytes : 0);
+    return reply;
+  }
+}
+
 Result<TailReply> Reach::seal(NodeId node, LogletId loglet, Instant deadline) const {
   return put<TailReply>(node, SealAsk{.loglet = loglet}, deadline);
 }
@@ -61,7 +89,7 @@ Result<TailReply> Reach::tail(NodeId node, const TailAsk& ask, Instant deadline)
   return put<TailReply>(node, ask, deadline);
 }
 Result<TailReply> Reach::repair(NodeId node, RepairAsk ask, Instant deadline) const {
-  return put<TailReply>(node, std::move(ask), deadline);
+  return put_paced<TailReply>(node, std::move(ask), deadline);
 }
 Result<TailReply> Reach::trim(NodeId node, const TrimAsk& ask, Instant deadline) const {
   return put<TailReply>(node, ask, deadline);
@@ -72,7 +100,7 @@ Result<DigestReply> Reach::digest(NodeId node, const DigestAsk& ask, Instant dea
 Result<ReadReply> Reach::read(NodeId node, const ReadAsk& ask, Instant deadline) const {
   // Encoding and decoding would copy a large record twice more.
   if (node == self && here != nullptr) return answer_read(*here, ask);
-  TRY(reply, put<ReadReply>(node, ask, deadline));
+  TRY(reply, put_paced<ReadReply>(node, ask, deadline));
   // Records beyond may never be committed.
   const std::uint64_t wanted = ask.last - ask.first + 1;
   if (reply.records.size() > wanted) reply.records.resize(wanted);

@@ -25,6 +25,8 @@ struct Reach {
   LogletStore* here = nullptr;  // nullptr: this shard has no copies of the partition
   Servers* servers = nullptr;   // nullptr: there are no other nodes
   io::Fibers& fibers;
+  // Reads and repairs wait for their CopyPacer, which does not count towards their deadlines.
+  bool is_bulk = false;
 
   Result<TailReply> seal(NodeId node, LogletId loglet, Instant deadline) const;
   Result<TailReply> tail(NodeId node, const TailAsk& ask, Instant deadline) const;
@@ -45,6 +47,8 @@ struct Reach {
   States states() const;
 
  private:
+  template <class Reply, class Ask>
+  Result<Reply> put_paced(NodeId node, Ask ask, Instant deadline) const;
   Result<std::string> ask(NodeId node, const Question& question, LogletId loglet,
                           Instant deadline) const;
   template <class Reply, class Ask>

@@ -265,9 +265,12 @@ Result<void> Reader::fetch(const Loglet& loglet, Offset first, Offset last) {
                         .last = last,
                         .bytes_max = knob("log.read_bytes", options_.read_bytes)};
   const auto from_any_node = [&](Instant deadline) {
-    return reach().fetch(loglet.nodeset, request, deadline);
+    Reach copies = reach();
+    copies.is_bulk = is_catching_up_;
+    return copies.fetch(loglet.nodeset, request, deadline);
   };
   TRY(fetched, fetch_timeout_.run(parts_.fibers, from_any_node));
+  is_catching_up_ = first + fetched.records.size() <= last;
   if (fetched.records.empty()) {
     put_gap(lsn_of(loglet, std::min(fetched.trim_point, last)));
     return {};

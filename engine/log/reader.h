@@ -108,6 +108,7 @@ class Reader {
   std::deque<Batch> ahead_;
   Usage<"log.read_ahead_bytes"> ahead_bytes_;
   TransferTimeout fetch_timeout_;
+  bool is_catching_up_ = true;  // The last read did not reach the last committed record.
   std::optional<Error> broken_;
   io::Event changed_;  // for the pump and the watcher of the tail
   io::Event ready_;    // for next()

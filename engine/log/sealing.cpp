@@ -341,7 +341,9 @@ Result<TailDecision> look_for_tail(const Reach& reach, const Loglet& loglet, Ins
 
 Result<Scrubbed> scrub_loglet(const Reach& reach, io::Trace& trace, const Loglet& loglet,
                               Offset first, Offset last, Instant deadline) {
-  return Journey(reach, trace, loglet, deadline).scrub(first, last);
+  Reach paced = reach;
+  paced.is_bulk = true;
+  return Journey(paced, trace, loglet, deadline).scrub(first, last);
 }
 
 }  // namespace perdure::log

@@ -17,9 +17,12 @@
 
 #include "engine/base/result.h"
 #include "engine/base/time.h"
+#include "engine/io/fibers.h"
 #include "engine/log/nodeset.h"
 
 namespace perdure::log {
+
+class CopyPacer;
 
 class Servers {
  public:
@@ -31,6 +34,8 @@ class Servers {
   virtual Result<void> tell(NodeId node, PartitionId partition, std::string frame) = 0;
   // Every node that ever may have held a copy, as the configuration says today.
   virtual std::vector<Candidate> members() const = 0;
+  // For bulk copies from or to that node. Null: they are not paced.
+  virtual CopyPacer* pacer(NodeId /*node*/, io::Fibers& /*fibers*/) { return nullptr; }
 };
 
 inline States states_of(const std::vector<Candidate>& members) {

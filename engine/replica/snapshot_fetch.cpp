@@ -11,11 +11,13 @@
 #include "engine/io/disk.h"
 #include "engine/io/tables.h"
 #include "engine/io/trace.h"
+#include "engine/log/copy_pacer.h"
 
 namespace perdure::replica {
 namespace {
 
 constexpr Duration piece_patience = std::chrono::seconds(10);  // with one piece
+constexpr std::uint64_t requested_bytes_max = 1 << 20;
 
 // Without a file: which one is the newest?
 struct SnapshotQuestion {
@@ -23,10 +25,12 @@ struct SnapshotQuestion {
   std::uint64_t number = 0;
   std::string file;
   std::uint64_t at = 0;
+  std::uint64_t bytes_max = 0;  // 0: as many as the source likes. Earlier releases ignore it.
   static constexpr auto fields = wire::list(
       wire::field(1, "partition", &SnapshotQuestion::partition),
       wire::field(2, "number", &SnapshotQuestion::number),
-      wire::field(3, "file", &SnapshotQuestion::file), wire::field(4, "at", &SnapshotQuestion::at));
+      wire::field(3, "file", &SnapshotQuestion::file), wire::field(4, "at", &SnapshotQuestion::at),
+      wire::field(5, "bytes_max", &SnapshotQuestion::bytes_max));
 };
 
 Result<std::string> ask(const ReplicaNeeds& needs, NodeId node, rpc::Verb verb,
@@ -43,13 +47,24 @@ Result<std::string> ask(const ReplicaNeeds& needs, NodeId node, rpc::Verb verb,
   return needs.rpc.ask(*to, verb, wire::encode(question), deadline);
 }
 
+Result<std::string> fetch_piece(const ReplicaNeeds& needs, NodeId from, SnapshotQuestion question,
+                                std::uint64_t bytes_left) {
+  log::CopyPacer* const pacer = needs.cluster.servers.pacer(from, needs.world.fibers);
+  if (pacer == nullptr) return ask(needs, from, rpc::Verb::snapshot, question, piece_patience);
+  TRY(permit, pacer->acquire(std::min(bytes_left, requested_bytes_max)));
+  question.bytes_max = permit.bytes;
+  Result<std::string> piece = ask(needs, from, rpc::Verb::snapshot, question, piece_patience);
+  pacer->release(permit, piece ? piece->size() : 0);
+  return piece;
+}
+
 Result<void> fetch_file(const ReplicaNeeds& needs, NodeId from, SnapshotQuestion question,
                         const tables::SnapshotFile& file, const std::string& folder) {
   TRY(written, needs.world.disk.open(folder + "/" + file.name, io::Open::create));
   TRY_VOID(written->truncate(0));
   question.file = file.name;
   while (question.at < file.size) {
-    TRY(piece, ask(needs, from, rpc::Verb::snapshot, question, piece_patience));
+    TRY(piece, fetch_piece(needs, from, question, file.size - question.at));
     if (piece.empty())
       return fail(Code::corrupt, file.name + " is shorter than the snapshot manifest says");
     TRY_VOID(written->write(question.at, as_bytes(piece)));
@@ -147,7 +162,9 @@ void serve_replicas(rpc::Rpc& rpc, io::World& world, Replicas& replicas, std::si
                 if (!path)
                   return fail(Code::not_found, "the snapshot no longer exists on this node");
                 snapshots.is_read(question.number);
-                return read_piece(world, *path, question.at, piece_bytes);
+                const std::size_t wanted =
+                    question.bytes_max == 0 ? piece_bytes : question.bytes_max;
+                return read_piece(world, *path, question.at, std::min(wanted, piece_bytes));
               }
               if (snapshots.kept().empty())
                 return fail(Code::not_found, "this node has no snapshot of the partition");
