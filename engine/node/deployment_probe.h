@@ -3,14 +3,15 @@
 // while all deployments respond promptly.
 #pragma once
 
+#include <algorithm>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "engine/io/fibers.h"
 #include "engine/io/world.h"
 #include "engine/membership/health_report.h"
+#include "engine/node/probe_history.h"
 #include "engine/wire/schema.h"
 
 namespace perdure::node {
@@ -30,8 +31,9 @@ class DeploymentProbe {
   struct Suspect {
     Instant own_until, peer_until;  // This node, or another, has reason to suspect it until then.
     Instant next_probe;
-    bool is_probing = false;
-    std::optional<bool> is_reached;  // absent before the first result
+    int probes = 0;  // in flight
+    ProbeHistory history;
+    bool is_suspected(Instant now) const { return now < std::max(own_until, peer_until); }
   };
 
   Suspect* find_or_add(const std::string& deployment);

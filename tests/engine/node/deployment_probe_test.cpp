@@ -44,5 +44,23 @@ TEST(DeploymentProbe, ForgetsALostDeploymentOnceItIsRemoved) {
   EXPECT_TRUE(lost_after_a_poll({}).empty());
 }
 
+TEST(ProbeHistory, VouchesForAnErraticDeploymentOnlyAfterManySuccesses) {
+  ProbeHistory history;
+  const Instant start{std::chrono::seconds(1)}, later = start + std::chrono::seconds(2);
+  history.succeeded(later);
+  EXPECT_FALSE(history.is_reached(later));
+  history.succeeded(later);
+  EXPECT_TRUE(history.is_reached(later));
+  history.failed(start, later);
+  EXPECT_FALSE(history.is_lost()) << "a later probe has succeeded";
+  history.failed(later, later);
+  EXPECT_TRUE(history.is_lost());
+  for (int i = 0; i < ProbeHistory::successes_needed_after_failure; ++i) {
+    EXPECT_FALSE(history.is_reached(later));
+    history.succeeded(later);
+  }
+  EXPECT_TRUE(history.is_reached(later));
+}
+
 }  // namespace
 }  // namespace perdure::node::deployment_probe_test
