@@ -7,6 +7,7 @@
 #include "engine/admin/text.h"
 #include "engine/backup/seed.h"
 #include "engine/base/bytes.h"
+#include "engine/base/probe.h"
 #include "engine/cluster/bootstrap.h"
 #include "engine/cluster/fencing.h"
 #include "engine/cluster/identity.h"
@@ -237,7 +238,28 @@ void stop_when_a_later_node_connects(Rooms& r) {
   });
 }
 
+// A single server has its node list in its own log, which the write marks have vouched for. If that
+// names a later incarnation, only the small files are missing or old.
+Result<void> recover_incarnation(Rooms& r) {
+  if (!r.store_of_metadata ||
+      r.store_of_metadata->raft().configuration().voters != std::vector{r.layout.node})
+    return {};
+  TRY(stored, r.metadata->get(membership::nodes_key, cluster::patience_of(r.world, r.known)));
+  TRY(nodes, wire::decode<membership::Nodes>(stored.value));
+  const membership::NodeEntry* const self = nodes.find(r.layout.node);
+  const bool is_alone = std::ranges::all_of(nodes.nodes, [&](const membership::NodeEntry& node) {
+    return &node == self || node.state == membership::NodeState::gone;
+  });
+  if (!is_alone || self == nullptr || self->life.raw() < r.layout.incarnation) return {};
+  PROBE("node.incarnation_recovered");
+  TRY(life, membership::next_life(r.world.disk, self->life));
+  r.layout.incarnation = life.raw();
+  identify(r);
+  return {};
+}
+
 Result<void> register_process(Rooms& r, const cluster::ClusterConfig& config) {
+  TRY_VOID(recover_incarnation(r));
   const Result<void> registered =
       cluster::register_life(r.world, *r.metadata, entry_of(r), r.known);
   if (!registered && registered.error().code == Code::fenced) {
