@@ -484,6 +484,7 @@ Result<void> Coordinator::publish(Point point, const Now& began,
     next = std::move(revised);
   }
   next.features = std::max(next.features, parts_.state.nodes().features);
+  if (point.kind != PointKind::continuous) TRY_VOID(note_copy(owner(), next.generation));
 
   if (parts_.world.trace.rarely("backup.write_delayed")) {
     parts_.world.trace.event(io::Level::debug, "backup.write.delayed");

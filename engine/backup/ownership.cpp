@@ -1,6 +1,8 @@
 #include "engine/backup/ownership.h"
 
 #include <algorithm>
+#include <optional>
+#include <ranges>
 #include <utility>
 
 #include "engine/base/probe.h"
@@ -12,10 +14,42 @@ namespace perdure::backup {
 namespace {
 
 constexpr std::size_t writers_max = 64;
+constexpr std::size_t noted_copies_max = 8;
+constexpr std::string_view noted_copies_key = "backup-copies";  // in the metadata store
 constexpr Duration ownership_timeout = std::chrono::seconds(10);
 
 bool has(const std::vector<std::uint64_t>& list, std::uint64_t item) {
   return std::ranges::find(list, item) != list.end();
+}
+
+struct NotedCopies {
+  std::vector<std::uint64_t> numbers;  // rising
+  friend bool operator==(const NotedCopies&, const NotedCopies&) = default;
+  static constexpr auto fields = wire::list(wire::field(1, "numbers", &NotedCopies::numbers));
+};
+
+// The copies of the catalog that a listing lacks, because it lags.
+struct UnlistedCopies {
+  std::optional<Catalog> newest;
+  std::uint64_t last_noted = 0;  // It may still be on its way to the bucket.
+};
+
+Result<UnlistedCopies> find_unlisted_copies(const CatalogOwner& owner, std::uint64_t last_listed) {
+  TRY(stored, owner.metadata.get(noted_copies_key, owner.world.clock.steady() + ownership_timeout));
+  TRY(noted, wire::decode<NotedCopies>(stored.value));
+  UnlistedCopies found{.last_noted = noted.numbers.empty() ? 0 : noted.numbers.back()};
+  for (const std::uint64_t number : noted.numbers | std::views::reverse) {
+    if (number <= last_listed) break;
+    const Result<std::string> body =
+        owner.repository.get(Keys(owner.layout.fingerprint).point(number));
+    if (!body && body.error().code == Code::corrupt) continue;
+    if (!body) return std::unexpected(body.error());
+    TRY(copy, wire::decode<Catalog>(*body));
+    TRY_VOID(check_catalog(copy));
+    found.newest = std::move(copy);
+    break;
+  }
+  return found;
 }
 
 // A claim that is lost leaves that of the catalog.
@@ -73,6 +107,8 @@ Result<StoredCatalog> create_catalog(const CatalogOwner& owner, const std::strin
                                      std::uint64_t generation) {
   Result<Catalog> copy = owner.repository.catalog_copy(owner.layout.fingerprint);
   if (!copy && copy.error().code != Code::not_found) return std::unexpected(copy.error());
+  TRY(unlisted, find_unlisted_copies(owner, copy ? copy->generation : 0));
+  if (unlisted.newest) copy = *std::move(unlisted.newest);
   TRY(known, register_writer(
                  owner, 0, copy ? Claim{.writer = copy->writer, .number = copy->claim} : Claim()));
   if (!copy) TRY_VOID(check_destination_is_free(owner, known.origin));
@@ -82,7 +118,7 @@ Result<StoredCatalog> create_catalog(const CatalogOwner& owner, const std::strin
   catalog.claim = 0;
   catalog.is_behind = generation > 0 || !etag.empty();
   PROBE_IF(catalog.is_behind, "backup.catalog_replaced");
-  catalog.generation = std::max(catalog.generation, generation) + 1;
+  catalog.generation = std::max({catalog.generation, generation, unlisted.last_noted}) + 1;
   TRY(new_etag, owner.repository.put_catalog(catalog, etag));
   owner.world.trace.event(
       copy || !etag.empty() ? io::Level::warn : io::Level::info, "backup.catalog.created",
@@ -121,9 +157,24 @@ Result<std::uint64_t> make_claim(const CatalogOwner& owner) {
   return known.claims.back().number;
 }
 
+Result<void> note_copy(const CatalogOwner& owner, std::uint64_t number) {
+  const auto with_number = [number](NotedCopies noted) -> Result<NotedCopies> {
+    if (!has(noted.numbers, number)) noted.numbers.push_back(number);
+    std::ranges::sort(noted.numbers);
+    if (noted.numbers.size() > noted_copies_max) noted.numbers.erase(noted.numbers.begin());
+    return noted;
+  };
+  TRY_VOID(metadata::update<NotedCopies>(owner.world, owner.metadata, noted_copies_key,
+                                         owner.world.clock.steady() + ownership_timeout,
+                                         with_number));
+  return {};
+}
+
 Result<StoredCatalog> open_catalog(const CatalogOwner& owner) {
   TRY(copies, owner.repository.copied_points(owner.layout.fingerprint));
-  const std::uint64_t copied = copies.empty() ? 0 : copies.back();
+  const std::uint64_t listed = copies.empty() ? 0 : copies.back();
+  TRY(unlisted, find_unlisted_copies(owner, listed));
+  const std::uint64_t copied = unlisted.newest ? unlisted.newest->generation : listed;
   const std::uint64_t used = std::max(copied, owner.seen_generation);
   std::string etag;
   Result<StoredCatalog> stored = owner.repository.catalog(owner.layout.fingerprint, &etag);

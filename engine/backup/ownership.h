@@ -65,6 +65,10 @@ struct CatalogOwner {
 // Parks. Errors: invalid, for the mistakes above; those of the repository and the metadata store.
 Result<StoredCatalog> open_catalog(const CatalogOwner&);
 
+// Call it before a catalog of that generation gets a copy. open_catalog() then finds the copy
+// although listings lack it. Earlier releases ignore the note. Parks.
+Result<void> note_copy(const CatalogOwner&, std::uint64_t number);
+
 // Returns the number of a new claim. Precondition: open_catalog() has succeeded, and the cluster
 // uses `release_7`, because an older release would drop the claims from the metadata. Parks.
 Result<std::uint64_t> make_claim(const CatalogOwner&);
