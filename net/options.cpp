@@ -407,6 +407,10 @@ std::vector<Option> backup_options() {
       text({"restore-to",
             "Restore point, as 'perdure backup list' names it. If unset, the latest one."},
            "POINT", [](Settings& s) -> std::string& { return s.node.backup.restore_to; }),
+      truth({"restore-beside-original",
+             "Let a restored cluster run handlers although another cluster still writes to the "
+             "backup. Both then run the same unfinished invocations."},
+            [](Settings& s) -> auto& { return s.node.backup.restore_beside_original; }),
       truth({"repartition",
              "Restore to as many partitions as 'partitions' says, instead of the backup's number."},
             [](Settings& s) -> auto& { return s.node.backup.repartition; }),

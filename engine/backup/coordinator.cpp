@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/backup/cleanup.h"
+#include "engine/backup/heartbeat.h"
 #include "engine/backup/ownership.h"
 #include "engine/backup/parallel.h"
 #include "engine/base/probe.h"
@@ -54,6 +55,12 @@ void Coordinator::start() {
   group_.start("backup.verify", [this] { verify_in_background(); }, io::Stack::large);
   group_.start("backup.verify_request", [this] { verify_for_requests(); }, io::Stack::large);
   group_.start("backup.cleanup", [this] { clean_up(); }, io::Stack::large);
+  const auto beat = [this] {
+    keep_beating(
+        parts_.world, parts_.bucket, parts_.layout.fingerprint, parts_.options.archive_every,
+        [this] { return parts_.metadata.leads() && seen_id_ != 0 && !status_.error_is_final; });
+  };
+  group_.start("backup.heartbeat", beat, io::Stack::large);
 }
 
 void Coordinator::stop() { group_.stop(); }

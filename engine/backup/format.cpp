@@ -43,6 +43,7 @@ std::string point_name(std::uint64_t cluster, std::uint64_t number) {
 std::string Keys::catalog() const { return std::string(catalogs_prefix) + hex_id(cluster_); }
 std::string Keys::claim() const { return std::string(claims_prefix) + hex_id(cluster_); }
 std::string Keys::probe() const { return data() + "probe"; }
+std::string Keys::heartbeat() const { return data() + "heartbeat"; }
 std::string Keys::points() const { return std::string(points_prefix) + hex_id(cluster_) + "/"; }
 std::string Keys::point(std::uint64_t number) const { return points() + padded(number); }
 std::string Keys::data() const { return "data/" + hex_id(cluster_) + "/"; }

@@ -4,14 +4,15 @@
 //     points/CLUSTER/NUMBER                               a copy of the catalog that added it
 //     claims/CLUSTER                                      ownership.h
 //     data/CLUSTER/probe                                  for a test of conditional writes
+//     data/CLUSTER/heartbeat                              heartbeat.h
 //     data/CLUSTER/schemas/VERSION                        the deployments and services
 //     data/CLUSTER/log/PARTITION/FIRST-LAST               consecutive log records
 //     data/CLUSTER/snapshots/PARTITION/SEQUENCE-UPLOAD/manifest-CHECKSUM
 //     data/CLUSTER/snapshots/PARTITION/SEQUENCE-UPLOAD/CHECKSUM-NAME     a file of the tables
 //
 // CLUSTER is the cluster's fingerprint. A restored cluster has a new one, so it never writes to a
-// key of its original. Except for the catalog and the claim, a key always gets the same content, so
-// a repeated or late upload is harmless.
+// key of its original. Except for the catalog, the claim and the heartbeat, a key always gets the
+// same content, so a repeated or late upload is harmless.
 //
 // Table files are stored as they are, and their manifest has their checksums. Every other object is
 //
@@ -69,6 +70,7 @@ class Keys {
   std::string catalog() const;
   std::string claim() const;
   std::string probe() const;
+  std::string heartbeat() const;
   std::string points() const;  // this and the other plurals are prefixes
   std::string point(std::uint64_t number) const;
   std::string schemas() const;

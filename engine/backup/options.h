@@ -50,6 +50,8 @@ struct Options {
   bool repartition = false;
   std::string import_from = {};
   decltype(open) open_export = {};
+
+  bool restore_beside_original = false;  // A restored cluster runs although the original does.
 };
 
 }  // namespace perdure::backup

@@ -55,6 +55,7 @@ log::Chain chain_after(PartitionId partition, Lsn cut) {
 
 std::vector<metadata::Write> writes_of(const Seed& seed, cluster::ClusterConfig config) {
   config.partitions = seed.cut.size();
+  if (seed.is_original_running) config.paused_by = cluster::paused_by_restore;
   std::vector<metadata::Write> writes;
   const auto add = [&writes](std::string_view key, std::string value) {
     writes.push_back({.key = std::string(key), .expected = 0, .value = std::move(value)});

@@ -25,10 +25,12 @@ struct Seed {
   std::string schema;
   Origin origin;
   WallTime at = {};  // of the restore point, if there is one
+  bool is_original_running = false;
   static constexpr auto fields =
       wire::list(wire::field(1, "cut", &Seed::cut), wire::field(2, "epochs", &Seed::epochs),
                  wire::field(3, "schema", &Seed::schema), wire::field(4, "origin", &Seed::origin),
-                 wire::field(5, "at", &Seed::at));
+                 wire::field(5, "at", &Seed::at),
+                 wire::field(6, "is_original_running", &Seed::is_original_running));
 };
 
 // All of these park.

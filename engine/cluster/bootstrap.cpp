@@ -42,6 +42,10 @@ Result<ClusterConfig> cluster_config(io::World& world, metadata::Metadata& store
 Result<void> apply_start_paused(io::World& world, metadata::Metadata& store, NodeId self,
                                 const membership::Nodes& known, const ClusterConfig& current,
                                 bool start_paused) {
+  if (current.paused_by == paused_by_restore) {
+    world.trace.event(io::Level::warn, "node.paused", {{"why", why_paused_by_restore}});
+    return {};
+  }
   if (start_paused != (current.paused_by == self)) {
     TRY_VOID(metadata::update<ClusterConfig>(world, store, cluster_key, patience_of(world, known),
                                              [=](ClusterConfig config) -> Result<ClusterConfig> {

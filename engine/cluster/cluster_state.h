@@ -42,6 +42,7 @@ class ClusterState {
   std::uint64_t plan_version() const { return plan_.version(); }
   log::Replication replication() const { return config_.now().replication; }
   bool is_paused() const { return config_.now().paused_by != NodeId(0); }  // no handler may start
+  bool is_paused_by_restore() const { return config_.now().paused_by == paused_by_restore; }
   membership::Usable& usable() { return usable_; }
   bool is_usable(NodeId node) const { return usable_.is(node); }
   // Called in the turn in which any of them changed; may not park.

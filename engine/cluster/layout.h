@@ -66,4 +66,10 @@ struct ClusterConfig {
 };
 inline constexpr std::string_view cluster_key = "cluster";
 
+// In ClusterConfig::paused_by. It is no node's id, so no restart ends that pause.
+inline constexpr NodeId paused_by_restore{UINT32_MAX};
+inline constexpr std::string_view why_paused_by_restore =
+    "this cluster was restored from a backup that another cluster was still writing, and would run "
+    "that cluster's invocations again; stop the other one, then run 'perdure cluster resume'";
+
 }  // namespace perdure::cluster

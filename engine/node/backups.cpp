@@ -4,12 +4,33 @@
 #include <string>
 #include <utility>
 
+#include "engine/backup/heartbeat.h"
 #include "engine/backup/rebuild.h"
 #include "engine/backup/restore.h"
+#include "engine/backup/seed.h"
+#include "engine/base/probe.h"
 #include "engine/migration/migration.h"
 #include "engine/node/rooms.h"
 
 namespace perdure::node {
+namespace {
+
+Result<void> pause_if_original_runs(io::World& world, const backup::Options& options) {
+  TRY(bucket, options.open(world, options.restore_from));
+  const Result<bool> is_running = backup::is_being_written(world.fibers, *bucket);
+  if (!is_running) {
+    return fail(is_running.error().code, "cannot tell whether a cluster still writes to " +
+                                             options.restore_from + ": " +
+                                             is_running.error().detail);
+  }
+  if (!*is_running) return {};
+  PROBE("backup.restored_beside_original");
+  TRY(seed, backup::load_seed(world));
+  seed.is_original_running = true;
+  return backup::save_seed(world, seed);
+}
+
+}  // namespace
 
 Result<void> restore_if_asked(Shard::Rooms& r) {
   const backup::Options& options = r.options.backup;
@@ -25,7 +46,9 @@ Result<void> restore_if_asked(Shard::Rooms& r) {
                                .payload_bytes_min = r.options.bounds.payload_bytes_min};
   if (options.import_from.empty()) {
     TRY_VOID(backup::restore(r.world, options, r.options.cluster_name, r.options.features));
-    return options.repartition ? migration::repartition_restored(r.world, shape) : Result<void>();
+    if (options.repartition) TRY_VOID(migration::repartition_restored(r.world, shape));
+    return options.restore_beside_original ? Result<void>()
+                                           : pause_if_original_runs(r.world, options);
   }
   TRY(bucket, options.open_export(r.world, options.import_from));
   Result<void> done = migration::import_export(r.world, *bucket, shape);

@@ -85,6 +85,7 @@ Json warnings_json(const cluster::ClusterState& state) {
   Json warnings = Json::array();
   if (std::string why = cluster::why_no_spare(state.nodes(), state.replication()); !why.empty())
     warnings.push_back(std::move(why));
+  if (state.is_paused_by_restore()) warnings.push_back(cluster::why_paused_by_restore);
   return warnings;
 }
 

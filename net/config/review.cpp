@@ -122,6 +122,9 @@ Result<void> check_combination(const Settings& settings) {
     return fail(Code::invalid,
                 "--request-bytes-max and --segment-bytes do not match: " + limits.error().detail);
   }
+  if (settings.node.backup.restore_beside_original && settings.node.backup.restore_from.empty()) {
+    return fail(Code::invalid, "--restore-beside-original needs --restore-from");
+  }
   if (!settings.node.backup.restore_to.empty() && settings.node.backup.restore_from.empty()) {
     return fail(Code::invalid, "--restore-to needs --restore-from, the bucket that has the point");
   }

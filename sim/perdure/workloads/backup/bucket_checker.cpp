@@ -58,7 +58,7 @@ void BucketChecker::changed(std::string_view name, const std::string* bytes) {
   }
   if (key.starts_with(backup::catalogs_prefix)) return catalog_written(key, *bytes);
   damaged_.erase(key);
-  if (key.starts_with(backup::claims_prefix)) return;
+  if (key.starts_with(backup::claims_prefix) || key.ends_with("/heartbeat")) return;
   const auto [known, is_new] = hashes_.emplace(key, hash64(*bytes));
   if (!is_new && known->second != hash64(*bytes)) {
     return fail("backup-monotonic", key + " was written again with different content");
