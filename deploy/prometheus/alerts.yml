@@ -33,6 +33,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has not been ready for 15 minutes. GET /health/ready gives the reason."
+      - alert: PerdureNodeUnhealthy
+        expr: max by (namespace, job, node) (perdure_node_unhealthy) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} has been sick or down for 15 minutes. `perdure cluster status` gives the reason."
+      - alert: PerdureClockJumped
+        expr: increase(perdure_clock_jumps_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} has jumped, and timers and expiry have moved with it."
       - alert: PerdurePartitionsWithoutLeader
         expr: max by (namespace, job) (perdure_cluster_partitions) - sum by (namespace, job) (perdure_partitions{mode="leader"}) > 0
         for: 1m

@@ -6,6 +6,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/probe.h"
+#include "engine/wire/time_text.h"
 
 namespace perdure::cluster {
 namespace {
@@ -67,8 +68,13 @@ std::string_view name_of(Defect defect) {
     case Defect::unreachable: return "unreachable";
     case Defect::deployment_unreachable: return "deployment_unreachable";
     case Defect::flapping: return "flapping";
+    case Defect::clock_wrong: return "clock_wrong";
   }
   UNREACHABLE();
+}
+
+bool only_avoids_leading(Defect defect) {
+  return defect == Defect::deployment_unreachable || defect == Defect::clock_wrong;
 }
 
 std::string describe(const NodeVerdict& verdict) {
@@ -79,6 +85,10 @@ std::string describe(const NodeVerdict& verdict) {
     case Defect::deployment_unreachable:
       return "it cannot reach deployment " + verdict.deployment + ", which other nodes can";
     case Defect::flapping: return "it keeps crashing, freezing or losing its connections";
+    case Defect::clock_wrong:
+      return "its clock is " + wire::duration_text(std::chrono::abs(verdict.clock_error)) +
+             (verdict.clock_error.count() > 0 ? " ahead of" : " behind") +
+             " the cluster's time, which it uses instead";
     case Defect::unreachable: break;
   }
   std::string text = "it cannot exchange messages with";
@@ -99,6 +109,11 @@ NodeVerdicts HealthTracker::observe(const HealthFacts& facts, Instant now) {
   }
   blame_links(facts, now, evidence);
   blame_lost_deployments(facts, now, evidence);
+  for (const auto& [node, report] : facts.alive) {
+    if (report.clock_error.count() != 0)
+      evidence.try_emplace(
+          node, NodeVerdict{.defect = Defect::clock_wrong, .clock_error = report.clock_error});
+  }
   for (auto& [node, history] : nodes_) {
     count_failures(history, facts, node, now);
     std::optional<Defect>& defect = history.verdict.defect;
@@ -106,7 +121,7 @@ NodeVerdicts HealthTracker::observe(const HealthFacts& facts, Instant now) {
     if (defect == Defect::flapping) defect.reset();
     const auto found = evidence.find(node);
     update_defect(history, found == evidence.end() ? nullptr : &found->second, now);
-    const bool is_otherwise_usable = !defect || defect == Defect::deployment_unreachable;
+    const bool is_otherwise_usable = !defect || only_avoids_leading(*defect);
     if (is_otherwise_usable && is_reported_as_flapping(facts, node)) defect = Defect::flapping;
     if (!facts.alive.contains(node)) defect.reset();
   }
@@ -249,6 +264,7 @@ void HealthTracker::update_defect(History& history, const NodeVerdict* evidence,
   verdict.defect = evidence->defect;
   verdict.peers = evidence->peers;
   verdict.deployment = evidence->deployment;
+  verdict.clock_error = evidence->clock_error;
 }
 
 // A slow node is better than no quorum. The nodes with the latest evidence are excluded first,
@@ -257,7 +273,7 @@ void HealthTracker::exclude_sick(const HealthFacts& facts) {
   std::vector<NodeId> sick;
   for (auto& [node, history] : nodes_) {
     const std::optional<Defect> defect = history.verdict.defect;
-    if (defect && defect != Defect::deployment_unreachable) sick.push_back(node);
+    if (defect && !only_avoids_leading(*defect)) sick.push_back(node);
   }
   const auto urgency = [this](NodeId node) {
     const History& history = nodes_.at(node);

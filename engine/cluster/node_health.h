@@ -42,9 +42,12 @@ enum class Defect : std::uint8_t {
   disk_failing,
   unreachable,
   deployment_unreachable,
-  flapping
+  flapping,
+  clock_wrong
 };
 std::string_view name_of(Defect defect);
+// A node with such a defect still serves and keeps its replicas, so it is never excluded.
+bool only_avoids_leading(Defect defect);
 
 struct NodeVerdict {
   std::optional<Defect> defect;  // only of a live node
@@ -52,6 +55,7 @@ struct NodeVerdict {
   std::string deployment = {};   // with `deployment_unreachable`
   bool is_excluded = false;      // also while a flapping node is away
   bool is_overdue = false;
+  std::chrono::milliseconds clock_error{0};  // with `clock_wrong`
   friend bool operator==(const NodeVerdict&, const NodeVerdict&) = default;
 };
 using NodeVerdicts = std::map<NodeId, NodeVerdict>;

@@ -19,7 +19,8 @@ struct HealthReport {
   // Deployments, by the text of their ids: those that it cannot connect to, and those of the other
   // nodes' lists that it can.
   std::vector<std::string> lost_deployments = {}, reached_deployments = {};
-  std::vector<NodeId> flapping = {};  // nodes that it has seen fail several times in a row
+  std::vector<NodeId> flapping = {};         // nodes that it has seen fail several times in a row
+  std::chrono::milliseconds clock_error{0};  // how far its clock is ahead, if that is wrong
   friend bool operator==(const HealthReport&, const HealthReport&) = default;
   static constexpr auto fields =
       wire::list(wire::field(1, "stalled", &HealthReport::stalled),
@@ -29,7 +30,8 @@ struct HealthReport {
                  wire::field(5, "unreachable", &HealthReport::unreachable),
                  wire::field(6, "lost_deployments", &HealthReport::lost_deployments),
                  wire::field(7, "reached_deployments", &HealthReport::reached_deployments),
-                 wire::field(8, "flapping", &HealthReport::flapping));
+                 wire::field(8, "flapping", &HealthReport::flapping),
+                 wire::field(9, "clock_error", &HealthReport::clock_error));
 };
 
 }  // namespace perdure::membership

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/node/clock_watch.h"
 #include "engine/node/rooms.h"
 
 namespace perdure::node {
@@ -112,7 +113,8 @@ membership::HealthReport HealthWatch::own_report() const {
   membership::HealthReport report{.typical = reported(probe_.typical()),
                                   .slowest = reported(probe_.slowest()),
                                   .is_failing = probe_.is_failing(),
-                                  .flapping = tracker_.flapping_nodes()};
+                                  .flapping = tracker_.flapping_nodes(),
+                                  .clock_error = r_.clock_watch->confirmed_error()};
   std::set<NodeId> unreachable;
   for (const ShardHealth& shard : shards_) {
     report.stalled = std::max(report.stalled, shard.stalled);
@@ -149,7 +151,7 @@ void HealthWatch::judge() {
   for (const auto& [node, verdict] : verdicts_) {
     if (verdict.is_excluded) excluded.insert(node);
     if (verdict.is_overdue) overdue.insert(node);
-    if (verdict.defect == cluster::Defect::deployment_unreachable) avoiding_lead.insert(node);
+    if (verdict.defect && cluster::only_avoids_leading(*verdict.defect)) avoiding_lead.insert(node);
   }
   // With one copy, requests have nowhere else to go.
   r_.pulse->exclude(std::move(excluded), /*are_silent=*/facts.replication.copies > 1);

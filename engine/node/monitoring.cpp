@@ -32,7 +32,8 @@ ops::NodeFacts facts_of(Shard::Rooms& r) {
   const auto own = sick.find(r.layout.node);
   // With these defects, a node still passes every request on to its leader.
   if (own != sick.end() && own->second.defect != name_of(cluster::Defect::deployment_unreachable) &&
-      own->second.defect != name_of(cluster::Defect::flapping))
+      own->second.defect != name_of(cluster::Defect::flapping) &&
+      own->second.defect != name_of(cluster::Defect::clock_wrong))
     facts.sickness = own->second;
   return facts;
 }

@@ -142,6 +142,8 @@ struct Options {
   std::uint32_t physical_sector_bytes = 4096;  // of the disk; see wal::Options
   // How long a node may be dead or sick before its replicas are replaced. Zero: for ever.
   Duration replace_after = std::chrono::minutes(5);
+  // How far the host's clock may be from the cluster's time. Zero: it is not checked.
+  Duration max_clock_offset = std::chrono::seconds(2);
 
   // Modules below engine/node each take only the settings that they use.
   operator cluster::JoinOptions() const;

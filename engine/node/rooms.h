@@ -49,6 +49,8 @@
 
 namespace perdure::node {
 
+class CheckedClock;
+class ClockWatch;
 class HealthWatch;
 
 // Hears of failures that only a new process cures: a WAL whose disk failed, tables that take no
@@ -85,7 +87,8 @@ struct Shard::Rooms {
   Rooms(const Options& told, const io::World& given);
 
   Options options;
-  serverless::CloudHttp cloud_http;  // the HTTP of `world`
+  std::shared_ptr<CheckedClock> checked_clock;  // the clock of `world`
+  serverless::CloudHttp cloud_http;             // the HTTP of `world`
   io::World world;
   rpc::Rpc rpc;
   cluster::Layout layout;
@@ -119,6 +122,7 @@ struct Shard::Rooms {
   std::unique_ptr<scrub::Scrubber> scrubber;
   std::shared_ptr<DiskWatch> disk_watch;  // null on a node that stores no data
   std::shared_ptr<HealthWatch> health_watch;
+  std::shared_ptr<ClockWatch> clock_watch;
   std::unique_ptr<routing::QuerySource> query_source;
   std::unique_ptr<reads::FollowerReads> reads;
   std::unique_ptr<Subscriptions> subscriptions;

@@ -17,6 +17,7 @@
 #include "engine/node/admin_port.h"
 #include "engine/node/backups.h"
 #include "engine/node/budgets.h"
+#include "engine/node/clock_watch.h"
 #include "engine/node/disk_watch.h"
 #include "engine/node/health_watch.h"
 #include "engine/node/knobs.h"
@@ -32,6 +33,20 @@ namespace perdure::node {
 namespace {
 
 constexpr Duration handover_time_max = std::chrono::seconds(2);
+
+io::World with_clock(const io::World& world, io::Clock& clock) {
+  return {.clock = clock,
+          .disk = world.disk,
+          .fibers = world.fibers,
+          .http = world.http,
+          .names = world.names,
+          .objects = world.objects,
+          .peers = world.peers,
+          .random = world.random,
+          .streams = world.streams,
+          .tables = world.tables,
+          .trace = world.trace};
+}
 
 invoker::Options invoker_options(const Options& options) {
   // A journal's size is unknown until it is read, and may be that of the largest message.
@@ -210,11 +225,13 @@ void report_features(Shard::Rooms& r) {
 }
 
 Result<void> open_rooms(Shard::Rooms& r) {
+  r.clock_watch = std::make_shared<ClockWatch>(r);
   if (r.first()) TRY_VOID(open_node_port(r));
   r.health_watch = std::make_shared<HealthWatch>(r);
   TRY_VOID(open_storage(r));
   TRY_VOID(open_cluster(r));
   r.health_watch->start();
+  TRY_VOID(r.clock_watch->start());
   report_features(r);
   if (r.first()) warn_if_no_spare(r);
 
@@ -255,7 +272,8 @@ Result<void> open_rooms(Shard::Rooms& r) {
 // which knows where everything is.
 Shard::Rooms::Rooms(const Options& told, const io::World& given)
     : options(told),
-      cloud_http(given, serverless_options(told)),
+      checked_clock(std::make_shared<CheckedClock>(given.clock, told.max_clock_offset)),
+      cloud_http(with_clock(given, *checked_clock), serverless_options(told)),
       world(cloud_http.world()),
       rpc(world),
       failure_watch(world.fibers),

@@ -85,6 +85,8 @@ enum class Verb : std::uint8_t {
   shard_health = 47,  // the state of a shard's log and links, to shard 0: told
   handover = 48,      // whether a partition's leader may be replaced without repeating a step
   large_message = 49,  // the size of a large message that a shard handles, to shard 0: told
+  clock = 50,          // a node's wall clock, and the time that it goes by
+  agreed_time = 51,    // that time, to the node's other shards: told
 };
 
 // Whose question is served.

@@ -129,6 +129,10 @@ std::vector<Option> orchestration_options() {
           "Remove a node that has only the roles ingress and admin when it has been dead for this "
           "long. Set it on the nodes with the metadata role. 0s: never."),
       duration_setting(
+          "max-clock-offset", &node::Options::max_clock_offset, {}, hours(24),
+          "A node whose clock is further than this from those of most nodes uses their time, and "
+          "is reported as sick. A single server reports a larger jump. 0s: trust the clock."),
+      duration_setting(
           "replace-after", &node::Options::replace_after, {}, hours(24 * 365),
           "Replace the replicas of a node that has been dead or sick for this long, or sooner if "
           "the log that is kept for it would fill a disk. Set it on the nodes with the metadata "

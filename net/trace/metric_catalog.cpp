@@ -16,6 +16,8 @@ constexpr MetricInfo known_counters[] = {
     {"backup.snapshot_bytes", "Bytes of snapshots uploaded to the bucket."},
     {"backup.snapshots", "Snapshots uploaded to the bucket."},
     {"backup.verifications", "Times that the newest restore point was read back completely."},
+    {"clock.jumps",
+     "Times that the clock of a single server jumped by more than max-clock-offset."},
     {"flow.callers_suspended", "Handlers that were asked to suspend to free their slot."},
     {"flow.dispatched", "Invocations that were taken out of a lane of flow control."},
     {"flow.permits_granted", "Permits of cluster limits that were granted."},

@@ -25,6 +25,8 @@ node::Options cluster_options(Experiment& experiment) {
   options.ingress_address = "0.0.0.0:8080";
   options.admin_address = "0.0.0.0:9070";
   options.node_address = "0.0.0.0:5122";
+  options.max_clock_offset =
+      {};  // The wall clocks stand still or skip, which must take effect at once.
   wire::EffectiveOptions& defaults = options.invocation_defaults;
   defaults.abort_timeout = std::chrono::seconds(5);
   defaults.retry_initial_interval = std::chrono::milliseconds(10);

@@ -1,0 +1,50 @@
+#include "engine/cluster/clock_agreement.h"
+
+#include <algorithm>
+#include <functional>
+
+#include "engine/base/check.h"
+
+namespace perdure::cluster {
+namespace {
+
+// A node rather stays down than risk a larger error that an absent node could rule out.
+constexpr std::chrono::milliseconds guessed_error_max = std::chrono::minutes(1);
+
+}  // namespace
+
+std::optional<TimeRange> bounds_of_majority(const ClockSurvey& survey) {
+  CHECK(survey.readings.size() <= survey.clocks);
+  const std::size_t last_of_majority = survey.clocks / 2;
+  if (survey.readings.size() <= last_of_majority) return std::nullopt;
+  std::vector<TimeRange> sorted = survey.readings;
+  TimeRange bounds;
+  std::ranges::sort(sorted, std::greater(), &TimeRange::earliest);
+  bounds.earliest = sorted[last_of_majority].earliest;
+  std::ranges::sort(sorted, std::less(), &TimeRange::latest);
+  bounds.latest = sorted[last_of_majority].latest;
+  CHECK(bounds.earliest <= bounds.latest);  // Two majorities share a reading.
+  return bounds;
+}
+
+WallTime corrected_time(const ClockSurvey& survey, WallTime agreed) {
+  const std::optional<TimeRange> bounds = bounds_of_majority(survey);
+  return bounds ? std::clamp(agreed, bounds->earliest, bounds->latest) : agreed;
+}
+
+std::optional<WallTime> first_time(const ClockSurvey& survey, WallTime own,
+                                   std::chrono::milliseconds tolerance, bool has_waited) {
+  std::optional<TimeRange> bounds = bounds_of_majority(survey);
+  if (bounds && bounds->width() <= tolerance) return corrected_time(survey, own);
+  if (!survey.agreed.empty()) return corrected_time(survey, std::ranges::min(survey.agreed));
+  const bool is_complete = survey.readings.size() == survey.clocks;
+  if (!is_complete && !has_waited) return std::nullopt;
+  if (survey.readings.empty()) return own;
+  if (!bounds)
+    bounds = bounds_of_majority({.clocks = survey.readings.size(), .readings = survey.readings});
+  if (!is_complete && bounds.value().width() > std::max(tolerance, guessed_error_max))
+    return std::nullopt;
+  return bounds.value().earliest;  // A late timer does less harm than an early one.
+}
+
+}  // namespace perdure::cluster
