@@ -68,7 +68,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.reply(204, x_amz_delete_marker=str(self.server.has_object_lock).lower())
 
     def list_keys(self, query):
-        keys = sorted(key for key in list(self.server.objects) if key.startswith(query["prefix"]))
+        keys = sorted(key for key in set(self.server.objects) - self.server.unlisted if key.startswith(query["prefix"]))
         rest = keys[bisect.bisect_right(keys, query.get("continuation-token", query.get("start-after", ""))):]
         page_keys = PAGE_KEYS
         if self.server.lists_backwards:
@@ -84,7 +84,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 @contextlib.contextmanager
 def odd_store(has_object_lock=False, ignores_if_match=False, lists_backwards=False):
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as store:
-        store.objects, store.listed_keys = {}, 0
+        store.objects, store.unlisted, store.listed_keys = {}, set(), 0
         store.has_object_lock, store.ignores_if_match = has_object_lock, ignores_if_match
         store.lists_backwards = lists_backwards
         store.url = f"s3://bucket?endpoint=http://127.0.0.1:{store.server_port}"

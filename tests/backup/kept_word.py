@@ -1,0 +1,141 @@
+"""What the server calls safe, done or restorable is so, and a fault harms only what it concerns.
+
+    kept_word.py SERVER HANDLERS
+"""
+import pathlib
+import random
+import sys
+import threading
+import time
+
+from bank import PATIENT, Site, insist, log_says, run, wait_until
+from damaged_backups import restores
+from odd_store import odd_store
+from old_copies import three_nodes, write
+from planned_stops import ran_once, running_steps
+from service import Handler, Server
+
+
+def no_node_to_spare(binary, folder):
+    with Site(binary, folder) as site:
+        first, _, third = nodes = site.cluster(3, "--replication", "3")
+        site.register(first)
+        write(first, "before", 12)
+        code, _, error = site.ask(first, "cluster", "wait-safe", "--timeout", "3s")
+        yield "three copies on three nodes are not safe", code != 0 and "no node to spare" in error
+        yield "the status warns", "no node to spare" in site.ask(first, "cluster", "status")[1]
+        yield "the log warns", any(log_says(node, "node.replication.no_spare") for node in nodes)
+        third.stop()
+        writer = threading.Thread(target=write, args=(first, "during", 12), daemon=True)
+        writer.start()
+        wait_until(lambda: any(log_says(node, "no write quorum") or log_says(node, "too few") for node in nodes),
+                   PATIENT, "the outage")
+        insist(first, "node", "POST", "/cluster/replication", 2)
+        writer.join()
+        yield "writes resume with a lower replication", len(write(first, "after", 24)) == 24
+        third.start()
+        yield "the absent node is still a member", site.ask(third, "cluster", "wait-safe", "--timeout", "100s")[0] == 0
+        yield "raising it again warns", \
+            "no node to spare" in site.ask(first, "cluster", "reconfigure", "--replication", "3")[2]
+
+
+def log_node_stops(binary, folder):
+    with Site(binary, folder) as site:
+        # All partitions stay with the only worker, so a new loglet is the only change.
+        worker = site.node("--replication", "2", "--drain", "1s")
+        worker.start()
+        for _ in range(3):
+            site.node("--roles", "log", "--join", f"127.0.0.1:{worker.ports['node']}").start()
+        site.register(worker)
+
+        def open_loglets():
+            return [log["loglets"][-1] for log in insist(worker, "node", "GET", "/cluster/logs")["logs"]]
+
+        write(worker, "before", 24)
+        wait_until(lambda: all(len(each["nodeset"]) >= 3 for each in open_loglets()), PATIENT, "full nodesets")
+        with running_steps(worker, site.folder / "steps") as ids:
+            site.nodes[1].stop()
+            wait_until(lambda: all({3, 4} <= set(each["nodeset"]) for each in open_loglets()), PATIENT, "new loglets")
+        yield "a new loglet repeats no step", ran_once(worker, site.folder / "steps", ids)
+
+
+class ErraticHandler(Handler):
+    def answer(self, *response):
+        time.sleep(random.uniform(0, self.server.delay_max))
+        super().answer(*response)
+
+
+def erratic_deployment(binary, folder):
+    with Site(binary, folder) as site, Server(("127.0.0.1", 0), ErraticHandler) as deployment:
+        deployment.delay_max = 0
+        deployment.socket.listen(128)
+        threading.Thread(target=deployment.serve_forever, daemon=True).start()
+        nodes = three_nodes(site)
+        insist(nodes[0], "admin", "POST", "/deployments",
+               {"uri": f"http://127.0.0.1:{deployment.server_port}", "use_http_11": True})
+        deployment.delay_max = 8
+        for key in range(120):
+            insist(nodes[0], "ingress", "POST", f"/Counter/k{key}/add/send")
+            time.sleep(0.25)
+        deployment.shutdown()
+        yield "a deployment that is slow for all makes no node sick", \
+            not any(log_says(node, "deployment_unreachable") for node in nodes)
+
+
+def lost_catalog_with_late_listing(binary, folder):
+    with odd_store() as store, Site(binary, folder, store.environment) as site:
+        [node] = site.cluster(1, "--snapshot-destination", store.url)
+        site.register(node)
+        site.create(node)
+        earlier = set(store.objects)
+        keys = write(node, "k", 5)
+        point = site.create(node)
+        node.kill()
+        store.unlisted = {key for key in set(store.objects) - earlier if key.startswith("points/")}
+        store.objects = {key: body for key, body in store.objects.items() if not key.startswith("catalogs/")}
+        node.start()
+        write(node, "later", 5)
+        site.create(node)
+        node.kill()
+        store.unlisted = set()
+        yield "a manual point survives the loss of the catalog", restores(site, store.url, keys, "--restore-to", point)
+
+
+def copy_beside_production(binary, folder):
+    with Site(binary, folder) as site:
+        bucket, effects = str(site.folder / "bucket"), site.folder / "effects"
+        [production] = site.cluster(1, "--snapshot-destination", bucket, "--archive-interval", "1h")
+        site.register(production)
+        effects.touch()
+        insist(production, "ingress", "POST", "/Gate/step/send?delay=10s", str(effects))
+        site.create(production)
+        wait_until(effects.read_text, PATIENT, "production runs its delayed call")
+        [copy] = site.cluster(1, "--restore-from", bucket)
+        yield "the copy says why it is paused", \
+            log_says(copy, "node.paused", "still writing") and "still writing" in site.ask(copy, "cluster", "status")[1]
+        copy.stop()
+        copy.start()
+        yield "a restart does not resume it", insist(copy, "node", "GET", "/cluster/status")["paused"]
+        yield "it has not repeated the call", effects.read_text() == "ran\n"
+        yield "an operator can resume it", site.ask(copy, "cluster", "resume")[1] == "resumed\n"
+        [told] = site.cluster(1, "--restore-from", bucket, "--restore-beside-original")
+        yield "it runs at once if told to", not insist(told, "node", "GET", "/cluster/status")["paused"]
+
+
+def single_server_without_small_files(binary, folder):
+    with Site(binary, folder) as site:
+        [node] = site.cluster(1)
+        site.register(node)
+        for shards in (1, 2):
+            node.shards = shards
+            insist(node, "ingress", "POST", "/Account/a/add", 1)
+            node.kill()
+            for name in ("life.0", "life.1", "nodes", "nodes.copy"):
+                pathlib.Path(node.folder, name).unlink(missing_ok=True)
+            node.start()
+        yield "it starts with all its data", insist(node, "ingress", "POST", "/Account/a/balance") == 2
+
+
+if __name__ == "__main__":
+    sys.exit(run(no_node_to_spare, log_node_stops, erratic_deployment, lost_catalog_with_late_listing,
+                 copy_beside_production, single_server_without_small_files))
