@@ -152,7 +152,8 @@ Result<std::vector<Risk>> survey_risks(const SurveyNeeds& needs,
   RedundancyFacts facts{.nodes = survey.nodes(),
                         .replication = needs.state.replication(),
                         .voters = std::move(voters),
-                        .partitions = std::move(partitions)};
+                        .partitions = std::move(partitions),
+                        .has_full_disks = needs.state.has_full_disks()};
   for (const membership::NodeEntry& node : facts.nodes.nodes) {
     if (needs.state.is_usable(node.id)) facts.usable.insert(node.id);
   }

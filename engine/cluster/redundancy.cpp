@@ -189,6 +189,7 @@ std::vector<Risk> risks_of_next_loss(const RedundancyFacts& facts) {
   add_risks_of_nodes(facts, risks);
   if (std::string why = why_no_spare(facts.nodes, facts.replication); !why.empty())
     risks.push_back({Risk::Kind::no_spare, std::move(why)});
+  if (facts.has_full_disks) risks.push_back({Risk::Kind::node_down, "a node's disk is full"});
   for (const NodeId node : facts.unresponsive) {
     CHECK(facts.usable.contains(node));
     risks.push_back(

@@ -60,6 +60,7 @@ struct RedundancyFacts {
   std::optional<std::vector<NodeId>> voters;  // absent if no member has named them
   std::vector<PartitionCopies> partitions;
   std::set<NodeId> unresponsive = {};  // usable by gossip, which notices a failure only later
+  bool has_full_disks = false;         // Such a node cannot take the writes of another.
 };
 
 // Empty if any one node may be lost. A partition has at most one risk.

@@ -7,7 +7,7 @@
 //   replica n=1 [checkpoint=7] [trimmed=5] [leads]
 //   dispensable n=3
 //   vote n=3 voters=1,2,3 present=1,2                         is its vote dispensable?
-//   risks [unresponsive=2]
+//   risks [unresponsive=2] [full]
 #include "engine/cluster/redundancy.h"
 
 #include <algorithm>
@@ -92,7 +92,8 @@ class RedundancyDriver {
                              .usable = usable_,
                              .voters = voters_,
                              .partitions = {copies_},
-                             .unresponsive = {unresponsive.begin(), unresponsive.end()}})) {
+                             .unresponsive = {unresponsive.begin(), unresponsive.end()},
+                             .has_full_disks = tests::has_word(c, "full")})) {
       text.append(kinds.at(std::to_underlying(risk.kind))).append(": " + risk.why + "\n");
     }
     if (text.empty()) return "safe\n";
