@@ -171,7 +171,9 @@ Result<void> ClockWatch::run() {
     };
     const Instant due =
         clock_.steady() + (was_wrong ? clock_survey_interval_if_wrong : clock_survey_interval);
-    while (clock_.steady() < due && !has_jumped())
+    const std::uint64_t nodes_version =
+        r_.state->nodes_version();  // A new node may tip the majority.
+    while (clock_.steady() < due && !has_jumped() && r_.state->nodes_version() == nodes_version)
       TRY_VOID(r_.world.fibers.sleep_until(clock_.steady() + clock_jump_poll));
     const Readings readings = read_clocks();
     // A node without data has no clock to go by while all others run an earlier release.
