@@ -16,17 +16,6 @@ using membership::NodeEntry;
 using membership::NodeRole;
 using membership::NodeState;
 
-// The upper median of the other nodes' worst write latencies.
-Duration usual_latency(const HealthFacts& facts, NodeId without) {
-  std::vector<Duration> latencies;
-  for (const auto& [node, report] : facts.alive) {
-    if (node != without && !facts.nodes.find(node)->is_stateless())
-      latencies.emplace_back(std::max(report.stalled, report.slowest));
-  }
-  std::ranges::sort(latencies);
-  return latencies.empty() ? Duration() : latencies[latencies.size() / 2];
-}
-
 // Whether the live nodes without `absent` can change the metadata and write to the logs.
 bool others_suffice(const HealthFacts& facts, const std::set<NodeId>& absent) {
   std::size_t voters = 0, present_voters = 0;
@@ -100,6 +89,10 @@ NodeVerdicts HealthTracker::observe(const HealthFacts& facts, Instant now) {
   std::erase_if(nodes_, [&](const auto& each) { return facts.nodes.was_removed(each.first); });
   for (const NodeEntry& node : facts.nodes.nodes) {
     if (node.state != NodeState::gone) nodes_.try_emplace(node.id);
+  }
+  for (const auto& [node, report] : facts.alive) {
+    if (!facts.nodes.find(node)->is_stateless())
+      nodes_.at(node).latency = std::max(report.stalled, report.slowest);
   }
   NodeVerdicts evidence;
   for (const auto& [node, report] : facts.alive) {
@@ -176,6 +169,19 @@ void HealthTracker::count_failures(History& history, const HealthFacts& facts, N
   // If no node is alive, it is this one that is cut off.
   if (facts.alive.empty() || now - history.failed_at.value_or(now) >= relapse_within)
     history.failures = 0;
+}
+
+// The upper median of the other nodes' worst write latencies. While all of them are suspected, as
+// on an overloaded machine, their last reports count.
+Duration HealthTracker::usual_latency(const HealthFacts& facts, NodeId without) const {
+  std::vector<Duration> latencies, last_known;
+  for (const auto& [node, history] : nodes_) {
+    if (node == without || !history.latency) continue;
+    (facts.alive.contains(node) ? latencies : last_known).push_back(*history.latency);
+  }
+  if (latencies.empty()) latencies = std::move(last_known);
+  std::ranges::sort(latencies);
+  return latencies.empty() ? Duration() : latencies[latencies.size() / 2];
 }
 
 std::optional<Defect> HealthTracker::disk_defect(const HealthFacts& facts, NodeId node) const {

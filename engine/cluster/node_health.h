@@ -103,12 +103,14 @@ class HealthTracker {
     std::optional<Instant> last_evidence, unusable_since, deployment_lost_since;
     Duration probation = probation_min;
     std::optional<Instant> alive_since, failed_at;
-    int failures = 0;  // since it was last stable
+    std::optional<Duration> latency;  // of its disk, in its last report
+    int failures = 0;                 // since it was last stable
     std::optional<membership::NodeLife> incarnation;
     bool was_absent = false;  // since its incarnation last changed
   };
 
   static void count_failures(History& history, const HealthFacts& facts, NodeId node, Instant now);
+  Duration usual_latency(const HealthFacts& facts, NodeId without) const;
   std::optional<Defect> disk_defect(const HealthFacts& facts, NodeId node) const;
   void blame_links(const HealthFacts& facts, Instant now, NodeVerdicts& evidence);
   void blame_lost_deployments(const HealthFacts& facts, Instant now, NodeVerdicts& evidence);

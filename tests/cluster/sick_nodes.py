@@ -5,6 +5,7 @@
 import contextlib
 import pathlib
 import sys
+import time
 import urllib.parse
 
 from claims import run
@@ -139,6 +140,11 @@ def equally_slow_disks(binary, folder):
         for node in nodes:
             set_sync_time(node, 800)
         yield "slow disks serve", in_time(lambda: all(add(nodes[0], f"k{key}") > 0 for key in range(4)))
+        for node in nodes[1:]:  # as on an overloaded machine
+            node.stand_still()
+        time.sleep(1.2)
+        for node in nodes[1:]:
+            node.go_on()
         yield "no disk is sick", not any(log_says(node, "node.sick", "defect=disk") for node in nodes)
 
 
