@@ -13,6 +13,8 @@ std::unexpected<Error> unknown(NodeId node) {
 
 }  // namespace
 
+LogServers::LogServers(rpc::Rpc& rpc, Needs needs) : rpc_(rpc), needs_(std::move(needs)) {}
+
 LogServers::~LogServers() {
   if (watching_) rpc_.unwatch(*watching_);
   if (watching_silence_) rpc_.unwatch(*watching_silence_);
@@ -60,8 +62,8 @@ Result<void> LogServers::tell(NodeId node, PartitionId partition, std::string fr
 }
 
 log::CopyPacer* LogServers::pacer(NodeId node, io::Fibers& fibers) {
-  std::shared_ptr<log::CopyPacer>& found = pacers_[node];
-  if (!found) found = std::make_shared<log::CopyPacer>(fibers);
+  std::unique_ptr<log::CopyPacer>& found = pacers_[node];
+  if (!found) found = std::make_unique<log::CopyPacer>(fibers);
   return found.get();
 }
 

@@ -29,7 +29,7 @@ class LogServers final : public log::Servers {
     std::function<std::optional<io::ShardAddress>(NodeId, PartitionId)> address_of;
     std::function<std::vector<log::Candidate>()> members;
   };
-  LogServers(rpc::Rpc& rpc, Needs needs) : rpc_(rpc), needs_(std::move(needs)) {}
+  LogServers(rpc::Rpc& rpc, Needs needs);
   ~LogServers() override;
   LogServers(const LogServers&) = delete;
   LogServers& operator=(const LogServers&) = delete;
@@ -49,7 +49,7 @@ class LogServers final : public log::Servers {
   const Needs needs_;
   std::optional<std::uint64_t> watching_;  // links, under that number
   std::optional<std::uint64_t> watching_silence_;
-  std::map<NodeId, std::shared_ptr<log::CopyPacer>> pacers_;
+  std::map<NodeId, std::unique_ptr<log::CopyPacer>> pacers_;
 };
 
 }  // namespace perdure::cluster
