@@ -10,12 +10,14 @@ from odd_store import odd_store
 from old_copies import is_refused, keys_of, starts, write
 from operations import damage, serving
 
+BESIDE = "--restore-beside-original"
+
 OBJECTS = ["data/*/schemas/[0-9]*", "data/*/log/1/[0-9]*", "data/*/snapshots/2/*/*.sst.obj",
            "data/*/snapshots/3/*/manifest-[0-9a-f]*", "catalogs/[0-9a-f]*"]
 
 
 def restores(site, bucket, keys, *arguments):
-    node = site.node("--restore-from", str(bucket), *arguments)
+    node = site.node(BESIDE, "--restore-from", str(bucket), *arguments)
     has_all = starts(node) and keys_of(node) == keys
     node.kill()
     return has_all
@@ -84,7 +86,7 @@ def staging_beside_idle_production(binary, folder):
         bucket, production, _ = serving(site)
         keys = write(production, "real", 5)
         point = site.create(production, "--snapshot")
-        [staging] = site.cluster(1, "--restore-from", str(bucket), "--snapshot-destination", str(bucket))
+        [staging] = site.cluster(1, BESIDE, "--restore-from", str(bucket), "--snapshot-destination", str(bucket))
         write(staging, "test", 5)
         site.create(staging)
         wait_until(lambda: insist(production, "node", "GET", "/cluster/backup")["latest"] != point, PATIENT,

@@ -11,6 +11,8 @@ import sys
 
 from bank import PATIENT, Bank, Site, insist, is_formed, metric, request, run, wait_until
 
+BESIDE = "--restore-beside-original"
+
 LEADERS = 'perdure_partitions{mode="leader"}'
 
 
@@ -107,7 +109,7 @@ def two_copies(binary, folder):
         yield from bank.audit(node, covered, "two copies and a backup")
         site.create(node)
         yield "the recovered cluster takes over the destination", \
-            bank.balances(site.cluster(1, "--restore-from", bucket)[0]) == bank.balances(node)
+            bank.balances(site.cluster(1, BESIDE, "--restore-from", bucket)[0]) == bank.balances(node)
 
 
 if __name__ == "__main__":

@@ -14,6 +14,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 from bank import PATIENT, Bank, Site, insist, log_says, metric, request, run, wait_until
 
+BESIDE = "--restore-beside-original"
+
 
 def contents(bucket):
     return {path: path.read_bytes() for path in bucket.rglob("*") if path.is_file()}
@@ -47,7 +49,7 @@ def points_and_mistakes(binary, folder):
         yield "status names the latest point", "backup: restore point" in site.ask(node, "cluster", "status")[1]
         wait_until(lambda: metric(node, "perdure_backup_lag_seconds") == 0, PATIENT, "an idle cluster has no lag")
 
-        [early] = site.cluster(1, "--restore-from", str(bucket), "--restore-to", first)
+        [early] = site.cluster(1, BESIDE, "--restore-from", str(bucket), "--restore-to", first)
         yield "a named point has what came before it and no more", bank.settled_transfers(early) == in_first
         bank.complete(early, 1)
         balances = bank.balances(early)
@@ -83,14 +85,14 @@ def original_and_copy(binary, folder):
         bucket, node, bank = serving(site)
         bank.complete(node, 5)
         original = site.create(node).split("-")[0]
-        [copy] = site.cluster(1, "--restore-from", str(bucket), "--snapshot-destination", str(bucket))
+        [copy] = site.cluster(1, BESIDE, "--restore-from", str(bucket), "--snapshot-destination", str(bucket))
         Bank().complete(copy, 20)
         site.create(copy)
         bank.complete(node, 5)
         site.create(node)
         code, log, _ = site.refusal("--restore-from", str(bucket))
         yield "two live clusters make 'latest' ambiguous", code == 65 and "several clusters" in log and original in log
-        [restored] = site.cluster(1, "--restore-from", str(bucket), "--restore-to", original)
+        [restored] = site.cluster(1, BESIDE, "--restore-from", str(bucket), "--restore-to", original)
         yield from bank.audit(restored, bank.receipts, "the original's backup")
 
         node.stop()
@@ -127,7 +129,7 @@ def damaged_objects(binary, folder):
         damage(newest)
         code, out, _ = site.perdure("backup", "verify", bucket, "--point", last)
         yield "verify names a damaged file", code == 1 and newest.stem in out and f"{last} can be restored" in out
-        [restored] = site.cluster(1, "--restore-from", str(bucket))
+        [restored] = site.cluster(1, BESIDE, "--restore-from", str(bucket))
         yield "a restore says that it falls back", log_says(restored, "backup.snapshot.damaged")
         yield from bank.audit(restored, bank.receipts, "an older snapshot")
 
@@ -136,7 +138,7 @@ def damaged_objects(binary, folder):
         damage(catalog)
         code, log, _ = site.refusal("--restore-from", str(bucket))
         yield "a damaged catalog is named", code == 65 and "catalogs/" in log
-        [restored] = site.cluster(1, "--restore-from", str(bucket), "--restore-to", last)
+        [restored] = site.cluster(1, BESIDE, "--restore-from", str(bucket), "--restore-to", last)
         yield from bank.audit(restored, bank.receipts, "a copy of the catalog")
         catalog.write_bytes(intact)
 
@@ -153,7 +155,7 @@ def damaged_objects(binary, folder):
         node.start()
         bank.complete(node, 5)
         repaired = site.create(node, "--full")
-        [restored] = site.cluster(1, "--restore-from", str(bucket), "--restore-to", repaired)
+        [restored] = site.cluster(1, BESIDE, "--restore-from", str(bucket), "--restore-to", repaired)
         yield from bank.audit(restored, bank.receipts, "a backup that its cluster repaired")
 
 

@@ -69,7 +69,7 @@ def throughput(options: argparse.Namespace) -> None:
 
 
 def timed_restore(site: Any, url: str, point: str, blobs: int) -> str:
-    node = site.node("--restore-from", url, "--restore-to", point)
+    node = site.node("--restore-from", url, "--restore-to", point, "--restore-beside-original")
     began = time.monotonic()
     node.start(within=3600)
     seconds = time.monotonic() - began

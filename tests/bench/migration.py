@@ -66,7 +66,7 @@ def measure(program: str, source: Node, folder: str) -> None:
                     "--node", f"127.0.0.1:{source.ports['node']}"], check=True, stdout=sys.stderr)
     source.stop()
     create("Restore with `--repartition`", program, folder,
-           ["--restore-from", f"{folder}/backup", "--repartition"], expected)
+           ["--restore-from", f"{folder}/backup", "--repartition", "--restore-beside-original"], expected)
     source.arguments = []
     source.start()
 
