@@ -7,7 +7,8 @@
 
 namespace perdure::sim {
 
-HarmWatch::HarmWatch(const nlohmann::json& status, Obligations owed) : owed_(std::move(owed)) {
+HarmWatch::HarmWatch(const nlohmann::json& status, Obligations owed, bool moves_replicas)
+    : owed_(std::move(owed)), moves_replicas_(moves_replicas) {
   for (const nlohmann::json& node : status.at("nodes"))
     names_[node.at("id").get<std::uint64_t>()] = node.at("name").get<std::string>();
   for (const nlohmann::json& replica : status.at("partitions")) {
@@ -35,8 +36,8 @@ std::string HarmWatch::see_takeover(std::uint64_t partition, const std::string& 
   const std::string before = std::exchange(leaders_[partition], leader);
   // The other leaders are balanced again when a node loses its partitions. A leader announces a new
   // feature level by taking over from itself.
-  const bool has_cause =
-      before != leader ? owed_.named_max() > 0 : owed_.concerns(leader) || is_upgrading_;
+  const bool has_cause = before != leader ? owed_.named_max() > 0 || moves_replicas_
+                                          : owed_.concerns(leader) || is_upgrading_;
   return has_cause ? ""
                    : fmt::format("{} took over partition {} from {}", leader, partition, before);
 }

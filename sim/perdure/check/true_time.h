@@ -17,7 +17,7 @@ inline constexpr Duration clock_offset_max = std::chrono::seconds(2);
 
 class TrueTime {
  public:
-  // The cluster has formed, and no clock has stepped yet.
+  // Precondition: the cluster has formed.
   TrueTime(Universe& universe, std::vector<Host*> nodes, Replicas& replicas);
   TrueTime(const TrueTime&) = delete;
   TrueTime& operator=(const TrueTime&) = delete;

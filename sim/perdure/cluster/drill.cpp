@@ -31,6 +31,7 @@ constexpr Duration alerted_within = seconds(12), normal_within = seconds(20);
 constexpr Duration quiet_before_drill = seconds(4);  // longer than a leader waits to renew a loglet
 constexpr Duration drill_poll = milliseconds(250), drill_at_most = std::chrono::minutes(9);
 constexpr std::size_t drill_keys = 8;
+constexpr std::uint64_t slowest_link_bytes_per_second = 1 << 20;  // that the harness draws
 using Latencies = std::array<Duration, drill_keys>;
 
 // What the recorder's observer, which outlives the drill, shares with it.
@@ -53,7 +54,7 @@ class Drill {
     Experiment& experiment;
     const Fleet& fleet;
     const FleetShape& shape;
-    TrueTime* true_time;
+    TrueTime& true_time;
     DrillPlan plan;
     std::shared_ptr<DrillState> state;
   };
@@ -68,16 +69,20 @@ class Drill {
 
   // Error: cancelled, or there was a finding.
   Result<void> run() {
+    if (parts_.plan.copied_bytes > 0) add_state_and_slow_links();
     TRY_VOID(set_stage());
     TRY(normal, measure_latencies());
     const std::uint64_t takeovers_before = takeovers();
     const bool is_safe = node_port("GET", "/cluster/safe").has_value();
     if (is_safe && parts_.plan.lowers_replication_after) {
       TRY_VOID(end_outage_by_lower_replication(*parts_.plan.lowers_replication_after));
+    } else if (parts_.plan.copied_bytes > 0) {
+      TRY_VOID(serve_while_copying());
     } else if (is_safe || owed_.impaired.empty()) {
       TRY_VOID(serve_through_faults());
     } else {
       inject_faults();
+      TRY_VOID(sleep(seconds(1)));
       if (!write_all(alerted_within)) TRY_VOID(expect_alert());
     }
     TRY_VOID(set_stage());
@@ -99,7 +104,7 @@ class Drill {
     parts_.experiment.report(
         {.check = check,
          .subject = subject,
-         .detail = fmt::format("in a drill with {}, {}: {}", show_all(parts_.plan.faults), context,
+         .detail = fmt::format("in a drill with {}, {}: {}", describe(parts_.plan), context,
                                outcome.error().detail)});
     return outcome;
   }
@@ -134,13 +139,13 @@ class Drill {
   }
 
   // A repeated key adds a record, but no invocation.
-  Result<void> send(std::size_t key, Instant deadline) {
+  Result<void> send(std::size_t key, Instant deadline, std::string body = "x") {
     TRY_VOID(request({.authority = serving_[key % serving_.size()] + ":8080",
                       .method = "POST",
                       .target = "/Echo/echo/send",
                       .headers = {{"content-type", "text/plain"},
                                   {"idempotency-key", fmt::format("drill{}", key)}},
-                      .body = "x"},
+                      .body = std::move(body)},
                      deadline));
     return {};
   }
@@ -193,16 +198,17 @@ class Drill {
 
   // Ends all faults but the distance, and waits until the cluster has been at rest for a while.
   Result<void> set_stage() {
-    universe().loop.after(0, Life(), Kind::nemesis, 0, [this] {
-      parts_.experiment.end_faults();
-      if (parts_.plan.distance) parts_.experiment.inject(*parts_.plan.distance);
-    });
     const auto changes = [this] {
       const Recorder& recorder = universe().recorder;
       return takeovers() + recorder.hits("node.plan.changed") + recorder.hits("node.health") +
              recorder.hits("node.recovered");
     };
     const auto is_at_rest = [&]() -> Result<void> {
+      // In each round, because a node that was told to stop may exit only later.
+      universe().loop.after(0, Life(), Kind::nemesis, 0, [this] {
+        parts_.experiment.end_faults();
+        if (parts_.plan.distance) parts_.experiment.inject(*parts_.plan.distance);
+      });
       if (std::string unrest = parts_.fleet.unrest(); !unrest.empty())
         return fail(Code::failed, std::move(unrest));
       const std::uint64_t before = changes();
@@ -221,20 +227,37 @@ class Drill {
 
   Result<void> serve_through_faults() {
     TRY(before, status());
-    parts_.state->harm.emplace(before, owed_);
-    if (parts_.true_time != nullptr) parts_.true_time->set_strict(true);
+    parts_.state->harm.emplace(before, owed_, /*moves_replicas=*/parts_.plan.copied_bytes > 0);
+    parts_.true_time.set_strict(true);
     inject_faults();
-    std::size_t new_key = drill_keys;
     for (const Instant end = now() + parts_.plan.lasts; now() < end;) {
       TRY_VOID(require_writes("safe", "a cluster that was safe and ready accepts no write"));
-      (void)send(new_key++, now() + accepted_within);  // It gives the deployment work.
+      (void)send(new_key_++, now() + accepted_within);  // It gives the deployment work.
       TRY_VOID(sleep(seconds(1)));
     }
     parts_.state->harm.reset();
-    if (parts_.true_time != nullptr) parts_.true_time->set_strict(false);
+    parts_.true_time.set_strict(false);
     count(property::no_harm);
     if (!owed_.impaired.empty()) count(property::its_word);
     return expect_named();
+  }
+
+  // The kept results are the state. A node with small budgets may refuse some of the calls.
+  void add_state_and_slow_links() {
+    constexpr std::size_t body_bytes = 16 << 10;
+    Dice dice = universe().dice("drill.state");
+    for (std::size_t bytes = 0; bytes < parts_.plan.copied_bytes; bytes += body_bytes) {
+      std::string body(body_bytes, ' ');
+      for (char& letter : body) letter = static_cast<char>(dice.between('!', '~'));
+      (void)send(new_key_++, now() + accepted_within, std::move(body));
+    }
+    universe().network().set_bandwidth(slowest_link_bytes_per_second);
+  }
+
+  Result<void> serve_while_copying() {
+    TRY_VOID(set_replication(parts_.shape.copies + 1));
+    TRY_VOID(serve_through_faults());
+    return set_replication(parts_.shape.copies);
   }
 
   Result<void> expect_named() {
@@ -253,9 +276,10 @@ class Drill {
 
   Result<void> end_outage_by_lower_replication(Duration outage) {
     const FleetShape& shape = parts_.shape;
-    TRY_VOID(set_replication(shape.nodes - (shape.splits_roles ? 1 : 0)));
+    TRY_VOID(set_replication(copies_max(shape)));
     TRY_VOID(sleep(quiet_before_drill));
     inject_faults();
+    TRY_VOID(sleep(seconds(1)));
     if (!write_all(outage) && outage >= alerted_within) TRY_VOID(expect_alert());
     TRY_VOID(set_replication(shape.copies));
     TRY_VOID(require_writes("replication", "writes do not resume with a lower replication"));
@@ -309,12 +333,13 @@ class Drill {
   const Parts parts_;
   const Obligations owed_;
   std::vector<std::string> serving_;
+  std::size_t new_key_ = drill_keys;
 };
 
 }  // namespace
 
 bool passes_drill(Experiment& experiment, const Fleet& fleet, const FleetShape& shape,
-                  TrueTime* true_time) {
+                  TrueTime& true_time) {
   // Damage that no node has read yet would be a second fault.
   const auto is_damaged = [](Host* host) { return host->disk().damaged(); };
   if (shape.nodes < 3 || std::ranges::any_of(fleet.hosts(), is_damaged)) return true;
@@ -331,7 +356,7 @@ bool passes_drill(Experiment& experiment, const Fleet& fleet, const FleetShape& 
     parts.experiment.report(
         {.check = "no-harm",
          .subject = std::string(event.name),
-         .detail = fmt::format("in a drill with only {}, {}", show_all(parts.plan.faults), harm)});
+         .detail = fmt::format("in a drill with only {}, {}", describe(parts.plan), harm)});
   });
   // A cut that has healed would otherwise hold back frames until its planned end.
   universe.network().reset_connections_among(universe.hosts());

@@ -13,8 +13,7 @@
 namespace perdure::sim {
 
 // Runs between events until the cluster has recovered, and returns false after a finding.
-// `true_time` may be null.
 bool passes_drill(Experiment& experiment, const Fleet& fleet, const FleetShape& shape,
-                  TrueTime* true_time);
+                  TrueTime& true_time);
 
 }  // namespace perdure::sim

@@ -1,6 +1,10 @@
 #include "sim/perdure/cluster/drill_plan.h"
 
+#include <fmt/format.h>
+
 #include <string>
+
+#include "sim/perdure/check/obligations.h"
 
 namespace perdure::sim {
 namespace {
@@ -25,6 +29,19 @@ faults::Fault draw_loss(Dice& dice, const std::string& node) {
 
 }  // namespace
 
+std::uint32_t copies_max(const FleetShape& shape) {
+  return shape.nodes - (shape.splits_roles ? 1 : 0);
+}
+
+std::string describe(const DrillPlan& plan) {
+  std::string text = plan.copied_bytes > 0 ? fmt::format("{} KiB to copy", plan.copied_bytes >> 10)
+                                           : show_all(plan.faults);
+  if (plan.distance)
+    text +=
+        fmt::format(" ({} is {} away)", plan.distance->host, faults::show(plan.distance->delay));
+  return text;
+}
+
 DrillPlan draw_drill(Dice dice, const FleetShape& shape) {
   using namespace std::chrono_literals;
   enum Theme : std::uint8_t {
@@ -44,7 +61,9 @@ DrillPlan draw_drill(Dice dice, const FleetShape& shape) {
                      .delay = draw_span(dice, 5ms, 80ms),
                      .lasts = until_drill_ends};
   }
-  if (theme == slow_syncs) {
+  if (dice.below(10) == 0 && shape.copies < copies_max(shape)) {
+    plan.copied_bytes = dice.between(512 << 10, 2 << 20);
+  } else if (theme == slow_syncs) {
     plan.lasts = 1s;
     plan.faults = {faults::DiskStall{.host = node, .lasts = draw_span(dice, 50ms, 300ms)}};
   } else if (theme == slow_deployment) {

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "faults/fault.h"
@@ -18,8 +20,14 @@ struct DrillPlan {
   // The operator first raises the replication until no node is spare. This long into the outage
   // that follows, the operator lowers it again.
   std::optional<Duration> lowers_replication_after;
+  // Instead of a fault, the operator adds a replica of this much state, over slow links.
+  std::size_t copied_bytes = 0;
 };
 
 DrillPlan draw_drill(Dice dice, const FleetShape& shape);
+std::string describe(const DrillPlan& plan);
+
+// The highest replication that the cluster accepts.
+std::uint32_t copies_max(const FleetShape& shape);
 
 }  // namespace perdure::sim

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <optional>
 
 #include "engine/wal/storage_marker.h"
@@ -143,6 +144,12 @@ class ClusterRun {
             cluster.replicas(), cluster.timeline(), heal_};
   }
 
+  // The first call starts the check.
+  TrueTime& true_time_of(CheckedCluster& cluster) {
+    return true_times_.try_emplace(&cluster, universe_, cluster.fleet().hosts(), cluster.replicas())
+        .first->second;
+  }
+
   void run_feature() {
     Experiment& experiment = *experiment_;
     forms_first_ = true;
@@ -171,7 +178,7 @@ class ClusterRun {
     if (accidents_.early_snapshot_at > Duration())
       take_snapshot_after(accidents_.early_snapshot_at);
     if (!forms()) return;
-    if (forms_first_) true_time_.emplace(universe_, fleet().hosts(), original_.replicas());
+    if (forms_first_) true_time_of(original_);
     if (is_steady_ && workload_.ends_all_work()) resources_.emplace(*experiment_, fleet());
     if (survives_faults()) {
       const bool can_restore = restores_ && !backup_->latest_cut().empty();
@@ -388,9 +395,9 @@ class ClusterRun {
     Experiment& experiment = *experiment_;
     const Fleet& nodes = cluster.fleet();
     const bool has_snapshot = snapshot_ && &cluster == &original_;
-    TrueTime* const true_time = true_time_ && &cluster == &original_ ? &*true_time_ : nullptr;
     return goes_on_without_one(experiment, nodes, probe_within_) &&
-           (!has_fault_drill_ || passes_drill(experiment, nodes, cluster.shape(), true_time)) &&
+           (!has_fault_drill_ ||
+            passes_drill(experiment, nodes, cluster.shape(), true_time_of(cluster))) &&
            (!accidents_.fills_disk_at_rest || goes_on_beside_full_disk(experiment, nodes)) &&
            (!accidents_.fills_all_disks || recovers_by_purge(experiment, nodes)) &&
            (!accidents_.has_quota_at_rest || starts_under_quota(experiment, nodes)) &&
@@ -497,7 +504,7 @@ class ClusterRun {
   WrongVolumes::Counts wrong_volumes_;
   std::optional<VolumeSnapshot> snapshot_;
   std::optional<LastingFaults> lasting_;
-  std::optional<TrueTime> true_time_;
+  std::map<const CheckedCluster*, TrueTime> true_times_;
 };
 
 }  // namespace

@@ -163,6 +163,8 @@ class BackupRun {
     damages_snapshots_ = flag("limit.damage_bucket_snapshots", 4);
     starts_paused_ = flag("limit.start_paused", 4);
     loses_local_copies_ = flag("limit.lose_local_snapshots", 4);
+    restores_at_rest_ = experiment_->extra("limit.restore_at_rest", dice.below(3) == 0) != 0 &&
+                        original_survives_ && !migration_.uses_export();
     // Two clusters in one consumer group would each get only some of its partitions.
     if (!original_survives_) topics_.enable_sometimes(*experiment_, options_);
     journals_.set_clock([this] { return universe_.loop.now(); });
@@ -183,8 +185,9 @@ class BackupRun {
       schedules_.start(original_.fleet().names());
       topics_.start(original_.replicas(), original_.fleet().names());
       flow_->start();
-      universe_.loop.after(nanos(restore_at_), Life(), Kind::nemesis, 0,
-                           [this] { begin_restore(); });
+      universe_.loop.after(nanos(restore_at_), Life(), Kind::nemesis, 0, [this] {
+        if (!restores_at_rest_) begin_restore();
+      });
       faults::Victims victims{
           .nodes = original_.fleet().names(), .helpers = {"handlers"}, .marks = backup_marks};
       victims.nodes.insert(victims.nodes.end(), restored_.fleet().names().begin(),
@@ -254,9 +257,12 @@ class BackupRun {
            universe_.recorder.hits("node.disk.critical") > 0;
   }
 
+  // Under faults, a restore may not notice that the original still runs.
+  bool must_be_paused() const { return (starts_paused_ || restores_at_rest_) && !resumed_; }
+
   void watch_events() {
     restore_.on_record = [this](const wire::Record& record) {
-      if (!starts_paused_ || resumed_) return;
+      if (!must_be_paused()) return;
       if (std::ranges::any_of(record.commands, is_caused_by_time) ||
           std::ranges::any_of(record.commands, is_back_fill))
         fail("restore-paused", "the paused cluster has applied " + wire::show(record));
@@ -266,32 +272,11 @@ class BackupRun {
       if (mark == "backup.log.skipped" && !is_restored && !may_have_gaps()) {
         fail("backup-gap", fmt::format("{} found records trimmed that were not archived", host));
       }
-      if (mark == "backup.restore.done") restored_at_ = universe_.loop.now();
-      if (mark == "backup.restore.applied") founded_at_ = universe_.loop.now();
-      if (mark == "backup.point.created" && !is_restored)
-        original_points_at_.push_back(universe_.loop.now());
-      if (mark == "invoker.attempt.started" && is_restored && !resumed_ && was_original_writing()) {
-        fail("no-harm",
-             fmt::format("{} started a handler although the original was still writing its backup",
-                         host));
-      }
-      if (mark == "invoker.attempt.started" && is_restored && starts_paused_ && !resumed_) {
+      if (mark == "invoker.attempt.started" && is_restored && must_be_paused()) {
         fail("restore-paused",
              fmt::format("{} started a handler while the cluster was paused", host));
       }
     });
-  }
-
-  // Whether it kept making points, with no gap that a restore could take for its end.
-  bool was_original_writing() const {
-    Nanos last = restored_at_;
-    int points = 0;
-    for (const Nanos at : original_points_at_) {
-      if (at <= last || at - last >= 2 * second) continue;
-      last = at;
-      ++points;
-    }
-    return points >= 5 && last >= founded_at_ && !migration_.uses_export();
   }
 
   // The deployment is in a restore point, and no disk holds the only copy of the cluster's
@@ -338,11 +323,24 @@ class BackupRun {
   }
 
   void finish() {
+    if (restores_at_rest_) {
+      // The new point shows that its coordinator works again.
+      const std::uint64_t points = universe_.recorder.hits("backup.point.created");
+      const auto why_not_running = [&] {
+        return universe_.recorder.hits("backup.point.created") == points
+                   ? "the original makes no point"
+                   : original_.fleet().unformed();
+      };
+      if (!heals(why_not_running)) return;
+    }
     begin_restore();
     transfers_.stop();
     if (!heals([this] { return restored_.fleet().unformed(); })) return;
     const backup::Point* const point = restored_point();
     if (point == nullptr) return;
+    if (must_be_paused() &&
+        !rooms_on(*restored_.fleet().hosts().front()).front()->state->is_paused())
+      return fail("no-harm", "the restored cluster is not paused");
     if (starts_paused_ || original_survives_) resume();
     if (!migration_.keeps_backups()) transfers_.expect_no_backups();
     transfers_.start_audit(restored_.fleet().names(), *point);
@@ -473,9 +471,8 @@ class BackupRun {
   std::optional<FlowWorkload> flow_;
 
   std::optional<VolumeSnapshot> old_copy_;
-  std::uint64_t copied_at_ = 0;  // the generation of the catalog
-  Nanos restored_at_ = 0, founded_at_ = 0;
-  std::vector<Nanos> original_points_at_;
+  std::uint64_t copied_at_ = 0;    // the generation of the catalog
+  bool restores_at_rest_ = false;  // beside the original, once the faults have ended
   Duration restore_at_ = {};
   bool original_survives_ = false, restores_manual_point_ = false, damages_snapshots_ = false;
   bool starts_paused_ = false, loses_local_copies_ = false;
