@@ -81,7 +81,10 @@ void FlowChecker::follow(const CommittedRecord& committed) {
   Partition& partition = partitions_[committed.partition];
   partition.rows = &committed.rows;
   const bool decides = std::ranges::any_of(committed.record.commands, is_flow_decision);
-  if (decides) follow_leader(partition, committed.record);
+  if (decides) {
+    follow_leader(partition, committed.record);
+    follow_agreed_time(partition, committed.record.at);
+  }
 
   std::vector<std::pair<const wire::Dispatch*, Invocation>> dispatched;
   for (const wire::Command& command : committed.record.commands) {
@@ -119,8 +122,16 @@ void FlowChecker::follow_leader(Partition& partition, const wire::Record& decisi
   partition.lost_in_failovers += ahead - behind;
 }
 
+// A node follows a step of the hosts' clocks only once a majority confirms it, so its time can go
+// back after the step was counted.
+void FlowChecker::follow_agreed_time(Partition& partition, WallTime stamp) const {
+  const WallTime before = std::exchange(partition.last_stamp, stamp);
+  if (stamp < before && has_any_clock_stepped(universe_))
+    partition.lost_in_corrections += before - stamp;
+}
+
 Duration FlowChecker::lost_time(const Partition& partition) const {
-  Duration lost = partition.lost_in_failovers;
+  Duration lost = partition.lost_in_failovers + partition.lost_in_corrections;
   for (const auto& host : universe_.hosts()) lost += host->clocks().total_steps();
   return lost;
 }

@@ -60,15 +60,18 @@ class FlowChecker {
   // plus all that steps of clocks and changes of the leader may have taken from it.
   struct Partition {
     const std::map<std::string, std::string, std::less<>>* rows = nullptr;
-    Epoch epoch;                       // of the latest decision
-    Duration lost_in_failovers = {};   // the most by which new leaders' clocks were behind
-    Duration lost_before_record = {};  // by the time that the latest decision was committed
-    WallTime last_decision;            // the earliest time at which its record was stamped
+    Epoch epoch;                        // of the latest decision
+    Duration lost_in_failovers = {};    // the most by which new leaders' clocks were behind
+    Duration lost_before_record = {};   // by the time that the latest decision was committed
+    WallTime last_decision;             // the earliest time at which its record was stamped
+    WallTime last_stamp;                // of that record, by its leader's time
+    Duration lost_in_corrections = {};  // by which the stamps have gone back
     std::map<FlowCounter, RateUse> rates;
     std::map<std::string, std::set<std::uint64_t>> lanes;  // their tickets
   };
 
   void follow_import(const CommittedRecord& committed);
+  void follow_agreed_time(Partition& partition, WallTime stamp) const;
   void follow_leader(Partition& partition, const wire::Record& decision) const;
   Duration lost_time(const Partition& partition) const;
   void follow_invocation(const CommittedRecord& committed, const Id& id);
