@@ -135,6 +135,7 @@ if(PERDURE_SIMULATOR)
 room(sim/perdure       ON sim/framework build_info host faults sdk engine/node engine/backup engine/migration engine/processor
                           engine/cluster engine/tables engine/metadata engine/http engine/rocks engine/log engine/s3 engine/serverless
                           engine/wal engine/raft engine/rpc engine/schedule engine/wire engine/io engine/base net/tools
+                          engine/invoker engine/membership engine/replica engine/telemetry
                        USES fmt cli11 json rocksdb nghttp2 sqlite zstd lz4)  # modules below node: each without the rest of a node
 texts(${CMAKE_BINARY_DIR}/scenario_texts.cpp scenarios)
 target_sources(sim_perdure PRIVATE ${CMAKE_BINARY_DIR}/scenario_texts.cpp)

@@ -32,7 +32,7 @@ set(PRECOMPILED_io
 set(PRECOMPILED_common ${PRECOMPILED_io} engine/wire/command.h engine/wire/schema.h engine/tables/rows.h engine/tables/store.h)
 set(PRECOMPILED_json ${PRECOMPILED_common} <nlohmann/json.hpp>)
 set(PRECOMPILED_gtest ${PRECOMPILED_common} <gtest/gtest.h> <rapidcheck.h>)
-set(PRECOMPILED_sim ${PRECOMPILED_json} <fmt/format.h> engine/node/rooms.h engine/node/shard.h sdk/sdk.h
+set(PRECOMPILED_sim ${PRECOMPILED_json} <fmt/format.h> sim/perdure/cluster/shard_view.h sdk/sdk.h
   sim/perdure/check/history.h sim/perdure/check/observers.h sim/perdure/check/replicas.h sim/perdure/fakes/handlers/watch.h sim/framework/scenario.h
   sim/perdure/workloads/requests.h sim/framework/world/guests.h)
 

@@ -1,11 +1,9 @@
 #include "sim/perdure/check/at_rest.h"
+#include "sim/perdure/cluster/shard_view.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-
-#include "engine/node/rooms.h"
-#include "sim/perdure/cluster/node_guest.h"
 
 namespace perdure::sim {
 
@@ -31,7 +29,7 @@ std::string held_by(const replica::Replica& replica, bool is_alone) {
                              trimmed.raw(), needless.raw());
 }
 
-using Shards = std::vector<const node::Shard::Rooms*>;
+using Shards = std::vector<ShardView>;
 
 std::string missing_copies_of(const log::Log& log, const Shards& shards) {
   for (Lsn lsn = log.trim_point().next(); lsn <= log.committed(); lsn = lsn.next()) {
@@ -40,10 +38,11 @@ std::string missing_copies_of(const log::Log& log, const Shards& shards) {
     const log::Loglet& loglet = log.chain().loglets[spot->loglet];
     std::uint32_t nodes = 0, copies = 0;
     bool trimmed = false;  // by an earlier leader; the chain may not say so yet
-    for (const node::Shard::Rooms* const rooms : shards) {
-      const auto wal = rooms->wals.find(rooms->layout.stream_of(log.partition()));
-      const auto member = std::ranges::find(loglet.nodeset, rooms->layout.node, &log::Member::node);
-      if (wal == rooms->wals.end() || member == loglet.nodeset.end()) continue;
+    for (const ShardView& shard : shards) {
+      const auto wal = shard.wals().find(shard.layout().stream_of(log.partition()));
+      const auto member =
+          std::ranges::find(loglet.nodeset, shard.layout().node, &log::Member::node);
+      if (wal == shard.wals().end() || member == loglet.nodeset.end()) continue;
       const std::optional<wal::LogletState> copy = wal->second->find(loglet.id);
       ++nodes;
       copies += wal->second->holds(loglet.id, spot->offset) ? 1 : 0;
@@ -61,12 +60,12 @@ std::string missing_copies_of(const log::Log& log, const Shards& shards) {
 
 std::string missing_copies(const std::vector<Host*>& hosts) {
   Shards shards;
-  for (Host* const host : hosts) std::ranges::copy(rooms_on(*host), std::back_inserter(shards));
-  for (const node::Shard::Rooms* const rooms : shards) {
-    if (!rooms->replicas) return "";  // held_at_rest() reports it
+  for (Host* const host : hosts) std::ranges::copy(shards_on(*host), std::back_inserter(shards));
+  for (const ShardView& shard : shards) {
+    if (!shard.replicas()) return "";  // held_at_rest() reports it
   }
-  for (const node::Shard::Rooms* const rooms : shards) {
-    for (const auto& [id, replica] : rooms->replicas->all()) {
+  for (const ShardView& shard : shards) {
+    for (const auto& [id, replica] : shard.replicas()->all()) {
       const std::shared_ptr<log::Log> log = replica->log();
       if (std::string missing = log ? missing_copies_of(*log, shards) : ""; !missing.empty()) {
         return missing;
@@ -78,18 +77,18 @@ std::string missing_copies(const std::vector<Host*>& hosts) {
 
 std::string held_at_rest(Host& host) {
   std::string held;
-  for (const node::Shard::Rooms* const rooms : rooms_on(host)) {
-    if (!rooms->invoker || !rooms->replicas || !rooms->state) return "the server is not running";
+  for (const ShardView& shard : shards_on(host)) {
+    if (!shard.invoker() || !shard.replicas() || !shard.state()) return "the server is not running";
     // Who waits for what nobody will say is in flight for ever.
-    const std::uint64_t bytes = rooms->invoker->bytes_held();
-    if (rooms->invoker->in_flight() == 0 && bytes > 0) {
+    const std::uint64_t bytes = shard.invoker()->bytes_held();
+    if (shard.invoker()->in_flight() == 0 && bytes > 0) {
       held += fmt::format("the invoker holds {} bytes with no attempt running; ", bytes);
     }
-    if (const std::size_t queued = rooms->invoker->queued(); queued > 0) {
+    if (const std::size_t queued = shard.invoker()->queued(); queued > 0) {
       held += fmt::format("the invoker has {} invocations waiting for a slot; ", queued);
     }
-    for (const auto& [id, replica] : rooms->replicas->all())
-      held += held_by(*replica, rooms->state->is_alone());
+    for (const auto& [id, replica] : shard.replicas()->all())
+      held += held_by(*replica, shard.state()->is_alone());
   }
   return held.empty() ? held : host.name() + ": " + held;
 }

@@ -7,13 +7,13 @@
 #include <map>
 
 #include "engine/io/disk.h"
-#include "engine/node/rooms.h"
 #include "sim/framework/disk/disk_store.h"
 #include "sim/framework/tables/tables.h"
 #include "sim/perdure/check/at_rest.h"
 #include "sim/perdure/check/debt.h"
 #include "sim/perdure/check/durable_snapshots.h"
 #include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 
 namespace perdure::sim {
 namespace {
@@ -77,8 +77,8 @@ void damage_newest_snapshots(DiskStore& disk) {
 Lsn trim_point_on_disks(const log::Log& log, const std::vector<Host*>& nodes) {
   Lsn trimmed = log.trim_point();
   for (Host* node : nodes) {
-    for (const node::Shard::Rooms* rooms : rooms_on(*node)) {
-      for (const auto& [stream, wal] : rooms->wals) {
+    for (const ShardView& shard : shards_on(*node)) {
+      for (const auto& [stream, wal] : shard.wals()) {
         for (const log::Loglet& loglet : log.chain().loglets) {
           const std::optional<wal::LogletState> copy = wal->find(loglet.id);
           if (copy && copy->trim_point > Offset(0))
@@ -95,9 +95,9 @@ Lsn trim_point_on_disks(const log::Log& log, const std::vector<Host*>& nodes) {
 void spare_last_copies(const std::vector<Host*>& nodes, std::vector<Host*>& to_damage) {
   std::map<PartitionId, Lsn> trim_points;
   for (Host* node : nodes) {
-    for (const node::Shard::Rooms* rooms : rooms_on(*node)) {
-      if (!rooms->replicas) continue;
-      for (const auto& [id, replica] : rooms->replicas->all()) {
+    for (const ShardView& shard : shards_on(*node)) {
+      if (!shard.replicas()) continue;
+      for (const auto& [id, replica] : shard.replicas()->all()) {
         if (replica->log()) trim_points[id] = trim_point_on_disks(*replica->log(), nodes);
       }
     }
@@ -184,8 +184,8 @@ void check_for_leaked_rows(Experiment& experiment, const std::vector<Host*>& nod
   // The tables show only what is checkpointed, and a scenario file may ask for few checkpoints.
   Duration checkpointed_within = laid_down_at_most;
   for (Host* node : nodes) {
-    for (const node::Shard::Rooms* rooms : rooms_on(*node)) {
-      checkpointed_within = std::max(checkpointed_within, 2 * rooms->options.checkpoint_every);
+    for (const ShardView& shard : shards_on(*node)) {
+      checkpointed_within = std::max(checkpointed_within, 2 * shard.options().checkpoint_every);
     }
   }
   if (comes_to_nothing(universe, checkpointed_within + ahead, left, debt)) return;

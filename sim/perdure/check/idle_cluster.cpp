@@ -7,11 +7,10 @@
 #include <map>
 #include <string>
 
-#include "engine/node/rooms.h"
 #include "sim/framework/disk/disk_store.h"
 #include "sim/framework/tables/tables.h"
 #include "sim/perdure/check/resources.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 
 namespace perdure::sim {
 namespace {
@@ -28,16 +27,16 @@ class IdleCluster {
   // Returns what is still wrong, if anything is.
   std::optional<Finding> poll() {
     shards_.clear();
-    for (Host* node : nodes_) std::ranges::copy(rooms_on(*node), std::back_inserter(shards_));
+    for (Host* node : nodes_) std::ranges::copy(shards_on(*node), std::back_inserter(shards_));
     std::optional<Finding> wrong;
     const auto note = [&wrong](const char* check, std::string detail) {
       if (!detail.empty())
         wrong = {.check = check, .subject = "cluster", .detail = std::move(detail)};
     };
-    for (const node::Shard::Rooms* rooms : shards_) {
-      if (!rooms->replicas) continue;
-      note("idle-health", unseen_by(*rooms));
-      for (const auto& [id, replica] : rooms->replicas->all()) {
+    for (const ShardView& shard : shards_) {
+      if (!shard.replicas()) continue;
+      note("idle-health", unseen_by(shard));
+      for (const auto& [id, replica] : shard.replicas()->all()) {
         if (helps_) replica->checkpoint_soon();
         if (replica->log()) note("log-freed", untrimmed(*replica->log()));
       }
@@ -47,11 +46,11 @@ class IdleCluster {
   }
 
  private:
-  std::string unseen_by(const node::Shard::Rooms& rooms) const {
-    for (const node::Shard::Rooms* other : shards_) {
-      if (rooms.state->is_usable(other->layout.node)) continue;
-      return fmt::format("{} does not see {} as alive", rooms.options.node_name,
-                         other->options.node_name);
+  std::string unseen_by(const ShardView& shard) const {
+    for (const ShardView& other : shards_) {
+      if (shard.state()->is_usable(other.layout().node)) continue;
+      return fmt::format("{} does not see {} as alive", shard.options().node_name,
+                         other.options().node_name);
     }
     return "";
   }
@@ -63,10 +62,10 @@ class IdleCluster {
     if (log.trim_point() < goal) return record + " is not trimmed";
     const std::optional<log::Spot> spot = log::spot_of(log.chain(), goal);
     if (!spot) return "";
-    for (const node::Shard::Rooms* rooms : shards_) {
-      for (const auto& [stream, wal] : rooms->wals) {
+    for (const ShardView& shard : shards_) {
+      for (const auto& [stream, wal] : shard.wals()) {
         if (!wal->holds(log.chain().loglets[spot->loglet].id, spot->offset)) continue;
-        return fmt::format("{} is trimmed, but {} keeps it", record, rooms->options.node_name);
+        return fmt::format("{} is trimmed, but {} keeps it", record, shard.options().node_name);
       }
     }
     return "";
@@ -74,14 +73,14 @@ class IdleCluster {
 
   const std::vector<Host*>& nodes_;
   const bool helps_;
-  std::vector<const node::Shard::Rooms*> shards_;
+  std::vector<ShardView> shards_;
   std::map<PartitionId, Lsn> goals_;  // what was committed at the first poll
 };
 
 bool has_invocations(const std::vector<Host*>& nodes) {
   return std::ranges::any_of(nodes, [](Host* node) {
-    return std::ranges::any_of(rooms_on(*node), [](const node::Shard::Rooms* rooms) {
-      return rooms->invoker && rooms->invoker->backlog() > 0;
+    return std::ranges::any_of(shards_on(*node), [](const ShardView& shard) {
+      return shard.invoker() && shard.invoker()->backlog() > 0;
     });
   });
 }
@@ -117,7 +116,7 @@ void check_idle_cluster(Experiment& experiment, const std::vector<Host*>& nodes,
   });
   IdleCluster cluster(nodes, helps);
   // Unless they are asked for, two snapshots take two intervals.
-  const Duration interval = rooms_on(*nodes.front()).front()->options.checkpoint_every;
+  const Duration interval = shards_on(*nodes.front()).front().options().checkpoint_every;
   const auto rounds_max = trim_rounds_max + (helps ? 0 : 2 * nanos(interval) / trim_round);
   for (std::uint64_t round = 0; !universe.loop.stopped(); ++round) {
     std::optional<Finding> wrong = cluster.poll();

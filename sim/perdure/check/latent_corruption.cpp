@@ -4,11 +4,11 @@
 
 #include <algorithm>
 
-#include "engine/node/rooms.h"
 #include "sim/framework/disk/disk_store.h"
 #include "sim/framework/tables/tables.h"
 #include "sim/perdure/check/segment_frames.h"
 #include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 
 namespace perdure::sim {
 namespace {
@@ -39,8 +39,8 @@ std::vector<std::string> files_below(const DiskStore& disk, const std::string& f
 }
 
 bool holds_record(Host& host, const wal::Header& frame) {
-  return std::ranges::any_of(rooms_on(host), [&](const node::Shard::Rooms* rooms) {
-    return std::ranges::any_of(rooms->wals, [&](const auto& stream) {
+  return std::ranges::any_of(shards_on(host), [&](const ShardView& shard) {
+    return std::ranges::any_of(shard.wals(), [&](const auto& stream) {
       return stream.second->holds(frame.loglet, frame.offset);
     });
   });
@@ -72,8 +72,8 @@ std::vector<ByteOfFile> bytes_of_segments(Host& host, const std::vector<Host*>& 
 // A byte of each file of the snapshots that the node keeps. SST files are shared with the tables.
 std::vector<ByteOfFile> bytes_of_snapshots(Host& host, Dice& dice) {
   std::vector<ByteOfFile> bytes;
-  for (const node::Shard::Rooms* const rooms : rooms_on(host)) {
-    for (const auto& [id, replica] : rooms->replicas->all()) {
+  for (const ShardView& shard : shards_on(host)) {
+    for (const auto& [id, replica] : shard.replicas()->all()) {
       const tables::Snapshots* const snapshots = replica->snapshots();
       if (snapshots == nullptr) continue;
       for (const tables::SnapshotManifest& snapshot : snapshots->kept()) {

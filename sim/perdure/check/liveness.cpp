@@ -10,13 +10,12 @@
 #include <utility>
 
 #include "engine/io/fibers.h"
-#include "engine/node/rooms.h"
 #include "engine/wire/features.h"
 #include "sim/framework/network/network.h"
 #include "sim/framework/world/guests.h"
 #include "sim/perdure/check/obligations.h"
 #include "sim/perdure/cluster/disk_accidents.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/workloads/requests.h"
 
 namespace perdure::sim {
@@ -211,21 +210,21 @@ class LivenessClient {
   std::uint64_t limit_log_growth() {
     std::uint64_t free_max = 0, largest_replica_kib = 0;
     for (Host* host : fleet_.hosts()) {
-      for (const node::Shard::Rooms* shard : rooms_on(*host)) {
-        if (shard->state)
+      for (const ShardView& shard : shards_on(*host)) {
+        if (shard.state())
           largest_replica_kib =
-              std::max(largest_replica_kib, shard->state->disk().report.largest_replica_kib);
+              std::max(largest_replica_kib, shard.state()->disk().report.largest_replica_kib);
       }
     }
     for (Host* host : fleet_.hosts()) {
-      const std::vector<const node::Shard::Rooms*> shards = rooms_on(*host);
-      if (owed_.impaired.contains(host->name()) || shards.empty() || !shards.front()->state)
+      const std::vector<ShardView> shards = shards_on(*host);
+      if (owed_.impaired.contains(host->name()) || shards.empty() || !shards.front().state())
         continue;
       std::uint64_t log_bytes = 0;
-      for (const node::Shard::Rooms* shard : shards) {
-        for (const auto& [stream, wal] : shard->wals) log_bytes += wal->disk_bytes();
+      for (const ShardView& shard : shards) {
+        for (const auto& [stream, wal] : shard.wals()) log_bytes += wal->disk_bytes();
       }
-      const cluster::DiskSpace& disk = shards.front()->state->disk();
+      const cluster::DiskSpace& disk = shards.front().state()->disk();
       const std::uint64_t first = first_log_bytes_.try_emplace(host, log_bytes).first->second;
       // A full disk has a larger reserve, which must not earn it more space.
       if (disk.is_full()) continue;
@@ -304,9 +303,9 @@ class LivenessClient {
   // Backups begin only once every node supports them.
   void check_backup_status(const nlohmann::json& backup) {
     const auto has_backups = [](Host* host) {
-      const std::vector<const node::Shard::Rooms*> shards = rooms_on(*host);
-      return !shards.empty() && shards.front()->state &&
-             shards.front()->state->nodes().features >= wire::release_3;
+      const std::vector<ShardView> shards = shards_on(*host);
+      return !shards.empty() && shards.front().state() &&
+             shards.front().state()->nodes().features >= wire::release_3;
     };
     const bool names_cause = backup.is_object() && backup.contains("error") &&
                              backup.at("error").is_string() &&

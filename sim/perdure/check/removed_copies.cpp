@@ -1,11 +1,10 @@
 #include "sim/perdure/check/removed_copies.h"
+#include "engine/metadata/metadata_chains.h"
+#include "sim/perdure/cluster/shard_view.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-
-#include "engine/node/rooms.h"
-#include "sim/perdure/cluster/node_guest.h"
 
 namespace perdure::sim {
 namespace {
@@ -35,9 +34,9 @@ void check_chains_in(Universe& universe, const metadata::MetadataState& state,
 void check_removed_copies(Universe& universe) {
   universe.recorder.count("check.removals", 1);
   for (const auto& host : universe.hosts()) {
-    const auto shards = rooms_on(*host);
-    if (shards.empty() || !shards[0]->store_of_metadata) continue;
-    check_chains_in(universe, shards[0]->store_of_metadata->state(), shards[0]->layout.partitions);
+    const auto shards = shards_on(*host);
+    if (shards.empty() || !shards[0].metadata_member()) continue;
+    check_chains_in(universe, shards[0].metadata_member()->state(), shards[0].layout().partitions);
   }
 }
 

@@ -7,10 +7,10 @@
 #include <string>
 #include <utility>
 
-#include "engine/node/rooms.h"
 #include "engine/wal/mark_loglet.h"
+#include "engine/wal/storage_marker.h"
 #include "sim/perdure/check/durable_copies.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 
 namespace perdure::sim {
 namespace {
@@ -69,14 +69,14 @@ std::string unsafe_commit(const DiskStore& disk, const TraceEvent& event) {
 }
 
 std::string premature_commit(Universe& universe, Host& host) {
-  const node::Shard::Rooms& self = *rooms_on(host).front();
+  const ShardView self = shards_on(host).front();
   for (const auto& other : universe.hosts()) {
-    const auto shards = rooms_on(*other);
-    if (shards.empty() || shards.front()->options.features >= wire::release_5) continue;
-    const cluster::Layout& layout = shards.front()->layout;
-    const membership::NodeEntry* const entry = self.known.find(layout.node);
+    const auto shards = shards_on(*other);
+    if (shards.empty() || shards.front().options().features >= wire::release_5) continue;
+    const cluster::Layout& layout = shards.front().layout();
+    const membership::NodeEntry* const entry = self.nodes_at_start().find(layout.node);
     const bool is_member = entry != nullptr && entry->state != membership::NodeState::gone;
-    if (!is_member || layout.fingerprint != self.layout.fingerprint) continue;
+    if (!is_member || layout.fingerprint != self.layout().fingerprint) continue;
     return fmt::format("commits new streams while {} runs an earlier release", other->name());
   }
   return {};

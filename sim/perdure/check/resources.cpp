@@ -7,11 +7,10 @@
 #include <set>
 #include <vector>
 
-#include "engine/node/rooms.h"
 #include "sim/framework/disk/disk_store.h"
 #include "sim/framework/network/network.h"
 #include "sim/perdure/cluster/faults_at_rest.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 
 namespace perdure::sim {
 namespace {
@@ -39,9 +38,9 @@ std::vector<std::uint32_t> shards_of(const Fleet& fleet) {
 std::size_t open_loglet_members(const Fleet& fleet) {
   std::size_t members = 0;
   for (Host* node : fleet.hosts()) {
-    for (const node::Shard::Rooms* shard : rooms_on(*node)) {
-      if (!shard->replicas) continue;
-      for (const auto& [partition, replica] : shard->replicas->all())
+    for (const ShardView& shard : shards_on(*node)) {
+      if (!shard.replicas()) continue;
+      for (const auto& [partition, replica] : shard.replicas()->all())
         members += replica->log() ? replica->log()->chain().loglets.back().nodeset.size() : 0;
     }
   }
@@ -135,17 +134,17 @@ void Resources::run_for(Nanos span) {
 std::string surplus_files(Host& node) {
   std::set<std::string> kept, of_replicas;
   std::uint64_t streams = 0;
-  for (const node::Shard::Rooms* shard : rooms_on(node)) {
-    if (!shard->replicas) return "";
-    for (const auto& [stream, wal] : shard->wals) {
+  for (const ShardView& shard : shards_on(node)) {
+    if (!shard.replicas()) return "";
+    for (const auto& [stream, wal] : shard.wals()) {
       ++streams;
-      if (wal->disk_bytes() > idle_segments_max * shard->options.segment_bytes +
+      if (wal->disk_bytes() > idle_segments_max * shard.options().segment_bytes +
                                   bytes_per_live_byte_max * wal->live_bytes()) {
         return fmt::format("{} keeps {} bytes of log files for {} bytes of records", node.name(),
                            wal->disk_bytes(), wal->live_bytes());
       }
     }
-    for (const auto& [partition, replica] : shard->replicas->all()) {
+    for (const auto& [partition, replica] : shard.replicas()->all()) {
       if (replica->snapshots() == nullptr) continue;
       of_replicas.insert(fmt::format("snapshots/{}/", partition.raw()));
       for (const tables::SnapshotManifest& snapshot : replica->snapshots()->kept())

@@ -4,12 +4,11 @@
 
 #include <algorithm>
 
-#include "engine/node/rooms.h"
 #include "engine/tables/keys.h"
 #include "engine/tables/rows.h"
 #include "sim/framework/tables/tables.h"
 #include "sim/perdure/check/durable_snapshots.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 
 namespace perdure::sim {
 namespace {
@@ -79,16 +78,16 @@ void Trims::look_at_snapshot(Host& host, PartitionId partition, Lsn says) {
 
 // Whoever begins to lead finds a log that others trimmed: long ago, maybe.
 void Trims::look_at_logs(Host& leader, bool is_new) {
-  for (const node::Shard::Rooms* const rooms : rooms_on(leader)) {
-    if (!rooms->replicas) continue;
-    for (const auto& [id, replica] : rooms->replicas->all()) {
+  for (const ShardView& shard : shards_on(leader)) {
+    if (!shard.replicas()) continue;
+    for (const auto& [id, replica] : shard.replicas()->all()) {
       const auto log = replica->log();
       if (!log || log->trim_point() <= trimmed_[id]) continue;
       trimmed_[id] = log->trim_point();
       if (is_new) continue;
       ++looked_;
       std::string tables = too_few(id, servers());
-      if (rooms->state->is_alone()) tables += too_few_snapshots(id, leader);
+      if (shard.state()->is_alone()) tables += too_few_snapshots(id, leader);
       if (!tables.empty()) report(id, leader.name() + " trimmed it", tables);
     }
   }
@@ -98,12 +97,12 @@ void Trims::look_at_plan() {
   if (stopped_) return;
   const cluster::Plan* latest = nullptr;
   for (Host* const host : servers()) {
-    for (const node::Shard::Rooms* const rooms : rooms_on(*host)) {
-      if (!rooms->state) continue;
-      nodes_[rooms->layout.node] = host;
-      if (rooms->state->plan_version() <= plan_) continue;
-      plan_ = rooms->state->plan_version();
-      latest = &rooms->state->plan();
+    for (const ShardView& shard : shards_on(*host)) {
+      if (!shard.state()) continue;
+      nodes_[shard.layout().node] = host;
+      if (shard.state()->plan_version() <= plan_) continue;
+      plan_ = shard.state()->plan_version();
+      latest = &shard.state()->plan();
     }
   }
   if (latest == nullptr) return;

@@ -3,19 +3,17 @@
 #include <algorithm>
 
 #include "engine/cluster/identity.h"
-#include "engine/node/disk_watch.h"
-#include "engine/node/rooms.h"
 #include "engine/wal/mark_loglet.h"
 #include "engine/wal/storage_marker.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 
 namespace perdure::sim {
 namespace {
 
 std::vector<wal::LogletState> loglets_on(Host& host) {
   std::vector<wal::LogletState> all;
-  for (const node::Shard::Rooms* shard : rooms_on(host)) {
-    for (const auto& [stream, wal] : shard->wals)
+  for (const ShardView& shard : shards_on(host)) {
+    for (const auto& [stream, wal] : shard.wals())
       std::ranges::copy(wal->loglets(), std::back_inserter(all));
   }
   std::erase_if(all, [](const wal::LogletState& one) {
@@ -26,9 +24,9 @@ std::vector<wal::LogletState> loglets_on(Host& host) {
 
 cluster::WriteMarks marks_on(Host& host) {
   cluster::WriteMarks marks;
-  for (const node::Shard::Rooms* shard : rooms_on(host)) {
-    for (const auto& [stream, wal] : shard->wals) {
-      for (std::uint32_t number = 0; number <= shard->first_stream + stream; ++number) {
+  for (const ShardView& shard : shards_on(host)) {
+    for (const auto& [stream, wal] : shard.wals()) {
+      for (std::uint32_t number = 0; number <= shard.first_stream() + stream; ++number) {
         if (const auto held = wal->find(wal::mark_loglet(number)))
           marks.raise({.stream = number, .count = held->trim_point.raw()});
       }
@@ -68,22 +66,20 @@ void put_back_files(DiskStore& disk, const DiskStore& old, const std::string& pr
 }  // namespace
 
 bool is_serving(Host& host) {
-  const std::vector<const node::Shard::Rooms*> shards = rooms_on(host);
-  return !shards.empty() &&
-         std::ranges::all_of(shards, [](const auto* shard) { return shard->ingress != nullptr; });
+  const std::vector<ShardView> shards = shards_on(host);
+  return !shards.empty() && std::ranges::all_of(shards, &ShardView::is_serving);
 }
 
 bool counts_disk_as_full(Host& host) {
-  return std::ranges::any_of(rooms_on(host), [](const node::Shard::Rooms* rooms) {
-    return rooms->state && rooms->state->disk().is_full();
+  return std::ranges::any_of(shards_on(host), [](const ShardView& shard) {
+    return shard.state() && shard.state()->disk().is_full();
   });
 }
 
 void await_disk_measurements(Universe& universe, std::span<Host* const> hosts) {
   const auto is_assessing = [](Host* host) {
-    return std::ranges::any_of(rooms_on(*host), [](const node::Shard::Rooms* rooms) {
-      return rooms->disk_watch && rooms->disk_watch->is_assessing();
-    });
+    return std::ranges::any_of(shards_on(*host),
+                               [](const ShardView& shard) { return shard.is_assessing_disk(); });
   };
   const auto are_done = [&] { return std::ranges::none_of(hosts, is_assessing); };
   (void)universe.run_until(universe.loop.now() + second, are_done);
@@ -98,10 +94,10 @@ VolumeSnapshot::VolumeSnapshot(Host& host)
     : disk_(host.disk()), tables_(host.tables()), wipes_(host.wipes()) {
   disk_.power_loss();
   disk_.heal();
-  const std::vector<const node::Shard::Rooms*> shards = rooms_on(host);
+  const std::vector<ShardView> shards = shards_on(host);
   if (shards.empty()) return;
-  const cluster::Layout& layout = shards.front()->layout;
-  const metadata::RaftMetadata* const member = shards.front()->store_of_metadata.get();
+  const cluster::Layout& layout = shards.front().layout();
+  const metadata::RaftMetadata* const member = shards.front().metadata_member();
   const std::size_t voters = member == nullptr ? 0 : member->raft().configuration().voters.size();
   node_ = layout.node;
   is_own_cluster_ = node_ == cluster::founder && (layout.incarnation == 1 || member) && voters <= 1;
@@ -128,9 +124,9 @@ bool VolumeSnapshot::is_outdated_on(Host& host) const {
 }
 
 std::vector<std::uint32_t> VolumeSnapshot::later_streams_on(Host& member) const {
-  const std::vector<const node::Shard::Rooms*> shards = rooms_on(member);
-  if (shards.empty() || !shards.front()->store_of_metadata) return {};
-  const metadata::RaftMetadata& store = *shards.front()->store_of_metadata;
+  const std::vector<ShardView> shards = shards_on(member);
+  if (shards.empty() || !shards.front().metadata_member()) return {};
+  const metadata::RaftMetadata& store = *shards.front().metadata_member();
   if (store.raft().durable_last() < store.raft().commit()) return {};
   const auto known =
       wire::decode<cluster::WriteMarks>(store.state().get(cluster::write_marks_key(node_)).value);
@@ -162,8 +158,8 @@ void VolumeSnapshot::put_back(Host& host) const {
 
 std::optional<std::uint32_t> VolumeSnapshot::last_log_if_outdated(Host& host) const {
   if (!is_serving(host)) return std::nullopt;
-  const std::uint32_t streams = rooms_on(host).front()->layout.streams;
-  const std::uint32_t stream = rooms_on(host).front()->first_stream + streams - 1;
+  const std::uint32_t streams = shards_on(host).front().layout().streams;
+  const std::uint32_t stream = shards_on(host).front().first_stream() + streams - 1;
   const std::uint64_t mark = marks_.count_of(stream);
   if (streams < 2 || mark == 0 || mark >= marks_on(host).count_of(stream)) return std::nullopt;
   return stream;

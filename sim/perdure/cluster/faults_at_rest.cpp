@@ -5,12 +5,12 @@
 #include <utility>
 #include <vector>
 
-#include "engine/node/rooms.h"
 #include "engine/wire/features.h"
 #include "sim/framework/network/network.h"
 #include "sim/perdure/check/at_rest.h"
 #include "sim/perdure/check/failover_probe.h"
 #include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 
 namespace perdure::sim {
 namespace {
@@ -43,14 +43,14 @@ bool has_all_copies(Experiment& experiment, const Fleet& fleet) {
 bool stores_more_than_a_few_log_files(Host* host) {
   if (!is_serving(*host)) return false;
   std::uint64_t bytes = 0;
-  for (const node::Shard::Rooms* shard : rooms_on(*host)) {
-    for (const auto& [stream, wal] : shard->wals) bytes += wal->disk_bytes();
-    for (const auto& [partition, replica] : shard->replicas->all()) {
+  for (const ShardView& shard : shards_on(*host)) {
+    for (const auto& [stream, wal] : shard.wals()) bytes += wal->disk_bytes();
+    for (const auto& [partition, replica] : shard.replicas()->all()) {
       if (replica->partition() == nullptr || replica->snapshots()->kept().empty()) continue;
       for (const auto& file : replica->snapshots()->kept().back().files) bytes += file.size;
     }
   }
-  return bytes > rooms_on(*host).front()->state->disk().floor_bytes;
+  return bytes > shards_on(*host).front().state()->disk().floor_bytes;
 }
 
 }  // namespace
@@ -182,7 +182,7 @@ bool survives_old_files(Experiment& experiment, CheckedCluster& cluster,
   const Fleet& fleet = cluster.fleet();
   Host& host = host_that_loses_data(experiment, fleet);
   const bool is_outdated = snapshot.is_outdated_on(host) &&
-                           rooms_on(host).front()->state->nodes().features >= wire::release_7;
+                           shards_on(host).front().state()->nodes().features >= wire::release_7;
   if (!experiment.budget().spend(faults::WipeDisk{.host = host.name()})) return true;
   Universe& universe = experiment.universe();
   (void)universe.run_until(universe.loop.now() + nanos(marked_at_most), [] { return false; });

@@ -7,11 +7,11 @@
 #include <map>
 #include <set>
 
-#include "engine/node/health_watch.h"
-#include "engine/node/rooms.h"
+#include "engine/cluster/node_health.h"
 #include "sim/perdure/cluster/close_trace.h"
 #include "sim/perdure/cluster/node_guest.h"
 #include "sim/perdure/cluster/restart_settings.h"
+#include "sim/perdure/cluster/shard_view.h"
 
 namespace perdure::sim {
 namespace {
@@ -155,15 +155,15 @@ void Fleet::finish_upgrade() const {
 
 struct Fleet::Seen {
   Host* host;
-  std::vector<const node::Shard::Rooms*> shards;
+  std::vector<ShardView> shards;
 
-  const node::Shard::Rooms& first() const { return *shards.front(); }
-  NodeId node() const { return first().layout.node; }
+  const ShardView& first() const { return shards.front(); }
+  NodeId node() const { return first().layout().node; }
   const replica::Replica* replica(PartitionId partition) const {
-    for (const node::Shard::Rooms* const rooms : shards) {
-      if (!rooms->replicas) continue;
-      const auto found = rooms->replicas->all().find(partition);
-      if (found != rooms->replicas->all().end()) return found->second.get();
+    for (const ShardView& shard : shards) {
+      if (!shard.replicas()) continue;
+      const auto found = shard.replicas()->all().find(partition);
+      if (found != shard.replicas()->all().end()) return found->second.get();
     }
     return nullptr;
   }
@@ -174,19 +174,19 @@ struct Fleet::Seen {
   }
   static const cluster::Plan& latest_plan(const std::vector<Seen>& servers) {
     const auto latest = std::ranges::max_element(
-        servers, {}, [](const Seen& server) { return server.first().state->plan_version(); });
-    return latest->first().state->plan();
+        servers, {}, [](const Seen& server) { return server.first().state()->plan_version(); });
+    return latest->first().state()->plan();
   }
 };
 
 std::vector<Fleet::Seen> Fleet::look() const {
   std::vector<Seen> seen;
   for (Host* const host : hosts_) {
-    Seen server{.host = host, .shards = rooms_on(*host)};
-    const bool stands = !server.shards.empty() &&
-                        std::ranges::all_of(server.shards, [](const node::Shard::Rooms* rooms) {
-                          return rooms->state && rooms->ingress;
-                        });
+    Seen server{.host = host, .shards = shards_on(*host)};
+    const bool stands =
+        !server.shards.empty() && std::ranges::all_of(server.shards, [](const ShardView& shard) {
+          return shard.state() && shard.is_serving();
+        });
     if (stands) seen.push_back(std::move(server));
   }
   return seen;
@@ -200,17 +200,17 @@ std::string Fleet::unformed() const {
   std::map<NodeId, const Seen*> by_node;
   for (const Seen& server : servers) {
     by_node[server.node()] = &server;
-    if (!server.first().loss_reports.empty())
-      return "a loss is reported: " + server.first().loss_reports.front();
-    const metadata::RaftMetadata* const member = server.first().store_of_metadata.get();
-    const auto& nodes = server.first().state->nodes();
+    if (!server.first().loss_reports().empty())
+      return "a loss is reported: " + server.first().loss_reports().front();
+    const metadata::RaftMetadata* const member = server.first().metadata_member();
+    const auto& nodes = server.first().state()->nodes();
     for (const Seen& other : servers) {
       const membership::NodeEntry* const entry = nodes.find(other.node());
       if (entry == nullptr || entry->state != membership::NodeState::active) {
         return fmt::format("{} is not an active node in the view of {}", other.host->name(),
                            server.host->name());
       }
-      if (member == nullptr || !other.first().store_of_metadata) continue;
+      if (member == nullptr || !other.first().metadata_member()) continue;
       if (!member->raft().configuration().is_voter(other.node())) {
         return fmt::format("{} is not a voter in the view of {}", other.host->name(),
                            server.host->name());
@@ -224,7 +224,7 @@ std::string Fleet::unformed() const {
     }
   }
   const cluster::Plan& plan = Seen::latest_plan(servers);
-  if (plan.lines.size() < servers.front().first().layout.partitions)
+  if (plan.lines.size() < servers.front().first().layout().partitions)
     return "the partitions have no placement";
   for (const cluster::PlanLine& line : plan.lines) {
     const std::string which = fmt::format("partition {}", line.partition.raw());
@@ -245,7 +245,7 @@ std::string Fleet::unformed() const {
         return where + (node == line.leader ? " is the placed leader but does not lead"
                                             : " leads but is not the placed leader");
       }
-      zones.insert(server->second->first().options.zone);
+      zones.insert(server->second->first().options().zone);
     }
     if (zones.size() < shape_.zones && !line.frozen) return which + " is in too few zones";
   }
@@ -256,14 +256,15 @@ std::string Fleet::unrest() const {
   if (std::string why = unformed(); !why.empty()) return why;
   std::vector<NodeId> workers;
   for (const Seen& server : look()) {
-    if (server.first().is(membership::NodeRole::worker)) workers.push_back(server.node());
+    if (server.first().options().has(membership::NodeRole::worker))
+      workers.push_back(server.node());
   }
   if (std::string why = unbalanced(Seen::latest_plan(look()), workers); !why.empty()) return why;
   for (const Seen& server : look()) {
-    const cluster::ClusterState& state = *server.first().state;
+    const cluster::ClusterState& state = *server.first().state();
     if (state.disk().is_full()) return server.host->name() + " counts its disk as full";
-    for (const auto& [node, sick] : node::sick_nodes(server.first())) {
-      if (sick.defect == name_of(cluster::Defect::flapping))
+    for (const auto& [node, defect] : server.first().defects_of_nodes()) {
+      if (defect == name_of(cluster::Defect::flapping))
         return fmt::format("{} counts n{} as flapping", server.host->name(), node.raw());
     }
   }
@@ -321,7 +322,7 @@ bool Fleet::can_do_without(const Seen& missing, const std::vector<Seen>& servers
   std::vector<log::Member> all;
   log::Nodes others;
   for (const Seen& server : servers) {
-    const membership::NodeEntry* const entry = missing.first().state->nodes().find(server.node());
+    const membership::NodeEntry* const entry = missing.first().state()->nodes().find(server.node());
     if (entry == nullptr) return false;
     if (!entry->has(membership::NodeRole::log)) continue;
     all.push_back({.node = entry->id, .zone = entry->zone, .region = entry->region});

@@ -12,12 +12,11 @@
 #include "engine/base/bytes.h"
 #include "engine/io/fibers.h"
 #include "engine/io/random.h"
-#include "engine/node/rooms.h"
 #include "sim/framework/world/guests.h"
 #include "sim/framework/world/ledger.h"
 #include "sim/perdure/cluster/disk_accidents.h"
 #include "sim/perdure/cluster/faults_at_rest.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/workloads/requests.h"
 
 namespace perdure::sim {
@@ -107,8 +106,8 @@ class FullClusterClient {
 // A purge frees only what the calls have taken. The metadata's log does not shrink with the small
 // segments of a simulation, and the WAL may keep four times its size.
 std::uint64_t space_to_fill(Host& node) {
-  const node::Shard::Rooms& first = *rooms_on(node).front();
-  return 2 * first.state->disk().reserve_bytes + 4 * first.wals.begin()->second->live_bytes();
+  const ShardView first = shards_on(node).front();
+  return 2 * first.state()->disk().reserve_bytes + 4 * first.wals().begin()->second->live_bytes();
 }
 
 std::string largest_files(const Fleet& fleet) {

@@ -27,8 +27,7 @@ Factory node_guest(Host& host, const node::Options& options, WrapTrace wrap = {}
 // with node_guest().
 void check_inside(Host& host);
 
-// What the server on this host is made of: for checkers, which look between events and do
-// not touch.  By shard; none when it is down.
+// All parts of the server on this host, by shard; none when it is down. Checks use shard_view.h.
 std::vector<const node::Shard::Rooms*> rooms_on(Host& host);
 // The partitions that it follows or leads now.
 std::vector<PartitionId> replicated_on(Host& host);

@@ -6,15 +6,13 @@
 #include <array>
 #include <optional>
 
-#include "engine/node/health_watch.h"
-#include "engine/node/rooms.h"
 #include "sim/framework/network/network.h"
 #include "sim/framework/world/choices.h"
 #include "sim/framework/world/guests.h"
 #include "sim/perdure/check/final_checks.h"
 #include "sim/perdure/cluster/faults_at_rest.h"
 #include "sim/perdure/cluster/harness.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/contract/alarms.h"
 #include "sim/perdure/contract/cases.h"
 #include "sim/perdure/workloads/requests.h"
@@ -65,12 +63,12 @@ constexpr Duration renewed_within = seconds(4);
 // A node that is stopping still runs, but the others no longer use it.
 bool are_all_healthy(const Fleet& fleet) {
   const auto sees_all_healthy = [](Host* host) {
-    const node::Shard::Rooms& shard = *rooms_on(*host).front();
+    const ShardView shard = shards_on(*host).front();
     const auto is_healthy = [&shard](const membership::NodeEntry& node) {
-      return node.state == membership::NodeState::gone || shard.state->is_usable(node.id);
+      return node.state == membership::NodeState::gone || shard.state()->is_usable(node.id);
     };
-    return node::sick_nodes(shard).empty() &&
-           std::ranges::all_of(shard.state->nodes().nodes, is_healthy);
+    return shard.defects_of_nodes().empty() &&
+           std::ranges::all_of(shard.state()->nodes().nodes, is_healthy);
   };
   return fleet.unformed().empty() && std::ranges::all_of(fleet.hosts(), sees_all_healthy);
 }
@@ -149,9 +147,9 @@ class ContractWorkload final : public ClusterWorkload {
   // A write that began on a slow disk keeps its duration, so it can outlast the faults.
   bool writes_a_checkpoint() const {
     for (Host* host : cluster_->fleet.hosts()) {
-      for (const node::Shard::Rooms* const rooms : rooms_on(*host)) {
-        if (!rooms->replicas || rooms->stopped) continue;
-        for (const auto& [number, replica] : rooms->replicas->all()) {
+      for (const ShardView& shard : shards_on(*host)) {
+        if (!shard.replicas() || shard.has_stopped()) continue;
+        for (const auto& [number, replica] : shard.replicas()->all()) {
           if (replica->partition() != nullptr && replica->partition()->dirt().running) return true;
         }
       }

@@ -1,11 +1,9 @@
 #include "sim/perdure/model/leader_rules.h"
+#include "sim/perdure/cluster/shard_view.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-
-#include "engine/node/rooms.h"
-#include "sim/perdure/cluster/node_guest.h"
 
 namespace perdure::sim {
 namespace {
@@ -23,27 +21,27 @@ bool may_be_deriving(const host::Scheduler& scheduler) {
 
 void LeaderRules::check(Host& host) {
   const Nanos now = universe_.loop.now();
-  for (const node::Shard::Rooms* const rooms : rooms_on(host)) {
-    if (!rooms->replicas || rooms->stopped) continue;
-    for (const auto& [number, replica] : rooms->replicas->all()) {
+  for (const ShardView& shard : shards_on(host)) {
+    if (!shard.replicas() || shard.has_stopped()) continue;
+    for (const auto& [number, replica] : shard.replicas()->all()) {
       const processor::Partition* const partition = replica->partition();
       if (partition == nullptr || !partition->leads()) continue;
       if (const MirrorRows* rows = timeline_.replicas().rows_of(host, number)) {
         partition->check_leader_against(rows->rows());
       }
       const Lsn applied = partition->applied();
-      for (const auto& attempt : rooms->invoker->list(number, std::nullopt, SIZE_MAX)) {
+      for (const auto& attempt : shard.invoker()->list(number, std::nullopt, SIZE_MAX)) {
         const InvocationState& state = timeline_.state_at(attempt.id, applied);
         if (!attempt.in_flight || state.may_have_attempt()) continue;
         report(host, attempt.id,
                fmt::format("has an attempt, but is {}",
                            state.waits_for_slot ? "waiting for a slot" : name_of(state.stage)));
       }
-      if (rooms->handlers->is_cluster_paused()) continue;  // The invoker is told after the resume.
+      if (shard.is_paused()) continue;  // The invoker is told after the resume.
       for (const wire::InvocationId& id : timeline_.live_in(number)) {
         const InvocationState& state = timeline_.state_at(id, applied);
-        if (!state.may_have_attempt() || rooms->invoker->find(id)) continue;
-        if (may_be_deriving(host.shard(rooms->world.peers.self().shard).scheduler())) continue;
+        if (!state.may_have_attempt() || shard.invoker()->find(id)) continue;
+        if (may_be_deriving(host.shard(shard.index()).scheduler())) continue;
         Suspicion& suspicion = suspicions_[{id, partition->epoch(), state.entered}];
         if (now < suspicion.seen_at + second || applied <= suspicion.applied) continue;
         // The invoker may have given it up for a record that is still in flight, such as Enqueue.

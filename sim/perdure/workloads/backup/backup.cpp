@@ -9,7 +9,6 @@
 #include <optional>
 
 #include "engine/io/disk.h"
-#include "engine/node/rooms.h"
 #include "sim/framework/disk/disk_store.h"
 #include "sim/framework/tables/tables.h"
 #include "sim/framework/world/guests.h"
@@ -18,6 +17,7 @@
 #include "sim/perdure/cluster/disk_accidents.h"
 #include "sim/perdure/cluster/node_guest.h"
 #include "sim/perdure/cluster/serving.h"
+#include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/workloads/backup/cluster_backup.h"
 #include "sim/perdure/workloads/backup/guarded_bucket.h"
 #include "sim/perdure/workloads/backup/migration.h"
@@ -339,7 +339,7 @@ class BackupRun {
     const backup::Point* const point = restored_point();
     if (point == nullptr) return;
     if (must_be_paused() &&
-        !rooms_on(*restored_.fleet().hosts().front()).front()->state->is_paused())
+        !shards_on(*restored_.fleet().hosts().front()).front().state()->is_paused())
       return fail("no-harm", "the restored cluster is not paused");
     if (starts_paused_ || original_survives_) resume();
     if (!migration_.keeps_backups()) transfers_.expect_no_backups();
@@ -352,7 +352,7 @@ class BackupRun {
     flow_->audit_restored(restored_.fleet().hosts());
     if (!experiment_->heal(backup_heal, [this] { return flow_->finished(); })) return;
     const std::uint64_t restored =
-        rooms_on(*restored_.fleet().hosts().front()).front()->layout.fingerprint;
+        shards_on(*restored_.fleet().hosts().front()).front().layout().fingerprint;
     if (migration_.keeps_backups()) check_garbage(restored);
     // The point after the snapshot may have been under way.
     if (old_copy_ && bucket_.catalog(bucket_.original())->generation > copied_at_ + 1)
@@ -371,8 +371,8 @@ class BackupRun {
     });
     host.start(node_guest(host, options));
     const std::string wrong = remains([&host] {
-      const auto shards = rooms_on(host);
-      return shards.empty() || shards.front()->loss_reports.empty()
+      const auto shards = shards_on(host);
+      return shards.empty() || shards.front().loss_reports().empty()
                  ? "an old copy of the server reports no loss"
                  : "";
     });

@@ -6,9 +6,8 @@
 #include <memory>
 
 #include "engine/backup/verify.h"
-#include "engine/node/rooms.h"
 #include "sim/framework/world/guests.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 
 namespace perdure::sim {
 
@@ -133,13 +132,13 @@ void ClusterBackup::start_verifying() {
 }
 
 void ClusterBackup::check_claims(Host& host) {
-  for (const node::Shard::Rooms* const rooms : rooms_on(host)) {
-    const backup::Catalog* const catalog = bucket_.catalog(rooms->layout.fingerprint);
-    if (!rooms->archiver || catalog == nullptr) continue;
-    running_ = rooms->layout.fingerprint;
+  for (const ShardView& shard : shards_on(host)) {
+    const backup::Catalog* const catalog = bucket_.catalog(shard.layout().fingerprint);
+    if (!shard.archive() || catalog == nullptr) continue;
+    running_ = shard.layout().fingerprint;
     for (PartitionId partition(0); partition.raw() < catalog->partitions();
          partition = PartitionId(partition.raw() + 1)) {
-      const auto claimed = rooms->archiver->trim_limits(partition, /*log_bytes=*/0);
+      const auto claimed = shard.archive()->trim_limits(partition, /*log_bytes=*/0);
       const backup::Catalog* const lost = bucket_.lost_catalog();
       const Lsn archived = std::max(catalog->archived(partition),
                                     lost != nullptr ? lost->archived(partition) : Lsn(0));

@@ -5,10 +5,9 @@
 #include <functional>
 #include <optional>
 
-#include "engine/node/rooms.h"
 #include "sim/perdure/check/at_rest.h"
 #include "sim/perdure/cluster/harness.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/workloads/flow/flow_workload.h"
 
 namespace perdure::sim {
@@ -20,8 +19,8 @@ constexpr Duration flow_rest_timeout = std::chrono::seconds(90);
 std::string flow_held_by(const Fleet& fleet) {
   for (Host* const host : fleet.hosts()) {
     if (std::string held = held_at_rest(*host); !held.empty()) return held;
-    for (const node::Shard::Rooms* const rooms : rooms_on(*host)) {
-      const processor::Handlers::FlowLoad load = rooms->handlers->flow_load();
+    for (const ShardView& shard : shards_on(*host)) {
+      const processor::Handlers::FlowLoad load = shard.flow_load();
       if (load.waiting + load.lanes + load.slots + load.permit_requests == 0) continue;
       return fmt::format("{} counts {} waiting invocations, {} lanes, {} slots and {} requests",
                          host->name(), load.waiting, load.lanes, load.slots, load.permit_requests);

@@ -5,9 +5,8 @@
 #include <array>
 
 #include "engine/io/fibers.h"
-#include "engine/node/rooms.h"
 #include "sim/framework/world/guests.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/workloads/flow/flow_probes.h"
 
 namespace perdure::sim {
@@ -146,9 +145,9 @@ bool FlowWorkload::run_probes(FlowClient& client) {
   std::size_t fewest = SIZE_MAX;
   const auto attempts_max = [&] {
     for (Host* const node : nodes_) {
-      for (const node::Shard::Rooms* const shard : rooms_on(*node)) {
-        fewest = std::min<std::size_t>(fewest, shard->options.concurrent_invocations_max);
-        if (shard->invoker) fewest = std::min(fewest, shard->invoker->attempts_that_fit());
+      for (const ShardView& shard : shards_on(*node)) {
+        fewest = std::min<std::size_t>(fewest, shard.options().concurrent_invocations_max);
+        if (shard.invoker()) fewest = std::min(fewest, shard.invoker()->attempts_that_fit());
       }
     }
     // Other workloads may keep attempts for longer than a probe lasts.

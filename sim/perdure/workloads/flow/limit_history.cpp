@@ -3,9 +3,8 @@
 #include <algorithm>
 #include <ranges>
 
-#include "engine/node/rooms.h"
 #include "engine/wire/queue_id.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 
 namespace perdure::sim {
 namespace {
@@ -60,8 +59,8 @@ void LimitHistory::sample() {
   std::optional<std::uint64_t> oldest;
   for (Host* const node : nodes_) {
     if (node->dying()) continue;
-    for (const node::Shard::Rooms* const rooms : rooms_on(*node)) {
-      const wire::Schema* schema = rooms->schema ? &rooms->schema->current() : nullptr;
+    for (const ShardView& shard : shards_on(*node)) {
+      const wire::Schema* schema = shard.schema();
       const std::uint64_t version = schema != nullptr ? schema->version : 0;
       oldest = std::min(oldest.value_or(version), version);
       if (schema == nullptr || rules_.contains(version)) continue;

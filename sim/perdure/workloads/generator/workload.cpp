@@ -7,11 +7,10 @@
 #include <ranges>
 
 #include "engine/io/fibers.h"
-#include "engine/node/rooms.h"
 #include "sim/framework/world/guests.h"
 #include "sim/perdure/check/final_checks.h"
-#include "sim/perdure/cluster/node_guest.h"
 #include "sim/perdure/cluster/serving.h"
+#include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/workloads/flow/flow_checker.h"
 #include "sim/perdure/workloads/generator/client.h"
 #include "sim/perdure/workloads/generator/draw.h"
@@ -269,10 +268,8 @@ class GeneratedWorkload final : public ClusterWorkload {
   void check_consumers() {
     if (!application_.has_kafka_sink()) return;
     for (Host* node : cluster_->fleet.hosts()) {
-      for (const node::Shard::Rooms* rooms : rooms_on(*node)) {
-        if (!rooms->subscriptions) continue;
-        for (const wire::ConsumerStatus& consumer : rooms->subscriptions->consumers_of_shard())
-          check(consumer);
+      for (const ShardView& shard : shards_on(*node)) {
+        for (const wire::ConsumerStatus& consumer : shard.kafka_consumers()) check(consumer);
       }
     }
   }

@@ -11,10 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include "engine/node/rooms.h"
 #include "sim/framework/network/network.h"
 #include "sim/framework/world/guests.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/workloads/requests.h"
 #include "sim/perdure/workloads/scripts/loaded_cluster.h"
 
@@ -212,8 +211,8 @@ class FailoverRun {
   // The victim loses its partitions, and is given none in the first second after its return.
   void forbid_takeovers_by(Host& victim) {
     std::set<std::uint64_t> led;
-    for (const node::Shard::Rooms* const shard : rooms_on(victim)) {
-      for (const auto& [id, replica] : shard->replicas->all()) {
+    for (const ShardView& shard : shards_on(victim)) {
+      for (const auto& [id, replica] : shard.replicas()->all()) {
         if (replica->partition() != nullptr && replica->partition()->leads()) led.insert(id.raw());
       }
     }

@@ -6,10 +6,9 @@
 #include <set>
 
 #include "engine/io/random.h"
-#include "engine/node/rooms.h"
 #include "faults/catalogue.h"
 #include "sim/framework/world/guests.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/fakes/handlers/deployment.h"
 #include "sim/perdure/workloads/requests.h"
 
@@ -38,8 +37,8 @@ node::Options server_defaults(const LoadedCluster::Shape& shape) {
 }
 
 bool leads_metadata(Host* host) {
-  const auto shards = rooms_on(*host);
-  return !shards.empty() && shards[0]->store_of_metadata && shards[0]->store_of_metadata->leads();
+  const auto shards = shards_on(*host);
+  return !shards.empty() && shards[0].metadata_member() && shards[0].metadata_member()->leads();
 }
 
 }  // namespace
@@ -113,7 +112,7 @@ bool LoadedCluster::wait_until(const std::string& check, const std::function<boo
 bool LoadedCluster::is_healthy() const {
   if (!fleet().unformed().empty()) return false;
   for (Host* const host : fleet().hosts()) {
-    const membership::Opinion opinion = rooms_on(*host).front()->pulse->opinion();
+    const membership::Opinion opinion = shards_on(*host).front().gossip();
     if (opinion.alive.size() < fleet().hosts().size()) return false;
   }
   return std::ranges::count_if(fleet().hosts(), leads_metadata) == 1;

@@ -9,9 +9,8 @@
 #include <vector>
 
 #include "engine/io/random.h"
-#include "engine/node/rooms.h"
 #include "engine/wire/schedule.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/workloads/schedule_client.h"
 #include "sim/perdure/workloads/scripts/sdk_workload.h"
 
@@ -158,8 +157,8 @@ class ScheduleOperators final : public SdkWorkload {
   // seconds.
   bool has_saturated_node() const {
     return std::ranges::any_of(hosts(), [](Host* host) {
-      return std::ranges::any_of(rooms_on(*host), [](const node::Shard::Rooms* shard) {
-        return shard->invoker && shard->invoker->is_saturated();
+      return std::ranges::any_of(shards_on(*host), [](const ShardView& shard) {
+        return shard.invoker() && shard.invoker()->is_saturated();
       });
     });
   }

@@ -7,8 +7,7 @@
 #include <vector>
 
 #include "engine/io/random.h"
-#include "engine/node/rooms.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/fakes/serverless/cloud.h"
 #include "sim/perdure/workloads/scripts/sdk_workload.h"
 
@@ -93,8 +92,8 @@ class ServerlessClients final : public SdkWorkload {
       return false;
     }
     for (Host* host : hosts()) {
-      const auto shards = rooms_on(*host);
-      if (shards.empty() || shards.front()->options.features >= wire::release_6) continue;
+      const auto shards = shards_on(*host);
+      if (shards.empty() || shards.front().options().features >= wire::release_6) continue;
       report("serverless-too-early", host->name() + " runs an older release");
     }
     return true;

@@ -11,12 +11,11 @@
 #include <vector>
 
 #include "engine/io/random.h"
-#include "engine/node/rooms.h"
 #include "sdk/sdk.h"
 #include "sim/framework/world/guests.h"
 #include "sim/perdure/cluster/checked_cluster.h"
-#include "sim/perdure/cluster/node_guest.h"
 #include "sim/perdure/cluster/serving.h"
+#include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/fakes/handlers/serve_handlers.h"
 #include "sim/perdure/workloads/requests.h"
 
@@ -159,7 +158,7 @@ class StatefulSetRun {
     replicas_ = replicas;
     for (std::uint32_t ordinal = 0; ordinal < pods_max; ++ordinal) {
       Host& host = *hosts_[ordinal];
-      const bool has_pod = !rooms_on(host).empty();
+      const bool has_pod = !shards_on(host).empty();
       if (ordinal >= replicas && has_pod) host.tell_to_stop(nanos(termination_grace), 0);
       if (ordinal < replicas && host.up() && !has_pod) restart_within(host, seconds(2));
     }
@@ -244,17 +243,20 @@ class StatefulSetRun {
     return false;
   }
 
-  const node::Shard::Rooms* serving_on(std::uint32_t ordinal) const {
-    const auto shards = rooms_on(*hosts_[ordinal]);
-    return !shards.empty() && shards.front()->ingress ? shards.front() : nullptr;
+  std::optional<ShardView> serving_on(std::uint32_t ordinal) const {
+    const auto shards = shards_on(*hosts_[ordinal]);
+    return !shards.empty() && shards.front().is_serving() ? std::optional(shards.front())
+                                                          : std::nullopt;
   }
-  bool is_removed(NodeId node) const { return serving_on(0)->state->nodes().was_removed(node); }
+  bool is_removed(NodeId node) const {
+    return serving_on(0).value().state()->nodes().was_removed(node);
+  }
 
   void check_one_cluster() {
     for (Host* host : hosts_) {
-      const auto shards = rooms_on(*host);
-      if (shards.empty() || shards.front()->layout.partitions == 0) continue;
-      const std::uint64_t fingerprint = shards.front()->layout.fingerprint;
+      const auto shards = shards_on(*host);
+      if (shards.empty() || shards.front().layout().partitions == 0) continue;
+      const std::uint64_t fingerprint = shards.front().layout().fingerprint;
       if (fingerprint == fingerprint_.value_or(fingerprint)) {
         fingerprint_ = fingerprint;
         continue;
@@ -269,15 +271,15 @@ class StatefulSetRun {
   std::string membership_obstacle() const {
     std::set<NodeId> pods;
     for (std::uint32_t ordinal = 0; ordinal <= pods_max; ++ordinal) {
-      const node::Shard::Rooms* const pod = serving_on(ordinal);
+      const std::optional<ShardView> pod = serving_on(ordinal);
       const bool is_wanted = ordinal < replicas_ || ordinal == pods_max;
-      if (is_wanted != (pod != nullptr && !pod->stop_announced) || (!is_wanted && pod != nullptr)) {
+      if (is_wanted != (pod && !pod->is_stopping()) || (!is_wanted && pod)) {
         return hosts_[ordinal]->name() + (is_wanted ? " does not serve" : " has not stopped");
       }
-      if (pod != nullptr) pods.insert(pod->layout.node);
+      if (pod) pods.insert(pod->layout().node);
     }
-    const node::Shard::Rooms& first = *serving_on(0);
-    for (const membership::NodeEntry& node : first.state->nodes().nodes) {
+    const ShardView first = serving_on(0).value();
+    for (const membership::NodeEntry& node : first.state()->nodes().nodes) {
       const auto wanted =
           pods.erase(node.id) != 0 ? membership::NodeState::active : membership::NodeState::gone;
       if (node.state != wanted) {
@@ -285,9 +287,9 @@ class StatefulSetRun {
       }
     }
     if (!pods.empty()) return "a pod is not in the node list";
-    const raft::Configuration& group = first.store_of_metadata->raft().configuration();
+    const raft::Configuration& group = first.metadata_member()->raft().configuration();
     for (std::uint32_t ordinal = 0; ordinal < replicas_; ++ordinal) {
-      if (!group.is_voter(serving_on(ordinal)->layout.node)) return "a pod is not a voter";
+      if (!group.is_voter(serving_on(ordinal).value().layout().node)) return "a pod is not a voter";
     }
     return group.voters.size() == replicas_ ? "" : "a removed node is still a voter";
   }

@@ -9,10 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "engine/node/rooms.h"
 #include "sim/framework/world/guests.h"
 #include "sim/perdure/check/trace_collector.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/workloads/requests.h"
 #include "sim/perdure/workloads/scripts/sdk_workload.h"
 
@@ -195,19 +194,19 @@ class TracedClients final : public SdkWorkload {
     return id;
   }
 
-  std::vector<const node::Shard::Rooms*> shards() const {
-    std::vector<const node::Shard::Rooms*> all;
+  std::vector<ShardView> shards() const {
+    std::vector<ShardView> all;
     for (Host* host : hosts()) {
-      for (const node::Shard::Rooms* shard : rooms_on(*host)) {
-        if (shard->invoker) all.push_back(shard);
+      for (const ShardView& shard : shards_on(*host)) {
+        if (shard.invoker()) all.push_back(shard);
       }
     }
     return all;
   }
 
   void check_limits() {
-    for (const node::Shard::Rooms* shard : shards()) {
-      const std::size_t queued = shard->telemetry->tracer()->exporter().queued();
+    for (const ShardView& shard : shards()) {
+      const std::size_t queued = shard.telemetry()->tracer()->exporter().queued();
       if (queued > tracing_.queue_spans_max) {
         report("spans-unbounded", fmt::format("a queue has {} spans", queued));
       }
@@ -233,8 +232,8 @@ class TracedClients final : public SdkWorkload {
 
   // Waits until nothing has run or been queued for as long as an export may take.
   bool drain(io::World& world) {
-    const auto is_busy = [](const node::Shard::Rooms* shard) {
-      return shard->invoker->backlog() > 0 || shard->telemetry->tracer()->exporter().queued() > 0;
+    const auto is_busy = [](const ShardView& shard) {
+      return shard.invoker()->backlog() > 0 || shard.telemetry()->tracer()->exporter().queued() > 0;
     };
     for (Instant busy = world.fibers.now(); world.fibers.now() - busy <= export_timeout;) {
       if (!sleep(world, milliseconds(100))) return false;
@@ -281,8 +280,8 @@ class TracedClients final : public SdkWorkload {
       const std::string missing = missing_from(trace);
       if (!missing.empty()) report("trace-incomplete", fmt::format("{} lacks {}", id, missing));
     }
-    for (const node::Shard::Rooms* shard : shards()) {
-      if (shard->telemetry->invocations()->open_invocations() == 0) continue;
+    for (const ShardView& shard : shards()) {
+      if (shard.telemetry()->invocations()->open_invocations() == 0) continue;
       report("spans-leaked", "a shard keeps steps although no invocation is left");
     }
     return true;

@@ -7,11 +7,10 @@
 #include "engine/base/bytes.h"
 #include "engine/log/messages.h"
 #include "engine/metadata/metadata_words.h"
-#include "engine/node/rooms.h"
 #include "engine/rpc/rpc.h"
 #include "sim/framework/network/network.h"
 #include "sim/framework/network/peer_links.h"
-#include "sim/perdure/cluster/node_guest.h"
+#include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/workloads/scripts/loaded_cluster.h"
 
 namespace perdure::sim {
@@ -77,7 +76,7 @@ bool wait_for_stable_placement(LoadedCluster& cluster) {
   Nanos since = 0;
   return cluster.wait_until("liveness.at-rest", [&] {
     const Nanos now = cluster.universe().loop.now();
-    const std::uint64_t seen = rooms_on(*cluster.fleet().hosts()[0]).at(0)->state->plan_version();
+    const std::uint64_t seen = shards_on(*cluster.fleet().hosts()[0]).at(0).state()->plan_version();
     if (std::exchange(version, seen) != seen) since = now;
     return now - since >= stable_for && cluster.is_healthy();
   });
