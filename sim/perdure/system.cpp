@@ -87,7 +87,8 @@ std::uint64_t corruptible_bytes(std::string_view path, const std::string& conten
 }
 
 Result<void> validate_application(std::string_view scenario, const text::Application& application) {
-  if (scenario != "generated") {
+  const bool is_preset = scenario == "scoped_objects" || scenario.starts_with("expiring_");
+  if (scenario != "generated" && !is_preset) {
     return fail(Code::invalid, "'application' needs cluster { kind: \"generated\" }");
   }
   return generator::validate(application);

@@ -43,6 +43,8 @@ void Audit::follow(const CommittedRecord& committed) {
   for (const wire::Command& command : committed.record.commands) {
     if (const auto* failed = std::get_if<wire::Fail>(&command.body))
       check_giving_up(failed->id, true);
+    if (std::holds_alternative<wire::ExpireState>(command.body) && !effects.objects.empty())
+      universe_.recorder.count("check.state_expired", 1);
     const auto* paused = std::get_if<wire::Pause>(&command.body);
     if (paused != nullptr && paused->last_failure) check_giving_up(paused->id, false);
   }
@@ -241,6 +243,7 @@ void Audit::check_read(const DeclaredHandler& declared, const wire::StartMessage
     from = std::min(from, request->second.sent_at);
     if (declared.handler.reads() == "stale") from -= std::min(from, read_staleness_max);
   }
+  if (!object.scope.empty()) universe_.recorder.count("check.scoped_reads", 1);
   if (had_state(object, from, matches)) return;
   report("state-matches-log", "handler",
          fmt::format("{} read a state that {}/{} has not had since {} ms", start.debug_id,

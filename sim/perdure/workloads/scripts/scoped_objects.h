@@ -1,8 +1,4 @@
-// A cluster under faults with one client per scope. All clients use the same object keys, workflow
-// keys and idempotency keys.
-//
-//     scope-isolation   a client saw state, a promise or a result that is not its own, or lost its
-//     own liveness.stuck    an object was blocked by the lock of its namesake in another scope
+// A preset of `generated`, whose objects and workflows have equal keys in different scopes.
 #pragma once
 
 #include "sim/framework/scenario.h"
