@@ -163,8 +163,7 @@ class BackupRun {
     damages_snapshots_ = flag("limit.damage_bucket_snapshots", 4);
     starts_paused_ = flag("limit.start_paused", 4);
     loses_local_copies_ = flag("limit.lose_local_snapshots", 4);
-    restores_at_rest_ = experiment_->extra("limit.restore_at_rest", dice.below(3) == 0) != 0 &&
-                        original_survives_ && !migration_.uses_export();
+    restores_at_rest_ = experiment_->extra("limit.restore_at_rest", 1) != 0;
     // Two clusters in one consumer group would each get only some of its partitions.
     if (!original_survives_) topics_.enable_sometimes(*experiment_, options_);
     journals_.set_clock([this] { return universe_.loop.now(); });
@@ -185,9 +184,8 @@ class BackupRun {
       schedules_.start(original_.fleet().names());
       topics_.start(original_.replicas(), original_.fleet().names());
       flow_->start();
-      universe_.loop.after(nanos(restore_at_), Life(), Kind::nemesis, 0, [this] {
-        if (!restores_at_rest_) begin_restore();
-      });
+      universe_.loop.after(nanos(restore_at_), Life(), Kind::nemesis, 0,
+                           [this] { begin_restore(); });
       faults::Victims victims{
           .nodes = original_.fleet().names(), .helpers = {"handlers"}, .marks = backup_marks};
       victims.nodes.insert(victims.nodes.end(), restored_.fleet().names().begin(),
@@ -257,8 +255,7 @@ class BackupRun {
            universe_.recorder.hits("node.disk.critical") > 0;
   }
 
-  // Under faults, a restore may not notice that the original still runs.
-  bool must_be_paused() const { return (starts_paused_ || restores_at_rest_) && !resumed_; }
+  bool must_be_paused() const { return starts_paused_ && !resumed_; }
 
   void watch_events() {
     restore_.on_record = [this](const wire::Record& record) {
@@ -323,16 +320,6 @@ class BackupRun {
   }
 
   void finish() {
-    if (restores_at_rest_) {
-      // The new point shows that its coordinator works again.
-      const std::uint64_t points = universe_.recorder.hits("backup.point.created");
-      const auto why_not_running = [&] {
-        return universe_.recorder.hits("backup.point.created") == points
-                   ? "the original makes no point"
-                   : original_.fleet().unformed();
-      };
-      if (!heals(why_not_running)) return;
-    }
     begin_restore();
     transfers_.stop();
     if (!heals([this] { return restored_.fleet().unformed(); })) return;
@@ -357,6 +344,23 @@ class BackupRun {
     // The point after the snapshot may have been under way.
     if (old_copy_ && bucket_.catalog(bucket_.original())->generation > copied_at_ + 1)
       start_old_copy();
+    if (restores_at_rest_ && migration_.keeps_backups()) restore_beside(restored);
+  }
+
+  // Under faults, a restore may not notice that its original still runs. Now it must.
+  void restore_beside(std::uint64_t running) {
+    if (universe_.loop.stopped()) return;
+    Host& host = universe_.add_host({.name = "staging"});
+    node::Options options = options_;
+    options.backup = restore_options();
+    options.backup.restore_to = backup::hex_id(running);
+    options.backup.destination.clear();
+    host.start(node_guest(host, options));
+    if (!heals([&host] { return is_serving(host) ? "" : "a second restore does not finish"; }))
+      return;
+    universe_.recorder.count("check.restores_beside", 1);
+    if (!shards_on(host).front().state()->is_paused())
+      fail("no-harm", "a copy of a running cluster is not paused, and would repeat its work");
   }
 
   // A snapshot of the running server knows the token in the catalog. It starts no handler here,
@@ -472,7 +476,7 @@ class BackupRun {
 
   std::optional<VolumeSnapshot> old_copy_;
   std::uint64_t copied_at_ = 0;    // the generation of the catalog
-  bool restores_at_rest_ = false;  // beside the original, once the faults have ended
+  bool restores_at_rest_ = false;  // once more, beside the restored cluster
   Duration restore_at_ = {};
   bool original_survives_ = false, restores_manual_point_ = false, damages_snapshots_ = false;
   bool starts_paused_ = false, loses_local_copies_ = false;
