@@ -14,11 +14,16 @@ template <class Fault>
 concept LosesData = Fault::loses_data;
 template <class Fault>
 concept IsOptIn = Fault::is_opt_in;
+template <class Fault>
+concept RisksData = Fault::risks_data;
+template <class Fault>
+concept NeedsInjector = Fault::needs_injector;
 
 template <class Fault>
 constexpr Entry timed() {
-  return {Fault::kind,       Fault::name,      Fault::story,  true,
-          Fault::per_minute, LosesData<Fault>, IsOptIn<Fault>};
+  return {Fault::kind,    Fault::name,       Fault::story,
+          true,           Fault::per_minute, LosesData<Fault>,
+          IsOptIn<Fault>, RisksData<Fault>,  NeedsInjector<Fault>};
 }
 template <class Weather>
 constexpr Entry always() {

@@ -21,6 +21,10 @@ struct Entry {
   bool loses_data;         // for good: only within a budget
   // A swarm has it only if its rules name it, so that a new kind fails no existing simulation.
   bool is_opt_in = false;
+  // It loses a copy only if the system agrees to that, so it is free while no other copy is lost.
+  bool risks_data = false;
+  // Only the system under test knows how to inject it (sim/framework/nemesis.h).
+  bool needs_injector = false;
 };
 
 std::span<const Entry> catalogue();  // in the order of Kind

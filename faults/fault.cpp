@@ -52,7 +52,22 @@ Duration* lasting(Fault& fault) {
   return found;
 }
 
+bool lasts_for_ever(Fault fault) {
+  const Duration* const lasts = lasting(fault);
+  return lasts != nullptr && *lasts == for_ever;
+}
+
+std::string host_of(const Fault& fault) {
+  return std::visit(
+      [](const auto& each) -> std::string {
+        if constexpr (requires { each.host; }) return each.host;
+        return "";
+      },
+      fault);
+}
+
 std::string show(Duration span) {
+  if (span == for_ever) return "for_ever";
   const auto micros = std::chrono::duration_cast<std::chrono::microseconds>(span).count();
   if (micros % 1000 == 0) return std::to_string(micros / 1000) + "ms";
   return std::to_string(micros) + "us";

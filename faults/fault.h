@@ -33,6 +33,7 @@
 #include "faults/disk/misdirected_write.h"
 #include "faults/disk/read_errors.h"
 #include "faults/disk/slow_disk.h"
+#include "faults/disk/small_disk.h"
 #include "faults/disk/sync_errors.h"
 #include "faults/disk/wipe_disk.h"
 #include "faults/disk/write_errors.h"
@@ -44,6 +45,12 @@
 #include "faults/network/reset_connections.h"
 #include "faults/network/slow_link.h"
 #include "faults/network/swizzle.h"
+#include "faults/operations/disk_rotation.h"
+#include "faults/operations/empty_volume.h"
+#include "faults/operations/full_cluster.h"
+#include "faults/operations/latent_corruption.h"
+#include "faults/operations/old_volume.h"
+#include "faults/operations/spoiled_file.h"
 #include "faults/process/blackout.h"
 #include "faults/process/crash_at_mark.h"
 #include "faults/process/crash_loop.h"
@@ -66,7 +73,14 @@ using Fault =
                  Partition, Bridge, Swizzle, Flap, SlowLink, ResetConnections, SlowDisk, DiskStall,
                  DiskFull, SyncErrors, ReadErrors, WriteErrors, BitRot, MisdirectedWrite, WipeDisk,
                  ClockStep, ClockWobble, BucketOutage, Sigterm, RollingRestart, HostDown, Freeze,
-                 FlappingHost, SlowResponses, DiskRefusal, DistantHost, WrongClock, BucketHang>;
+                 FlappingHost, SlowResponses, DiskRefusal, DistantHost, WrongClock, BucketHang,
+                 SmallDisk, EmptyVolume, OldVolume, SpoiledFile, LatentCorruption, DiskRotation,
+                 FullCluster>;
+
+// A fault that `lasts` this long does not end with the others.
+inline constexpr Duration for_ever = Duration::max();
+// The mark of the faults that a scenario injects one at a time, once all its work has ended.
+inline constexpr std::string_view at_rest = "at_rest";
 
 struct Misfortune {
   Duration at = {};            // after the trigger, or else the beginning of the chaos
@@ -87,10 +101,12 @@ struct Mishap {
 };
 
 Kind kind_of(const Fault&);
-Duration* lasting(Fault&);            // how long it lasts, if it does: for who shortens it
-std::string show(const Fault&);       // "power_loss n1 after_effects=3 restart_after=120ms"
-std::string show(const Misfortune&);  // "at 12004ms power_loss ..."
-std::string show(const Mishap&);      // "frame_loss n1>n3 number 417"
-std::string show(Duration span);      // "120ms", "1503us"
+bool lasts_for_ever(Fault fault);
+std::string host_of(const Fault& fault);  // empty unless it hits exactly one host
+Duration* lasting(Fault&);                // how long it lasts, if it does: for who shortens it
+std::string show(const Fault&);           // "power_loss n1 after_effects=3 restart_after=120ms"
+std::string show(const Misfortune&);      // "at 12004ms power_loss ..."
+std::string show(const Mishap&);          // "frame_loss n1>n3 number 417"
+std::string show(Duration span);          // "120ms", "1503us"
 
 }  // namespace perdure::faults

@@ -64,6 +64,13 @@ enum class Kind : std::uint8_t {
   distant_host,
   wrong_clock,
   bucket_hang,
+  small_disk,
+  empty_volume,
+  old_volume,
+  spoiled_file,
+  latent_corruption,
+  disk_rotation,
+  full_cluster,
 };
 
 // How bad a run gets; scales the upper end of every range.

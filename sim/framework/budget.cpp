@@ -10,18 +10,6 @@
 
 namespace perdure::sim {
 
-namespace {
-
-// Whose disk the fault takes; empty for all that heals.
-std::string loser_of(const faults::Fault& fault) {
-  if (const auto* rot = std::get_if<faults::BitRot>(&fault)) return rot->host;
-  if (const auto* write = std::get_if<faults::MisdirectedWrite>(&fault)) return write->host;
-  if (const auto* wipe = std::get_if<faults::WipeDisk>(&fault)) return wipe->host;
-  return {};
-}
-
-}  // namespace
-
 void Budget::add_set(std::string name, std::set<std::string> hosts, std::uint32_t disks_to_lose) {
   sets_[std::move(name)] = {.hosts = std::move(hosts), .disks_to_lose = disks_to_lose};
 }
@@ -33,25 +21,74 @@ std::set<std::string> Budget::lost_in(const Set& set) const {
 }
 
 Result<void> Budget::spend(const faults::Fault& fault) {
-  const std::string host = loser_of(fault);
-  if (host.empty() || lost_.contains(host)) return {};
-  const auto refuse = [&](std::string why) -> Result<void> {
-    refused_.push_back(show(fault) + ": " + why);
-    return fail(Code::full, std::move(why));
-  };
-  bool in_a_set = false;
+  const faults::Entry& entry = faults::entry(kind_of(fault));
+  std::string why;
+  if (entry.loses_data || entry.risks_data) why = spend_disk(fault);
+  if (entry.kind == faults::Kind::wrong_clock) why = spend_clock(host_of(fault));
+  if (why.empty() && lasts_for_ever(fault)) why = spend_lasting();
+  if (why.empty()) return {};
+  refused_.push_back(show(fault) + ": " + why);
+  return fail(Code::full, std::move(why));
+}
+
+std::string Budget::spend_disk(const faults::Fault& fault) {
+  const std::string host = host_of(fault);
+  const bool is_loss = faults::entry(kind_of(fault)).loses_data;
+  const bool is_rotation = kind_of(fault) == faults::Kind::disk_rotation;
+  if (is_rotating_ || (is_rotation && (!lost_or_at_risk_.empty() || has_lasting_)))
+    return "a rotation of disks leaves no copy to spare";
+  if (host.empty()) return "";
+  std::set<std::string> disks = lost_or_at_risk_;
+  disks.insert(host);
+  if (is_loss || !lost_.empty()) {
+    if (std::string why = why_too_many(host, disks); !why.empty()) return why;
+  }
+  if (has_lasting_ && !tolerates_(disks)) return "the lasting faults leave no copy to spare";
+  lost_or_at_risk_ = std::move(disks);
+  if (is_loss) lost_.insert(host);
+  is_rotating_ = is_rotation;
+  return "";
+}
+
+std::string Budget::why_too_many(const std::string& host,
+                                 const std::set<std::string>& disks) const {
+  bool is_in_a_set = false;
   for (const auto& [name, set] : sets_) {
     if (!set.hosts.contains(host)) continue;
-    in_a_set = true;
-    const std::size_t lost = lost_in(set).size();
-    if (lost >= set.disks_to_lose) {
-      return refuse(fmt::format("{} has already lost {} of the {} disks that it may lose", name,
-                                lost, set.disks_to_lose));
+    is_in_a_set = true;
+    const auto others = std::ranges::count_if(
+        set.hosts, [&](const std::string& each) { return each != host && disks.contains(each); });
+    if (others >= set.disks_to_lose) {
+      return fmt::format("{} has already lost {} of the {} disks that it may lose", name, others,
+                         set.disks_to_lose);
     }
   }
-  if (!in_a_set) return refuse(host + " holds the only copy of its data");
-  lost_.insert(host);
-  return {};
+  return is_in_a_set ? "" : host + " holds the only copy of its data";
+}
+
+std::string Budget::spend_lasting() {
+  if (!tolerates_) return "this scenario has no checks for a fault that lasts for ever";
+  has_lasting_ = tolerates_(lost_or_at_risk_);
+  if (has_lasting_) return "";
+  return "the system does not promise to go on under that fault and the others that last";
+}
+
+std::string Budget::spend_clock(const std::string& host) {
+  if (!wrong_clocks_.contains(host) && wrong_clocks_.size() >= wrong_clocks_max_)
+    return fmt::format("only {} clocks may be wrong", wrong_clocks_max_);
+  wrong_clocks_.insert(host);
+  return "";
+}
+
+void Budget::refund_ended_faults() {
+  has_lasting_ = false;
+  wrong_clocks_.clear();
+}
+
+void Budget::refund_disks() {
+  lost_.clear();
+  lost_or_at_risk_.clear();
+  is_rotating_ = false;
 }
 
 std::string Budget::explain() const {

@@ -1,22 +1,21 @@
-// sim/framework/budget.h
+// Decides whether a fault may happen, so that a run never asks more of a system than it promises.
+// Any fault may meet any other within this budget. A fault that heals is free, and these are not:
 //
-// How much may be lost for good.  The one place that can say no to a misfortune; all
-// that a healed world makes good again is free.
+//     loses_data      Each set of disks with copies of the same data may lose some of them. A disk
+//                     in no set has the only copy. A rotation needs the whole allowance.
+//     risks_data      It counts as a lost disk once another is lost, or beside a lasting fault.
+//     lasts for ever  The system says which it tolerates, together with the lost disks.
+//     wrong_clock     Only some hosts may get one.
 //
-//     sets:   "log"  n1 n2 n3   one disk at most       copies of the same data
-//     wipe_disk n1 ──► yes: one of one    wipe_disk n2 ──► no: "log" has lost its one
-//
-// A disk of no set holds the only copy of what is on it: nothing of it may be lost.
-//
-// So when a healed run is stuck, or has lost something, explain() says that it had all it
-// needed: a finding that comes with its proof.  The whole list of what was refused and
-// lost is there to be read by whoever doubts it.
+// If a run is stuck or has lost data, explain() shows that it had all it needed.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/base/result.h"
@@ -28,9 +27,16 @@ class Budget {
  public:
   // Of these hosts' disks so many may be lost over the whole run.
   void add_set(std::string name, std::set<std::string> hosts, std::uint32_t disks_to_lose);
+  // Whether the system goes on under all of the run's lasting faults, if it also loses those disks.
+  // Without this, no fault may last for ever.
+  using Tolerates = std::function<bool(const std::set<std::string>& lost_disks)>;
+  void allow_lasting(Tolerates tolerates) { tolerates_ = std::move(tolerates); }
+  void limit_wrong_clocks(std::size_t hosts) { wrong_clocks_max_ = hosts; }
 
   // Whether the fault may happen; if so it is spent.  Error: full, with the reason.
   Result<void> spend(const faults::Fault& fault);
+  void refund_ended_faults();  // No fault lasts any more, and all clocks are right.
+  void refund_disks();         // The system has restored all copies.
 
   // One sentence a set: "log lost the disks of n2, one of one: what is left suffices".
   std::string explain() const;
@@ -42,9 +48,18 @@ class Budget {
     std::uint32_t disks_to_lose = 0;
   };
   std::set<std::string> lost_in(const Set& set) const;
+  // Each returns why it refuses, or nothing.
+  std::string spend_disk(const faults::Fault& fault);
+  std::string spend_lasting();
+  std::string spend_clock(const std::string& host);
+  std::string why_too_many(const std::string& host, const std::set<std::string>& disks) const;
 
   std::map<std::string, Set> sets_;
   std::set<std::string> lost_;  // hosts
+  std::set<std::string> lost_or_at_risk_, wrong_clocks_;
+  bool is_rotating_ = false, has_lasting_ = false;
+  Tolerates tolerates_;
+  std::size_t wrong_clocks_max_ = SIZE_MAX;
   std::vector<std::string> refused_;
 };
 

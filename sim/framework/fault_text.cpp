@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <limits>
 
 #include "engine/base/check.h"
 #include "sim/framework/scenario.pb.h"
@@ -14,6 +15,8 @@ namespace perdure::sim {
 namespace {
 
 namespace pb = google::protobuf;
+
+constexpr double ms_max = 3.2e12;  // about a century, so that no sum of two times overflows
 
 const pb::FieldDescriptor& field_of(const pb::Message& message, std::string_view name) {
   const pb::FieldDescriptor* field = message.GetDescriptor()->FindFieldByName(std::string(name));
@@ -77,6 +80,15 @@ struct Put {
   }
 };
 
+struct FindEndless {
+  std::string& found;
+  void operator()(std::string_view name, const Duration& value) const {
+    if (value == faults::for_ever && name != "lasts") found = name;
+  }
+  template <class Other>
+  void operator()(std::string_view /*name*/, const Other& /*value*/) const {}
+};
+
 template <class... Each>
 std::optional<faults::Fault> fault_named(std::string_view name, std::variant<Each...>*) {
   std::optional<faults::Fault> fault;
@@ -87,10 +99,14 @@ std::optional<faults::Fault> fault_named(std::string_view name, std::variant<Eac
 }  // namespace
 
 Duration span_of_ms(double ms) {
+  if (ms >= ms_max) return faults::for_ever;
   return Duration(static_cast<Duration::rep>(std::llround(ms * 1e6)));
 }
 
-double ms_of_span(Duration span) { return std::chrono::duration<double, std::milli>(span).count(); }
+double ms_of_span(Duration span) {
+  if (span == faults::for_ever) return std::numeric_limits<double>::infinity();
+  return std::chrono::duration<double, std::milli>(span).count();
+}
 
 Result<faults::Fault> fault_of(const text::Op& op) {
   const pb::Reflection& reflection = *op.GetReflection();
@@ -104,6 +120,13 @@ Result<faults::Fault> fault_of(const text::Op& op) {
   CHECK(fault.has_value());  // every op of the .proto is a fault
   const Take take{reflection.GetMessage(op, field)};
   std::visit([&take](auto& f) { f.fields(f, take); }, *fault);
+  std::string endless;
+  std::visit([&endless](const auto& f) { f.fields(f, FindEndless{endless}); }, *fault);
+  if (!endless.empty()) {
+    return fail(Code::invalid,
+                fmt::format("{}_ms of {} must be less than a century; only lasts_ms may be inf",
+                            endless, field->name()));
+  }
   const auto* const refusal = std::get_if<faults::DiskRefusal>(&*fault);
   if (refusal && std::ranges::count(refusal->operations, refusal->operation) == 0) {
     return fail(Code::invalid,

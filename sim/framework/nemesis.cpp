@@ -1,6 +1,7 @@
 #include "sim/framework/nemesis.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/bytes.h"
 #include "engine/base/match.h"
@@ -16,6 +17,7 @@ namespace {
 
 constexpr std::string_view self = "$self";
 constexpr Duration hold_interval = std::chrono::milliseconds(100);
+constexpr Duration beyond_any_run = std::chrono::years(10);
 
 struct PutIn {
   std::string_view host;
@@ -52,10 +54,33 @@ void refuse_operation(DiskStore& disk, std::string_view name) {
 Nemesis::Nemesis(Universe& universe, Budget& budget, faults::Schedule schedule)
     : universe_(universe), budget_(budget), schedule_(std::move(schedule)) {}
 
+Result<void> Nemesis::prepare(FaultHooks hooks) {
+  hooks_ = std::move(hooks);
+  for (const faults::Misfortune& each : schedule_) {
+    const faults::Entry& entry = faults::entry(kind_of(each.fault));
+    const auto refuse = [&each](const std::string& why) {
+      return fail(Code::invalid, "cannot inject " + show(each.fault) + ": " + why);
+    };
+    if (entry.needs_injector && !hooks_.injectors.contains(entry.kind))
+      return refuse("this scenario does not have that kind of fault");
+    if (each.on_mark == faults::at_rest && !hooks_.injects_at_rest)
+      return refuse("this scenario has no faults at rest");
+    if (!lasts_for_ever(each.fault)) continue;
+    if (!each.on_mark.empty() || each.on_event > 0)
+      return refuse("a fault that lasts for ever begins at a time; use at_ms without a trigger");
+    if (entry.needs_injector) return refuse("it cannot last for ever; use host_down or small_disk");
+    if (const Result<void> spent = budget_.spend(each.fault); !spent)
+      return refuse(spent.error().detail);
+  }
+  return {};
+}
+
 // --- when ---
 
 void Nemesis::begin() {
+  begun_at_ = universe_.loop.now();
   for (const faults::Misfortune& misfortune : schedule_) {
+    if (misfortune.on_mark == faults::at_rest) continue;
     if (misfortune.on_event > 0) {
       universe_.loop.break_at(misfortune.on_event, [this, &misfortune, healed = healed_] {
         if (!*healed) after(misfortune.at, [this, &misfortune] { happen(misfortune.fault); });
@@ -68,18 +93,11 @@ void Nemesis::begin() {
     }
   }
   if (on_marks_.empty()) return;
-  universe_.recorder.watch([this](std::string_view host, std::string_view mark) {
-    if (!*healed_) marked(host, mark);
-  });
+  universe_.recorder.watch(
+      [this](std::string_view host, std::string_view mark) { marked(host, mark); });
 }
 
-void Nemesis::inject(const faults::Fault& fault) {
-  if (*healed_) {
-    on_marks_.clear();
-    healed_ = std::make_shared<bool>(false);  // Earlier faults keep the old flag, and stay ended.
-  }
-  happen(fault);
-}
+void Nemesis::inject(const faults::Fault& fault) { happen(fault); }
 
 void Nemesis::marked(std::string_view host, std::string_view mark) {
   if (!universe_.helpers_trigger_faults && universe_.host(host).helper()) return;
@@ -116,7 +134,7 @@ void Nemesis::tell(const faults::Fault& fault) {
       [&](const auto& f) {
         if constexpr (requires { f.host; }) concerns(f.host);
         if constexpr (requires { f.from; }) concerns(f.from);
-        if constexpr (requires { f.lasts; }) lasts = nanos(f.lasts);
+        if constexpr (requires { f.lasts; }) lasts = nanos(std::min(f.lasts, beyond_any_run));
       },
       fault);
   const std::string text = show(fault);
@@ -132,6 +150,7 @@ void Nemesis::after(Duration lasts, Loop::Action action) {
 }
 
 void Nemesis::happen(const faults::Fault& fault) {
+  if (has_lasting(kind_of(fault), host_of(fault))) return;  // Its end would end the other too.
   const std::string what = show(fault);
   const Result<void> allowed = budget_.spend(fault);
   universe_.loop.note(Life(), Kind::nemesis, hash64(what));
@@ -143,10 +162,51 @@ void Nemesis::happen(const faults::Fault& fault) {
   tell(fault);
   ++inflicted_;
   universe_.recorder.count("fault." + std::string(faults::entry(kind_of(fault)).name), 1);
+  if (!lasts_for_ever(fault)) return inflict(fault);
+  lasting_.push_back(fault);
+  inflict_until_repaired(fault);
+}
+
+// --- faults that last for ever ---
+
+Duration Nemesis::time_to_repair(const faults::Fault& fault) const {
+  if (!hooks_.repaired_after) return beyond_any_run;
+  return hooks_.repaired_after(fault) - Duration(universe_.loop.now() - begun_at_);
+}
+
+std::vector<faults::Fault> Nemesis::lasting_faults() const {
+  std::vector<faults::Fault> active = lasting_;
+  std::erase_if(active,
+                [this](const faults::Fault& each) { return time_to_repair(each) <= Duration(); });
+  return active;
+}
+
+bool Nemesis::has_lasting(faults::Kind kind, const std::string& host) const {
+  return !host.empty() && std::ranges::any_of(lasting_faults(), [&](const faults::Fault& each) {
+    return kind_of(each) == kind && host_of(each) == host;
+  });
+}
+
+// A call that hangs gets its end when it begins, so the time of the repair must be known by then.
+void Nemesis::inflict_until_repaired(faults::Fault fault) {
+  *lasting(fault) = time_to_repair(fault);
   inflict(fault);
 }
 
 // --- what ---
+
+void Nemesis::shrink_disk(Host& host, const faults::SmallDisk& fault) {
+  host.disk().leave_free(fault.free_bytes);
+  host.disk().overstate_free(fault.is_quota ? universe_.weather.disk_bytes : 0);
+  small_disks_.push_back(&host);
+  after(fault.lasts, [this, &host] { restore_capacity(host); });
+}
+
+void Nemesis::restore_capacity(Host& host) {
+  if (std::erase(small_disks_, &host) == 0) return;
+  host.disk().leave_free(universe_.weather.disk_bytes);
+  host.disk().overstate_free(0);
+}
 
 void Nemesis::crash(Host& host, Death death, const std::optional<std::uint64_t>& effects,
                     Duration restart_after) {
@@ -229,6 +289,8 @@ void Nemesis::wobble(const faults::ClockWobble& fault, Nanos until, bool back) {
 }
 
 void Nemesis::inflict(const faults::Fault& fault) {
+  if (const auto own = hooks_.injectors.find(kind_of(fault)); own != hooks_.injectors.end())
+    return own->second(fault);
   const auto with_host = [this](const std::string& name, auto&& act) {
     if (Host* host = universe_.find_host(name)) act(*host);
   };
@@ -319,6 +381,13 @@ void Nemesis::inflict(const faults::Fault& fault) {
       [&](const faults::DiskFull& f) {
         with_host(f.host, [&](Host& host) { host.disk().full_until(now + nanos(f.lasts)); });
       },
+      [&](const faults::SmallDisk& f) {
+        with_host(f.host, [&](Host& host) { shrink_disk(host, f); });
+      },
+      []<class Other>(const Other&) {
+        static_assert(Other::needs_injector);
+        UNREACHABLE();
+      },
       [&](const faults::SyncErrors& f) {
         with_host(f.host, [&](Host& host) { host.disk().fail_next_syncs(f.count); });
       },
@@ -403,7 +472,9 @@ void Nemesis::inflict(const faults::Fault& fault) {
 }
 
 void Nemesis::heal() {
-  *healed_ = true;
+  // The steps of earlier faults keep the old flag, and stay ended.
+  *std::exchange(healed_, std::make_shared<bool>(false)) = true;
+  on_marks_.clear();
   universe_.recorder.tell_healed();
   universe_.calm();
   universe_.network().heal();
@@ -417,8 +488,10 @@ void Nemesis::heal() {
     host->delay_responses(0);
     host->slow_steps(1);
     host->spare();
-    if (!host->up()) host->restart_after(0);
+    restore_capacity(*host);
+    if (!host->up() && !has_lasting(faults::Kind::host_down, host->name())) host->restart_after(0);
   }
+  for (const faults::Fault& fault : lasting_faults()) inflict_until_repaired(fault);
 }
 
 }  // namespace perdure::sim

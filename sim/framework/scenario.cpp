@@ -161,6 +161,23 @@ std::chrono::milliseconds Experiment::setting_ms(std::string_view name, Duration
   return std::chrono::milliseconds(setting(name, static_cast<std::uint64_t>(ms)));
 }
 
+std::uint64_t Experiment::alias(std::string_view name, std::uint64_t drawn) {
+  aliases_.emplace(name);
+  return extra(name, drawn);
+}
+
+void Experiment::add_fault(faults::Misfortune fault) {
+  CHECK(nemesis_ == nullptr);
+  if (explores() && forbidden_.contains(kind_of(fault.fault))) return;
+  added_.push_back(std::move(fault));
+}
+
+faults::Schedule Experiment::named_faults() const {
+  faults::Schedule named = added_;
+  std::ranges::copy(config_.plan.misfortunes, std::back_inserter(named));
+  return named;
+}
+
 bool Experiment::skipped(std::string_view token) const {
   return std::ranges::find(config_.plan.skipped, token) != config_.plan.skipped.end();
 }
@@ -240,9 +257,12 @@ bool Experiment::chaos(const faults::Victims& victims, Duration lasts) {
     schedule = faults::draw_schedule(random, swarm_, victims, lasts);
     std::ranges::move(draw_triggered(victims), std::back_inserter(schedule));
   }
-  const faults::Schedule& own = config_.plan.misfortunes;
-  schedule.insert(schedule.end(), own.begin(), own.end());
+  std::ranges::move(named_faults(), std::back_inserter(schedule));
   nemesis_ = std::make_unique<Nemesis>(*universe_, budget_, std::move(schedule));
+  if (const Result<void> prepared = nemesis_->prepare(hooks_); !prepared) {
+    report({.check = "harness.plan", .subject = "file", .detail = prepared.error().detail});
+    return false;
+  }
   if (config_.planned) config_.planned(resolved(/*with_mishaps=*/false));
   for (const faults::Misfortune& misfortune : nemesis_->schedule()) {
     if (config_.story != nullptr) universe_->recorder.tell_schedule(show(misfortune));
@@ -299,13 +319,14 @@ Plan Experiment::resolved(bool with_mishaps) const {
   Plan plan = config_.plan;
   plan.seed = config_.seed;
   plan.settings = asked_;
+  for (const std::string& name : aliases_) plan.settings.erase(name);
   plan.application = application_;
   plan.pick = universe_->pick();
   if (system_under_test().http != nullptr) plan.framed_http = universe_->http_over_streams();
   plan.no_chance = true;
   plan.rules = {};
   plan.weather = what_is_unfair(weather_);
-  if (nemesis_ != nullptr) plan.misfortunes = nemesis_->schedule();
+  plan.misfortunes = nemesis_ != nullptr ? nemesis_->schedule() : named_faults();
   if (with_mishaps && universe_->mishaps.happened().size() < mishaps_kept) {
     plan.mishaps = universe_->mishaps.happened();
   }

@@ -115,6 +115,12 @@ class Experiment {
   std::uint64_t extra(std::string_view name, std::uint64_t drawn) {
     return setting(name, explores() ? drawn : 0);
   }
+  // The same for a setting that stands for faults. A schedule lists those instead of it.
+  std::uint64_t alias(std::string_view name, std::uint64_t drawn);
+  // Adds to what chaos() draws, unless the run explores and that kind is forbidden.
+  void add_fault(faults::Misfortune fault);
+  faults::Schedule named_faults() const;        // those, and then the plan's
+  FaultHooks& fault_hooks() { return hooks_; }  // until chaos()
   // For servers, before they start: if the run explores, it may hold calls, and chaos() adds
   // faults at the triggers up to that kind.
   void explore_races(Trigger::Where servers);
@@ -126,7 +132,8 @@ class Experiment {
   void have_fair_weather(bool fair);
   // Everything that happens to these, in the next `lasts`.  False: something was found.
   bool chaos(const faults::Victims& victims, Duration lasts);
-  // Ends all faults now, as heal() does first. An event may call it while chaos() runs.
+  // Ends all faults that do not last for ever, as heal() does first. An event may call it while
+  // chaos() runs.
   void end_faults();
   // Adds a fault now, which end_faults() ends at the latest. Between events, once chaos() has
   // begun.
@@ -153,6 +160,9 @@ class Experiment {
   faults::Weather weather_;  // at the beginning
   std::set<faults::Kind> forbidden_;
   std::optional<Trigger::Where> triggers_;
+  std::set<std::string, std::less<>> aliases_;
+  faults::Schedule added_;
+  FaultHooks hooks_;
 };
 
 }  // namespace perdure::sim

@@ -189,5 +189,28 @@ TEST(Nemesis, WaitsForAnEventOrForAMark) {
   EXPECT_TRUE(three.universe.host("n3").up());
 }
 
+TEST(Nemesis, HealsNoFaultThatLastsForEver) {
+  Three three;
+  three.budget.allow_lasting([](const auto& /*lost*/) { return true; });
+  three.inflict(faults::HostDown{.host = "n1", .lasts = faults::for_ever});
+  three.nemesis->inject(faults::Cut{.from = "n2", .to = "n3", .lasts = faults::for_ever});
+  three.nemesis->inject(faults::HostDown{.host = "n2", .lasts = seconds(600)});
+  three.nemesis->heal();
+  three.run(milliseconds(1));
+  EXPECT_FALSE(three.universe.host("n1").up());
+  EXPECT_TRUE(three.universe.host("n2").up());
+  three.run(seconds(900));
+  EXPECT_FALSE(three.universe.host("n1").up() || three.reaches("n2", "n3"));
+}
+
+TEST(Nemesis, ShrinksADiskUntilItHeals) {
+  Three three;
+  three.inflict(faults::SmallDisk{.host = "n1", .free_bytes = 100, .lasts = seconds(60)});
+  const DiskStore& disk = three.universe.host("n1").disk();
+  EXPECT_EQ(disk.bytes_free(three.universe.loop.now()), 100U);
+  three.nemesis->heal();
+  EXPECT_GT(disk.bytes_free(three.universe.loop.now()), 1U << 20);
+}
+
 }  // namespace
 }  // namespace perdure::sim

@@ -40,5 +40,15 @@ TEST(Obligations, RequireANodeWithAWrongClockToServeAndBeNamed) {
   EXPECT_EQ(owed.named_min, 1U);
 }
 
+TEST(Obligations, TolerateWhatTheRolesAndTheReplicationAllow) {
+  const faults::Fault down = faults::HostDown{.host = "n3"};
+  EXPECT_TRUE(tolerates({.nodes = 3, .copies = 2}, {down}, {"n3"}));
+  EXPECT_FALSE(tolerates({.nodes = 3, .copies = 2}, {down}, {"n1"}));
+  EXPECT_FALSE(tolerates({.nodes = 3, .copies = 3}, {down}));
+  EXPECT_TRUE(tolerates({.nodes = 5, .copies = 3}, {down}, {"n1"}));
+  EXPECT_TRUE(tolerates({.nodes = 3, .copies = 1, .missing_roles = {0, 0, 6}}, {down}));
+  EXPECT_FALSE(tolerates({.nodes = 3, .copies = 2, .missing_roles = {0, 1, 0}}, {down}));
+}
+
 }  // namespace
 }  // namespace perdure::sim::obligations_test

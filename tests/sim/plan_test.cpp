@@ -173,5 +173,66 @@ TEST(Budget, LetsASetLoseWhatItMayAndTheOnlyCopyNever) {
   EXPECT_NE(budget.explain().find("log lost the disks of n1 (1 of the 1"), std::string::npos);
 }
 
+TEST(Budget, CountsDisksAtRiskOnlyBesideALostOne) {
+  Budget budget;
+  budget.add_set("log", {"n1", "n2", "n3"}, 1);
+  EXPECT_TRUE(budget.spend(faults::EmptyVolume{.host = "n1"}));
+  EXPECT_TRUE(budget.spend(faults::OldVolume{.host = "n2"}));
+  EXPECT_FALSE(budget.spend(faults::WipeDisk{.host = "n1"}));
+  EXPECT_FALSE(budget.spend(faults::DiskRotation{.host = "n1"}));
+  budget.refund_disks();
+  EXPECT_TRUE(budget.spend(faults::WipeDisk{.host = "n1"}));
+  EXPECT_FALSE(budget.spend(faults::EmptyVolume{.host = "n2"}));
+  budget.refund_disks();
+  EXPECT_TRUE(budget.spend(faults::DiskRotation{.host = "n1"}));
+  EXPECT_FALSE(budget.spend(faults::BitRot{.host = "n1"}));
+}
+
+TEST(Budget, IsSharedByLastingFaultsAndLostDisks) {
+  Budget budget;
+  budget.add_set("log", {"n1", "n2", "n3"}, 1);
+  budget.limit_wrong_clocks(1);
+  const faults::HostDown down{.host = "n1", .lasts = faults::for_ever};
+  EXPECT_FALSE(budget.spend(down));
+  budget.allow_lasting([](const std::set<std::string>& lost) { return lost.empty(); });
+  EXPECT_TRUE(budget.spend(down));
+  EXPECT_TRUE(budget.spend(faults::WrongClock{.host = "n2"}));
+  EXPECT_FALSE(budget.spend(faults::WrongClock{.host = "n3"}));
+  EXPECT_FALSE(budget.spend(faults::WipeDisk{.host = "n2"}));
+  budget.refund_ended_faults();
+  EXPECT_TRUE(budget.spend(faults::WrongClock{.host = "n3"}));
+  EXPECT_TRUE(budget.spend(faults::WipeDisk{.host = "n2"}));
+}
+
+TEST(ScenarioFile, RefusesAFaultThatItsSystemCannotGet) {
+  const auto why = [](const std::string& cluster, const std::string& nemesis) {
+    const auto plan =
+        plan_of_text("x", least + "cluster {" + cluster + "} nemesis {" + nemesis + "}");
+    return plan ? run(*plan, {.seed = 1}).finding.value_or(Finding()).detail : plan.error().detail;
+  };
+  const std::string journal = "kind: 'journal'",
+                    down = "op { host_down { host: 'n1' lasts_ms: inf } }";
+  EXPECT_TRUE(why(journal, "op { old_volume {} }").contains("does not have that kind"));
+  EXPECT_TRUE(why(journal, "on { mark: 'at_rest' } op { pause {} }").contains("no faults at rest"));
+  EXPECT_TRUE(why(journal, "op { blackout { restart_after_ms: inf } }").contains("only lasts_ms"));
+  EXPECT_TRUE(why(journal, down).contains("no checks for a fault that lasts for ever"));
+  EXPECT_TRUE(why("kind: 'cluster' nodes: 3 replication: 3", down).contains("does not promise"));
+}
+
+TEST(ScenarioFile, AScheduleNamesTheFaultsOfOlderLimits) {
+  const auto plan =
+      plan_of_text("x", least + R"(cluster { kind: "generated" nodes: 3 replication: 2 }
+      time { chaos_ms: 2000 } limit { name: "lasting_fault" value: 2 } limit { name: "quota_at_rest" value: 1 })");
+  const Verdict verdict = run(plan.value(), {.seed = 1, .keep_plan = true});
+  EXPECT_TRUE(verdict.passed());
+  const Plan& schedule = verdict.plan.value();
+  std::string faults;
+  for (const faults::Misfortune& each : schedule.misfortunes) faults += show(each) + "\n";
+  EXPECT_TRUE(faults.contains("freeze n1 lasts=for_ever") &&
+              faults.contains("at_rest number 1 small_disk"));
+  EXPECT_FALSE(schedule.settings.contains("limit.lasting_fault"));
+  EXPECT_EQ(run(schedule, {}).digest, verdict.digest);
+}
+
 }  // namespace
 }  // namespace perdure::sim

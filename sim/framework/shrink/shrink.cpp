@@ -208,7 +208,7 @@ void Shrinker::shorter() {
     while (true) {
       Plan candidate = plan_;
       Duration* lasts = lasting(candidate.misfortunes[i].fault);
-      if (lasts == nullptr || *lasts < milliseconds(2)) break;
+      if (lasts == nullptr || *lasts < milliseconds(2) || *lasts == faults::for_ever) break;
       *lasts = duration_cast<milliseconds>(*lasts / 2);
       if (!accept("shorter " + show(candidate.misfortunes[i].fault), candidate)) break;
     }

@@ -108,6 +108,16 @@ LatentCorruption::LatentCorruption(Experiment& experiment) : experiment_(experim
   });
 }
 
+void LatentCorruption::damage(Host& host) {
+  Universe& universe = experiment_.universe();
+  Dice dice = universe.dice("scrub.damage", universe.loop.now());
+  const std::vector<ByteOfFile> bytes = bytes_of_snapshots(host, dice);
+  if (bytes.empty()) return;
+  const auto& [path, at] = bytes[dice.below(bytes.size())];
+  host.disk().damage(path, at,
+                     std::string(1, static_cast<char>(~(*host.disk().durable(path))[at])));
+}
+
 bool LatentCorruption::is_repaired(Host& host, const std::vector<Host*>& all) {
   Universe& universe = experiment_.universe();
   DiskStore& disk = host.disk();

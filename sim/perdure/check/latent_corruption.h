@@ -26,6 +26,9 @@ class LatentCorruption {
   // Corrupts a segment, a snapshot or an SST file of `host`, and waits. False: it reported a
   // finding, or the run has stopped.
   bool is_repaired(Host& host, const std::vector<Host*>& all);
+  // Amid other faults, a node may need such data before it has repaired it. Its disk therefore
+  // counts as damaged. Precondition: the node is serving.
+  void damage(Host& host);
   // The checks at the end of a run corrupt snapshots in their own way.
   void stop_watching() { watching_ = false; }
 

@@ -14,6 +14,7 @@
 #include "sim/framework/network/network.h"
 #include "sim/framework/world/guests.h"
 #include "sim/perdure/check/obligations.h"
+#include "sim/perdure/check/properties.h"
 #include "sim/perdure/cluster/disk_accidents.h"
 #include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/workloads/requests.h"
@@ -28,6 +29,10 @@ using std::chrono::seconds;
 constexpr Duration served_within = seconds(10);
 // Calls that earlier faults have delayed may take 20 s.
 constexpr Duration settles_after_other_faults = seconds(20);
+// The operator undoes all changes, and again once no earlier request can still take effect.
+constexpr Duration settles_after_operator = seconds(35);
+// A flapping node is then up while its status is checked, but does not count as stable yet.
+constexpr Duration steady_at_the_end = seconds(22);
 constexpr Duration filling_time = seconds(20), replacing_time = seconds(20);
 constexpr Duration quiet_time = seconds(35);  // longer than any probation of a sick node
 constexpr Duration wrap_up_time = seconds(15);
@@ -119,6 +124,8 @@ class LivenessClient {
     }
     check_status(expects_replacement);
     experiment_.universe().recorder.count("check.liveness_finished", 1);
+    experiment_.universe().recorder.count(property::its_word, 1);
+    if (owed_.named_min > 0) experiment_.universe().recorder.count(property::not_silent, 1);
   }
 
  private:
@@ -259,7 +266,9 @@ class LivenessClient {
     // A disk that has filled up stays so, which the clients must get the time to notice.
     if (!sleep(served_within + 2 * request_interval)) return;
     resizing.stop();
-    for (Host* host : fleet_.hosts()) enlarge_disk(experiment_, *host);
+    for (Host* host : fleet_.hosts()) {
+      if (!owed_.impaired.contains(host->name())) enlarge_disk(experiment_, *host);
+    }
   }
 
   std::uint64_t leader_changes() const {
@@ -276,16 +285,20 @@ class LivenessClient {
     }
     const nlohmann::json cluster = nlohmann::json::parse(status->body);
     std::set<NodeId> named, replaced;
-    std::uint32_t healthy_workers = 0;
+    std::set<std::uint32_t> absent;
     for (const nlohmann::json& node : cluster.at("nodes")) {
+      if (node.at("state") == "gone") continue;
       const auto name = node.at("name").get<std::string>();
       const auto id = node.at("id").get<std::uint64_t>();
       const bool is_named = node.at("health") != "alive";
       if (is_named) named.insert(NodeId(id));
-      const bool keeps_replicas = !is_named || node.value("defect", "") == "deployment_unreachable";
-      if (!keeps_replicas) replaced.insert(NodeId(id));
-      if (keeps_replicas && node.at("roles").get<std::string>().contains("worker"))
-        ++healthy_workers;
+      const bool keeps_replicas = !is_named ||
+                                  node.value("defect", "") == "deployment_unreachable" ||
+                                  node.value("defect", "") == "clock_wrong";
+      if (!keeps_replicas) {
+        replaced.insert(NodeId(id));
+        absent.insert(shape_.index_of(name));
+      }
       if (is_named && !owed_.concerns(name))
         report("liveness.named", "status names a healthy node: " + node.dump());
       if (!metrics->body.contains(
@@ -297,7 +310,8 @@ class LivenessClient {
     if (owed_.is_bucket_impaired) check_backup_status(cluster.at("backup"));
     if (named.size() > owed_.named_max() || named.size() < owed_.named_min)
       return report("liveness.named", fmt::format("status names {} nodes", named.size()));
-    if (expects_replacement && healthy_workers >= shape_.copies) check_copies(cluster, replaced);
+    if (expects_replacement && shape_.count(membership::NodeRole::worker, absent) >= shape_.copies)
+      check_copies(cluster, replaced);
   }
 
   // Backups begin only once every node supports them.
@@ -338,36 +352,43 @@ class LivenessClient {
   std::map<const Host*, std::uint64_t> first_log_bytes_, log_bytes_max_;
 };
 
-Duration settling_time(Duration from) {
-  return served_within + (from > Duration() ? settles_after_other_faults : Duration());
+Duration settling_time(const LastingFaults& lasting) {
+  if (lasting.alone_after == Duration()) return served_within;
+  return served_within +
+         (lasting.follows_operator ? settles_after_operator : settles_after_other_faults);
 }
 
 }  // namespace
 
-Duration liveness_check_time(Duration from) {
-  return settling_time(from) + filling_time + replacing_time + quiet_time + wrap_up_time;
+Duration end_of_liveness_check(const LastingFaults& lasting) {
+  return lasting.alone_after + settling_time(lasting) + filling_time + replacing_time + quiet_time +
+         wrap_up_time;
 }
 
-Nanos check_liveness(Experiment& experiment, const Fleet& fleet, const FleetShape& shape,
-                     const LastingFaults& lasting, Duration replace_after) {
+void check_liveness(Experiment& experiment, const Fleet& fleet, const FleetShape& shape,
+                    const LastingFaults& lasting, Duration replace_after,
+                    const std::function<void()>& end_other_faults) {
   Universe& universe = experiment.universe();
-  const bool follows_faults = lasting.from > Duration();
+  experiment.fault_hooks().repaired_after =
+      [end = end_of_liveness_check(lasting)](const faults::Fault& fault) {
+        return kind_of(fault) == faults::Kind::flapping_host ? end - steady_at_the_end : end;
+      };
   const bool expects_replacement = replace_after > Duration() && replace_after <= replacing_time;
   const auto logged = std::make_shared<LoggedHealth>();
   universe.recorder.observe([logged](const TraceEvent& event) { logged->see(event); });
   const auto client = [=, &experiment, &fleet, &shape](io::World& world) {
     LivenessClient(world, experiment, fleet, shape, lasting.faults, *logged)
-        .run(settling_time(lasting.from), expects_replacement);
+        .run(settling_time(lasting), expects_replacement);
   };
-  universe.loop.after(nanos(lasting.from), Life(), Kind::nemesis, 0, [=, &experiment, &universe] {
-    experiment.end_faults();
+  // A lasting fault may begin at that very time.
+  universe.loop.after(nanos(lasting.alone_after) + 1, Life(), Kind::nemesis, 0, [=, &universe] {
+    end_other_faults();
     // A cut that has healed would otherwise hold back frames until its planned end.
-    if (follows_faults) universe.network().reset_connections_among(universe.hosts());
+    if (lasting.alone_after > Duration())
+      universe.network().reset_connections_among(universe.hosts());
     universe.recorder.count("check.lasting_faults", 1);
-    for (const faults::Fault& fault : lasting.faults) experiment.inject(fault);
     universe.add_host({.name = "liveness", .helper = true}).start(on_shard_0(client));
   });
-  return universe.loop.now() + nanos(lasting.from + liveness_check_time(lasting.from));
 }
 
 }  // namespace perdure::sim

@@ -8,18 +8,21 @@
 // replaced where other nodes suffice, and status and metrics name that node and no other.
 #pragma once
 
+#include <functional>
+
 #include "sim/framework/scenario.h"
 #include "sim/perdure/cluster/fleet.h"
 #include "sim/perdure/cluster/lasting_fault.h"
 
 namespace perdure::sim {
 
-// How long the check takes, if it begins that long after the other faults.
-Duration liveness_check_time(Duration from);
+// When the check ends, counted from the start of all faults.
+Duration end_of_liveness_check(const LastingFaults& lasting);
 
-// Call it just before Experiment::chaos(). It ends those faults at `lasting.from`, injects these,
-// and returns the time at which they and the checks end. The experiment must not heal before.
-Nanos check_liveness(Experiment& experiment, const Fleet& fleet, const FleetShape& shape,
-                     const LastingFaults& lasting, Duration replace_after);
+// Call it just before Experiment::chaos(). The check begins at `lasting.alone_after`, and first
+// calls `end_other_faults`. The lasting faults are repaired as it ends.
+void check_liveness(Experiment& experiment, const Fleet& fleet, const FleetShape& shape,
+                    const LastingFaults& lasting, Duration replace_after,
+                    const std::function<void()>& end_other_faults);
 
 }  // namespace perdure::sim

@@ -3,12 +3,14 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "faults/fault.h"
+#include "sim/perdure/cluster/fleet.h"
 
 namespace perdure::sim {
 
@@ -35,6 +37,13 @@ struct Obligations {
 // Precondition: the nodes that are not impaired suffice for the replication and the metadata group.
 Obligations obligations_under(const std::vector<faults::Fault>& active,
                               const std::vector<std::string>& nodes);
+
+// Whether the nodes without those indexes have a copy of all data, and can write to the logs and
+// change the metadata.
+bool others_suffice(const FleetShape& shape, const std::set<std::uint32_t>& absent);
+// Whether they do so without the nodes that the faults concern, and without those disks.
+bool tolerates(const FleetShape& shape, const std::vector<faults::Fault>& active,
+               const std::set<std::string>& lost_disks = {});
 
 std::string show_all(const std::vector<faults::Fault>& active);
 

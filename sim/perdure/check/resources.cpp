@@ -4,12 +4,14 @@
 
 #include <algorithm>
 #include <map>
+#include <numeric>
 #include <set>
 #include <vector>
 
 #include "sim/framework/disk/disk_store.h"
 #include "sim/framework/network/network.h"
-#include "sim/perdure/cluster/faults_at_rest.h"
+#include "sim/perdure/check/properties.h"
+#include "sim/perdure/cluster/settling.h"
 #include "sim/perdure/cluster/shard_view.h"
 
 namespace perdure::sim {
@@ -55,7 +57,13 @@ Resources::Resources(Experiment& experiment, const Fleet& fleet)
 }
 
 bool Resources::return_to_idle() {
-  if (shards_of(fleet_) != shards_) return true;  // The levels of other shards are unknown.
+  // The idle levels grow with the number of shards, or with that of their pairs.
+  const auto shards_then = std::reduce(shards_.begin(), shards_.end());
+  const std::vector<std::uint32_t> shards = shards_of(fleet_);
+  if (const auto now = std::reduce(shards.begin(), shards.end()); now > shards_then) {
+    for (auto& [type, level] : idle_)
+      level = level * now * now / shards_then / shards_then + (level > 0 ? 1 : 0);
+  }
   Universe& universe = experiment_.universe();
   // A server keeps a connection for as long as its client does.
   for (const auto& client : universe.hosts()) {
@@ -71,16 +79,20 @@ bool Resources::return_to_idle() {
     for (auto& [type, amount] : least) amount = std::min(amount, now[type]);
   }
   universe.recorder.count("check.resources.compared", 1);
+  universe.recorder.count(property::resources_returned, 1);
   if (universe.loop.stopped() || excess_in(least).empty()) return !universe.loop.stopped();
 
   universe.recorder.count("check.resources.restarts", 1);
   const std::size_t members = open_loglet_members(fleet_);
   for (Host* node : fleet_.hosts()) node->crash(Death::process_crash);
-  for (Host* node : fleet_.hosts()) node->restart();
+  for (Host* node : fleet_.hosts()) {
+    node->use_shards(node->shards());
+    node->restart();
+  }
   if (!comes_to_be(experiment_, rest_at_most, "liveness.at-rest",
                    [&] { return fleet_.unformed(); }))
     return false;
-  if (shards_of(fleet_) != shards_) return true;
+  if (shards_of(fleet_) != shards) return true;
   raise_idle_levels();
   // The first leaders after a restart may choose among fewer nodes. Each member that their loglets
   // lack would hold one more of each type that the log and the WAL keep.

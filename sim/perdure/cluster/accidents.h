@@ -1,31 +1,28 @@
-// Which accidents the harness adds to the swarm's faults. docs/design/simulator.md, "Exploration",
-// describes each.
+// Draws the faults that a cluster gets beyond those of the swarm. The budget alone decides which
+// of them can meet. The limits that older scenario files have for them are aliases.
 #pragma once
 
-#include <cstddef>
-
+#include "engine/node/options.h"
 #include "sim/framework/scenario.h"
 #include "sim/perdure/cluster/fleet.h"
 
 namespace perdure::sim {
 
-struct Accidents {
-  // During the faults. A time of zero means never.
-  std::size_t small_disks = 0;
-  Duration snapshot_at = {}, early_snapshot_at = {};
-  // As they end.
-  bool drills_recovery = false, exports_live = false;
-  // At rest.
-  bool fills_disk_at_rest = false, fills_all_disks = false, has_quota_at_rest = false;
-  bool rotates_disks = false, damages_bucket = false;
+// A disk's reserve grows with the segments, and some checks write more than that.
+inline constexpr std::uint64_t fillable_segment_bytes_max = 128 << 10;
+
+struct AccidentSetting {
+  const FleetShape& shape;
+  const node::Options& options;
+  Duration chaos;
+  bool may_lose_disks = false;
 };
 
-// What the run has drawn before, and which rules some accidents out.
-struct RunTraits {
-  bool has_lasting_fault = false, has_operator = false, may_lose_disks = false;
-  bool has_backup = false, restores = false, has_small_segments = false;
+// When the snapshot for an `old_volume` at rest is taken. Zero means never.
+struct SnapshotTimes {
+  Duration after_first_start = {}, during_faults = {};
 };
 
-Accidents draw_accidents(Experiment& experiment, const FleetShape& shape, const RunTraits& run);
+SnapshotTimes add_accidents(Experiment& experiment, const AccidentSetting& setting);
 
 }  // namespace perdure::sim

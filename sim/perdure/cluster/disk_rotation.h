@@ -1,14 +1,23 @@
-// An orchestrator that replaces the disks of three nodes in turn, as docs/user/recovery.md allows.
+// An orchestrator that takes a cluster at its word: it replaces a disk as soon as a node reports
+// "safe", or all nodes report ready. The other checks show whether that has lost data.
 #pragma once
+
+#include <memory>
+#include <string>
 
 #include "sim/framework/scenario.h"
 #include "sim/perdure/cluster/fleet.h"
 
 namespace perdure::sim {
 
-// Takes each disk as soon as the nodes say that it may: the first when one reports "safe", and the
-// others either then or when all are ready. The cluster must be able to lose a disk, and have no
-// frozen partition. Returns false after a finding.
-bool survives_disk_rotation(Experiment& experiment, const Fleet& fleet);
+struct RotationProgress {
+  std::string obstacle = "no node has responded";  // empty once it is done
+  bool is_cancelled = false;
+};
+
+// Between events. It is done once the cluster is safe after the last disk, of which there may be
+// none.
+std::shared_ptr<RotationProgress> start_disk_rotation(Experiment& experiment, const Fleet& fleet,
+                                                      std::size_t first, std::uint32_t disks);
 
 }  // namespace perdure::sim

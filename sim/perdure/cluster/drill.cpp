@@ -17,7 +17,7 @@
 #include "sim/perdure/check/harm_watch.h"
 #include "sim/perdure/check/properties.h"
 #include "sim/perdure/cluster/drill_plan.h"
-#include "sim/perdure/cluster/faults_at_rest.h"
+#include "sim/perdure/cluster/settling.h"
 #include "sim/perdure/workloads/requests.h"
 
 namespace perdure::sim {
@@ -65,6 +65,8 @@ class Drill {
         owed_(obligations_under(parts_.plan.faults, parts_.fleet.names())),
         serving_(parts_.fleet.names()) {
     std::erase_if(serving_, [this](const std::string& node) { return !owed_.owes_progress(node); });
+    has_witness_ = !serving_.empty();
+    if (!has_witness_) serving_ = parts_.fleet.names();
   }
 
   // Error: cancelled, or there was a finding.
@@ -76,14 +78,19 @@ class Drill {
     const bool is_safe = node_port("GET", "/cluster/safe").has_value();
     if (is_safe && parts_.plan.lowers_replication_after) {
       TRY_VOID(end_outage_by_lower_replication(*parts_.plan.lowers_replication_after));
+    } else if (parts_.plan.raises_replication) {
+      TRY_VOID(serve_after_raise());
     } else if (parts_.plan.copied_bytes > 0) {
       TRY_VOID(serve_while_copying());
-    } else if (is_safe || owed_.impaired.empty()) {
+    } else if (must_serve(is_safe)) {
       TRY_VOID(serve_through_faults());
     } else {
+      parts_.true_time.set_strict(true);
       inject_faults();
       TRY_VOID(sleep(seconds(1)));
-      if (!write_all(alerted_within)) TRY_VOID(expect_alert());
+      const bool is_stuck = !write_all(alerted_within);
+      parts_.true_time.set_strict(false);
+      if (is_stuck && has_witness_) TRY_VOID(expect_alert());
     }
     TRY_VOID(set_stage());
     // The way to another leader may be longer.
@@ -173,7 +180,7 @@ class Drill {
   }
 
   Result<void> set_replication(std::uint32_t copies) {
-    const std::string text = log::to_text({.copies = copies, .zones = parts_.shape.zones});
+    const std::string text = log::to_text({copies, parts_.shape.zones, parts_.shape.regions});
     const auto post = [&]() -> Result<void> {
       TRY_VOID(node_port("POST", "/cluster/replication", text));
       return {};
@@ -183,6 +190,12 @@ class Drill {
   }
 
   // --- phases ---
+
+  // "Safe" speaks of one node, and the manual says when a cluster can do without more.
+  bool must_serve(bool is_safe) const {
+    if (owed_.impaired.empty() && owed_.broken_links.empty()) return true;
+    return (is_safe && owed_.named_max() == 1) || tolerates(parts_.shape, parts_.plan.faults);
+  }
 
   void inject_faults() {
     universe().loop.after(0, Life(), Kind::nemesis, 0, [this] {
@@ -260,10 +273,32 @@ class Drill {
     return set_replication(parts_.shape.copies);
   }
 
+  Result<void> serve_after_raise() {
+    TRY_VOID(set_replication(parts_.shape.copies + 1));
+    const auto is_safe = [this]() -> Result<void> {
+      TRY_VOID(node_port("GET", "/cluster/safe"));
+      return {};
+    };
+    TRY_VOID(require(retry_for(rest_at_most, is_safe), "back-to-normal", "cluster",
+                     "it does not become safe"));
+    inject_faults();
+    TRY_VOID(sleep(seconds(1)));
+    TRY_VOID(require_writes("safe", "a cluster that was safe accepts no write"));
+    // The other nodes must have all data on their disks, and not only in memory.
+    universe().loop.after(0, Life(), Kind::nemesis, 0, [this] {
+      for (const std::string& node : serving_)
+        parts_.experiment.inject(faults::ProcessCrash{.host = node});
+    });
+    TRY_VOID(sleep(accepted_within));
+    TRY_VOID(require_writes("safe", "the other nodes accept no write after their restart"));
+    count(property::its_word);
+    return set_replication(parts_.shape.copies);
+  }
+
   Result<void> expect_named() {
     std::vector<faults::Fault> active = parts_.plan.faults;
     std::erase_if(active, [this](faults::Fault& fault) {
-      return *faults::lasting(fault) <= parts_.plan.lasts;
+      return faults::lasting(fault) == nullptr || *faults::lasting(fault) <= parts_.plan.lasts;
     });
     const std::size_t named_min = obligations_under(active, parts_.fleet.names()).named_min;
     if (named_min == 0) return {};
@@ -276,7 +311,7 @@ class Drill {
 
   Result<void> end_outage_by_lower_replication(Duration outage) {
     const FleetShape& shape = parts_.shape;
-    TRY_VOID(set_replication(copies_max(shape)));
+    TRY_VOID(set_replication(shape.copies_max()));
     TRY_VOID(sleep(quiet_before_drill));
     inject_faults();
     TRY_VOID(sleep(seconds(1)));
@@ -333,22 +368,24 @@ class Drill {
   const Parts parts_;
   const Obligations owed_;
   std::vector<std::string> serving_;
+  bool has_witness_ = false;  // a node that no fault impairs
   std::size_t new_key_ = drill_keys;
 };
 
 }  // namespace
 
 bool passes_drill(Experiment& experiment, const Fleet& fleet, const FleetShape& shape,
-                  TrueTime& true_time) {
+                  TrueTime& true_time, DrillPlan plan) {
   // Damage that no node has read yet would be a second fault.
   const auto is_damaged = [](Host* host) { return host->disk().damaged(); };
-  if (shape.nodes < 3 || std::ranges::any_of(fleet.hosts(), is_damaged)) return true;
+  if (std::ranges::any_of(fleet.hosts(), is_damaged)) return true;
   Universe& universe = experiment.universe();
+  experiment.budget().refund_ended_faults();
   const Drill::Parts parts{.experiment = experiment,
                            .fleet = fleet,
                            .shape = shape,
                            .true_time = true_time,
-                           .plan = draw_drill(experiment.dice("cluster.drill"), shape),
+                           .plan = std::move(plan),
                            .state = std::make_shared<DrillState>()};
   universe.recorder.observe([parts](const TraceEvent& event) {
     const std::string harm = parts.state->harm ? parts.state->harm->see(event) : "";
@@ -360,13 +397,14 @@ bool passes_drill(Experiment& experiment, const Fleet& fleet, const FleetShape& 
   });
   // A cut that has healed would otherwise hold back frames until its planned end.
   universe.network().reset_connections_among(universe.hosts());
-  universe.add_host({.name = "drill", .helper = true}).start(on_shard_0([parts](io::World& world) {
-    const Result<void> done = Drill(world, parts).run();
-    parts.state->has_ended = true;
-    if (!done && done.error().code != Code::cancelled)
-      parts.experiment.report(
-          {.check = "liveness.served", .subject = "drill", .detail = done.error().detail});
-  }));
+  universe.add_host({.name = fmt::format("drill{}", universe.hosts().size()), .helper = true})
+      .start(on_shard_0([parts](io::World& world) {
+        const Result<void> done = Drill(world, parts).run();
+        parts.state->has_ended = true;
+        if (!done && done.error().code != Code::cancelled)
+          parts.experiment.report(
+              {.check = "liveness.served", .subject = "drill", .detail = done.error().detail});
+      }));
   if (!comes_to_be(experiment, drill_at_most, "liveness.served",
                    [&] { return parts.state->has_ended ? "" : "the drill does not end"; }))
     return false;

@@ -8,12 +8,13 @@
 
 #include "sim/framework/scenario.h"
 #include "sim/perdure/check/true_time.h"
+#include "sim/perdure/cluster/drill_plan.h"
 #include "sim/perdure/cluster/fleet.h"
 
 namespace perdure::sim {
 
 // Runs between events until the cluster has recovered, and returns false after a finding.
 bool passes_drill(Experiment& experiment, const Fleet& fleet, const FleetShape& shape,
-                  TrueTime& true_time);
+                  TrueTime& true_time, DrillPlan plan);
 
 }  // namespace perdure::sim

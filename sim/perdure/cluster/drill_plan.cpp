@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
 
 #include "sim/perdure/check/obligations.h"
@@ -27,22 +28,26 @@ faults::Fault draw_loss(Dice& dice, const std::string& node) {
   }
 }
 
-}  // namespace
-
-std::uint32_t copies_max(const FleetShape& shape) {
-  return shape.nodes - (shape.splits_roles ? 1 : 0);
+// What hangs does so until its planned end, so these outlast the drill's faults only a little.
+faults::Fault draw_defect(Dice& dice, const std::string& node, const std::string& peer) {
+  constexpr Duration lasts = std::chrono::seconds(30);
+  if (dice.below(3) == 0) return faults::DiskStall{.host = node, .lasts = lasts};
+  return faults::Cut{.from = node, .to = peer, .both_ways = dice.below(2) == 0, .lasts = lasts};
 }
+
+}  // namespace
 
 std::string describe(const DrillPlan& plan) {
   std::string text = plan.copied_bytes > 0 ? fmt::format("{} KiB to copy", plan.copied_bytes >> 10)
                                            : show_all(plan.faults);
+  if (plan.raises_replication) text += " after a raise of the replication";
   if (plan.distance)
     text +=
         fmt::format(" ({} is {} away)", plan.distance->host, faults::show(plan.distance->delay));
   return text;
 }
 
-DrillPlan draw_drill(Dice dice, const FleetShape& shape) {
+DrillPlan draw_drill(Dice dice, const FleetShape& shape, const std::string& deployment) {
   using namespace std::chrono_literals;
   enum Theme : std::uint8_t {
     loss,
@@ -50,18 +55,30 @@ DrillPlan draw_drill(Dice dice, const FleetShape& shape) {
     clock,
     slow_deployment,
     slow_syncs,
+    defect,
     themes
   };
   const auto theme = static_cast<Theme>(dice.below(themes));
   const std::vector<std::string> names = shape.names();
   const std::string& node = names[dice.below(names.size())];
+  const std::string& peer =
+      names[(shape.index_of(node) + dice.between(1, shape.nodes - 1)) % shape.nodes];
   DrillPlan plan;
   if (dice.below(4) == 0 || theme == slow_syncs) {
     plan.distance = {.host = names[dice.below(names.size())],
                      .delay = draw_span(dice, 5ms, 80ms),
                      .lasts = until_drill_ends};
   }
-  if (dice.below(10) == 0 && shape.copies < copies_max(shape)) {
+  FleetShape raised = shape;
+  ++raised.copies;
+  if (dice.below(shape.copies == 1 ? 2 : 10) == 0 && raised.copies <= shape.copies_max() &&
+      raised.voters() >= 3 &&
+      std::ranges::all_of(names, [&](const auto& each) { return tolerates(raised, {}, {each}); })) {
+    plan.raises_replication = true;
+    plan.faults = {draw_loss(dice, node)};
+    return plan;
+  }
+  if (dice.below(10) == 0 && shape.copies < shape.copies_max()) {
     plan.copied_bytes = dice.between(512 << 10, 2 << 20);
   } else if (theme == slow_syncs) {
     plan.lasts = 1s;
@@ -69,17 +86,25 @@ DrillPlan draw_drill(Dice dice, const FleetShape& shape) {
   } else if (theme == slow_deployment) {
     plan.lasts = 20s;
     plan.faults = {faults::SlowResponses{
-        .host = "handlers", .up_to = draw_span(dice, 3s, 20s), .lasts = plan.lasts}};
-  } else if (theme == clock) {
+        .host = deployment, .up_to = draw_span(dice, 3s, 20s), .lasts = plan.lasts}};
+  } else if (theme == clock && shape.nodes > 2) {
     const Duration size = draw_span(dice, 1ms, std::chrono::years(3));
     plan.faults = {faults::WrongClock{
         .host = node, .by = dice.below(2) == 0 ? size : -size, .lasts = until_drill_ends}};
     if (dice.below(2) == 0)
       plan.faults.emplace_back(
           faults::PowerLoss{.host = node, .restart_after = draw_span(dice, 1ms, 3s)});
+  } else if (theme == defect) {
+    plan.faults = {draw_defect(dice, node, peer)};
   } else {
     plan.faults = {draw_loss(dice, node)};
     if (theme == loss_without_spare) plan.lowers_replication_after = draw_span(dice, 1s, 40s);
+  }
+  if (!plan.faults.empty() && !plan.lowers_replication_after && dice.below(4) == 0) {
+    plan.faults.push_back(draw_loss(dice, peer));
+    // Then no node has kept the time, and one clock is missing.
+    if (theme == clock && dice.below(2) == 0) plan.faults.emplace_back(faults::Blackout());
+    plan.lasts = std::max(plan.lasts, DrillPlan().lasts);
   }
   return plan;
 }

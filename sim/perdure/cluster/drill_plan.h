@@ -22,12 +22,12 @@ struct DrillPlan {
   std::optional<Duration> lowers_replication_after;
   // Instead of a fault, the operator adds a replica of this much state, over slow links.
   std::size_t copied_bytes = 0;
+  // The operator first adds a copy, and the faults begin as soon as the cluster calls itself safe.
+  bool raises_replication = false;
 };
 
-DrillPlan draw_drill(Dice dice, const FleetShape& shape);
+// `deployment` is the host that serves Echo/echo.
+DrillPlan draw_drill(Dice dice, const FleetShape& shape, const std::string& deployment);
 std::string describe(const DrillPlan& plan);
-
-// The highest replication that the cluster accepts.
-std::uint32_t copies_max(const FleetShape& shape);
 
 }  // namespace perdure::sim

@@ -1,49 +1,63 @@
-// Faults that the harness injects one at a time, after the workload has finished. Each function
-// runs between events until the cluster has recovered, and returns false after a finding.
+// Injects faults one at a time, after the workload has finished. Nothing else can then excuse the
+// cluster, so each fault has a check of what the manual promises for it. Each function runs between
+// events until the cluster has recovered, and returns false after a finding.
 #pragma once
 
 #include <chrono>
-#include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "sim/framework/scenario.h"
+#include "sim/perdure/check/latent_corruption.h"
+#include "sim/perdure/check/true_time.h"
 #include "sim/perdure/cluster/checked_cluster.h"
 #include "sim/perdure/cluster/disk_accidents.h"
-#include "sim/perdure/cluster/fleet.h"
 
 namespace perdure::sim {
 
-inline constexpr Duration rest_at_most = std::chrono::seconds(60);
 // Less than the timeout of one submission.
 inline constexpr Duration failover_at_most = std::chrono::seconds(9);
-
-// Runs until `still_wrong` returns an empty text, which is otherwise the finding of `check`.
-bool comes_to_be(Experiment& experiment, Duration within, std::string_view check,
-                 const std::function<std::string()>& still_wrong);
-bool comes_to_rest(Experiment& experiment, const Fleet& fleet);
-// Replicas return to a disk that was full one by one, and the cluster is at rest between two moves.
-bool stops_moving_replicas(Experiment& experiment, const Fleet& fleet);
 
 // A leader stays down until others lead, since its return would hide a missing failover.
 bool goes_on_without_one(Experiment& experiment, const Fleet& fleet, Duration probe_within);
 
-Host& host_that_loses_data(Experiment& experiment, const Fleet& fleet);
-// Does not wait. Returns false if the run may not lose another disk.
-bool lose_a_disk(Experiment& experiment, const Fleet& fleet);
-bool restores_copies(Experiment& experiment, const Fleet& fleet);  // after lose_a_disk()
+// Of the node that a fault hits if it loses data and names no host.
+std::size_t index_that_loses_data(Experiment& experiment, std::size_t nodes);
 
-// Another program takes all the space of one node's disk, and gives it back only after the other
-// nodes have taken over.
-bool goes_on_beside_full_disk(Experiment& experiment, const Fleet& fleet);
+class FaultsAtRest {
+ public:
+  // `snapshot` is null, or an earlier one of that node.
+  FaultsAtRest(Experiment& experiment, CheckedCluster& cluster, LatentCorruption& corruption,
+               TrueTime& true_time, const VolumeSnapshot* snapshot);
 
-// A quota that the file system does not show leaves a node no byte, and the node must still start.
-// The manual promises that once it stores more than a few log files.
-bool starts_under_quota(Experiment& experiment, const Fleet& fleet);
+  // A fault that names no host hits one that suits its check. If the cluster does not promise to
+  // survive it, it is left out.
+  bool survives(const faults::Misfortune& scheduled);
+  Host* corrupted() const { return corrupted_; }
 
-// The node refuses the whole snapshot, and still accepts its current volume. It may refuse a single
-// file, or do without it.
-bool survives_old_files(Experiment& experiment, CheckedCluster& cluster,
-                        const VolumeSnapshot& snapshot);
+ private:
+  bool goes_on_beside(const faults::DiskFull& fault);
+  bool starts_on(const faults::SmallDisk& fault);
+  bool survives_loss(const faults::Fault& fault);
+  bool survives_old_files(Host& host, Duration age, bool may_be_whole);
+  bool restores_copies(Host& host, Duration restart_after);
+  bool rotates_disks(std::size_t first, std::uint32_t disks);
+  bool repairs_corruption(Host& host);
+
+  bool serves_through(std::vector<std::string> nodes, std::string_view check);
+  Host& victim_of_loss(const std::string& name = "") const;
+  void run_for(Duration time);
+
+  Experiment& experiment_;
+  Universe& universe_;
+  CheckedCluster& cluster_;
+  const Fleet& fleet_;
+  LatentCorruption& corruption_;
+  TrueTime& true_time_;
+  const VolumeSnapshot* const snapshot_;
+  Host* corrupted_ = nullptr;
+};
 
 }  // namespace perdure::sim

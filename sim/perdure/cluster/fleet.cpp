@@ -1,13 +1,15 @@
 #include "sim/perdure/cluster/fleet.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
 #include <set>
 
 #include "engine/cluster/node_health.h"
+#include "sim/framework/disk/disk_store.h"
+#include "sim/perdure/check/at_rest.h"
+#include "sim/perdure/check/obligations.h"
 #include "sim/perdure/cluster/close_trace.h"
 #include "sim/perdure/cluster/node_guest.h"
 #include "sim/perdure/cluster/restart_settings.h"
@@ -36,68 +38,7 @@ std::string unbalanced(const cluster::Plan& plan, const std::vector<NodeId>& wor
   return {};
 }
 
-// Most users upgrade from the last release.
-std::uint32_t draw_upgraded_from(Experiment& experiment) {
-  Dice dice = experiment.dice("cluster.old_level");
-  const std::uint32_t drawn = dice.chance(0.6)
-                                  ? released_levels.back()
-                                  : released_levels[dice.below(released_levels.size() - 1)];
-  const std::uint64_t level = experiment.setting("limit.upgrade_from", drawn);
-  if (std::ranges::count(released_levels, level) > 0) return static_cast<std::uint32_t>(level);
-  experiment.report({.check = "harness.plan",
-                     .subject = "file",
-                     .detail = fmt::format("upgrade_from is {}, which is not the feature level of "
-                                           "an earlier release; use one of {}",
-                                           level, fmt::join(released_levels, ", "))});
-  return drawn;
-}
-
 }  // namespace
-
-std::uint32_t FleetShape::roles_of(std::uint32_t index) const {
-  using enum membership::NodeRole;
-  if (!splits_roles || index == 0) return membership::every_role;
-  const membership::NodeRole missing = index == 1 ? worker : index == 2 ? log : metadata;
-  return membership::every_role & ~static_cast<std::uint32_t>(missing);
-}
-
-std::vector<std::string> FleetShape::names() const {
-  std::vector<std::string> all;
-  for (std::uint32_t i = 0; i < nodes; ++i) all.push_back(fmt::format("{}{}", prefix, i + 1));
-  return all;
-}
-
-std::string FleetShape::zone_of(std::uint32_t index) const {
-  return fmt::format("z{}", index % std::max(zones, 2U));
-}
-
-FleetShape draw_fleet(Experiment& experiment) {
-  Dice dice = experiment.dice("cluster.shape");
-  const auto setting = [&experiment](std::string_view name, std::uint64_t drawn) {
-    return static_cast<std::uint32_t>(experiment.setting(name, drawn));
-  };
-  FleetShape shape;
-  const bool splits =
-      experiment.extra("limit.split_roles", experiment.dice("cluster.roles").below(4) == 0) != 0;
-  const std::uint64_t nodes = dice.below(4) == 0 ? 5 : 3;
-  shape.nodes = std::clamp(setting("cluster.nodes", splits ? 4 : nodes), 2u, 9u);
-  shape.splits_roles = splits && shape.nodes >= 4;
-  shape.restarts_change_settings = draw_restarts_change_settings(experiment);
-  const std::uint64_t copies = dice.below(8) == 0 ? 1 : 2 + dice.below(2);
-  shape.copies = std::clamp(setting("cluster.replication", copies), 1u, shape.nodes);
-  const std::uint64_t zones = shape.copies > 1 && dice.below(4) == 0 ? 2 : 1;
-  shape.zones = std::clamp(setting("limit.zones", zones), 1u, shape.copies);
-  const std::uint32_t shards_most = std::max(setting("cluster.shards", 1 + dice.below(2)), 1u);
-  for (std::uint32_t i = 0; i < shape.nodes; ++i) {
-    shape.shards.push_back(static_cast<std::uint32_t>(1 + dice.below(shards_most)));
-  }
-  const bool upgrades = setting("limit.upgrades", dice.below(5) == 0 ? 1 : 0) != 0;
-  for (std::uint32_t i = 0; upgrades && i < shape.nodes; ++i) {
-    shape.upgraded_in.push_back(static_cast<std::uint32_t>(1 + dice.below(3)));
-  }
-  shape.upgraded_from = draw_upgraded_from(experiment);
-  return shape;
-}
 
 // --- starting ----------------------------------------------------------------------------
 
@@ -117,7 +58,8 @@ Fleet::Fleet(Experiment& experiment, const FleetShape& shape, const node::Option
     own.node_name = host.name();
     own.advertised_node = port_of_nodes(host.name());
     own.advertised_ingress = "http://" + host.name() + ":8080/";
-    own.replication = {.copies = shape.copies, .zones = shape.zones};
+    own.replication = shape.replication();
+    own.region = shape.region_of(i);
     own.zone = shape.zone_of(i);
     own.roles = shape.roles_of(i);
     own.witness = &replicas.witness(host);
@@ -305,30 +247,18 @@ std::vector<Host*> Fleet::leaders_to_spare() const {
   const std::vector<Seen> servers = look();
   // Copies of what a lost disk had may still be on their way.
   const bool disk_was_lost =
-      std::ranges::any_of(hosts_, [](const Host* host) { return host->lost_data(); });
+      std::ranges::any_of(hosts_, [](Host* host) { return host->disk().damaged(); }) ||
+      (std::ranges::any_of(hosts_, &Host::lost_data) && !missing_copies(hosts_).empty());
   std::vector<Host*> spare;
   if (disk_was_lost || shape_.copies < 2 || servers.size() < hosts_.size()) return spare;
   for (const Seen& server : servers) {
     const bool leads = std::ranges::any_of(
         Seen::latest_plan(servers).lines,
         [&](const cluster::PlanLine& line) { return server.leads(line.partition); });
-    if (leads && can_do_without(server, servers)) spare.push_back(server.host);
+    const auto index = static_cast<std::uint32_t>(&server - servers.data());
+    if (leads && others_suffice(shape_, {index})) spare.push_back(server.host);
   }
   return spare;
-}
-
-// Where others can hold two copies or more they are a majority of the metadata group, too.
-bool Fleet::can_do_without(const Seen& missing, const std::vector<Seen>& servers) const {
-  std::vector<log::Member> all;
-  log::Nodes others;
-  for (const Seen& server : servers) {
-    const membership::NodeEntry* const entry = missing.first().state()->nodes().find(server.node());
-    if (entry == nullptr) return false;
-    if (!entry->has(membership::NodeRole::log)) continue;
-    all.push_back({.node = entry->id, .zone = entry->zone, .region = entry->region});
-    if (&server != &missing) others.push_back(entry->id);
-  }
-  return log::is_write_quorum(all, {.copies = shape_.copies, .zones = shape_.zones}, others);
 }
 
 }  // namespace perdure::sim

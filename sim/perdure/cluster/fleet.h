@@ -13,6 +13,7 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -42,14 +43,25 @@ struct FleetShape {
   bool splits_roles = false;
   bool restarts_change_settings = false;                 // see restart_settings.h
   std::uint32_t upgraded_from = released_levels.back();  // the feature level before an upgrade
+  std::vector<std::uint32_t> missing_roles = {};         // of each node, instead of `splits_roles`
+  std::uint32_t regions = 1;                             // that the copies span
 
-  std::uint32_t voters() const { return splits_roles ? 3 : nodes; }
+  log::Replication replication() const { return {copies, zones, regions}; }
+  std::uint32_t voters() const { return count(membership::NodeRole::metadata); }
+  // These leave out the nodes with the indexes `absent`.
+  std::uint32_t count(membership::NodeRole role, const std::set<std::uint32_t>& absent = {}) const;
+  bool can_hold_copies(membership::NodeRole role, const std::set<std::uint32_t>& absent = {}) const;
+  std::uint32_t copies_max() const;        // the highest replication that the cluster accepts
   std::vector<std::string> names() const;  // of the hosts
+  std::uint32_t index_of(const std::string& name) const;  // `nodes` if there is none
   // Of the node with that index.
   std::uint32_t roles_of(std::uint32_t index) const;
   std::string zone_of(std::uint32_t index) const;
+  std::string region_of(std::uint32_t index) const;
 };
 FleetShape draw_fleet(Experiment& experiment);
+// A quarter of these have any number of nodes up to seven, any roles and any replication.
+FleetShape draw_any_fleet(Experiment& experiment);
 
 class Fleet {
  public:
@@ -77,7 +89,6 @@ class Fleet {
  private:
   struct Seen;  // one server that is up
   std::vector<Seen> look() const;
-  bool can_do_without(const Seen& missing, const std::vector<Seen>& servers) const;
 
   const FleetShape shape_;
   std::vector<Host*> hosts_;

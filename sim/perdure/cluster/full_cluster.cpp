@@ -15,7 +15,7 @@
 #include "sim/framework/world/guests.h"
 #include "sim/framework/world/ledger.h"
 #include "sim/perdure/cluster/disk_accidents.h"
-#include "sim/perdure/cluster/faults_at_rest.h"
+#include "sim/perdure/cluster/settling.h"
 #include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/workloads/requests.h"
 
@@ -35,11 +35,18 @@ class FullClusterClient {
   FullClusterClient(io::World& world, const std::vector<std::string>& nodes, std::string& awaited)
       : world_(world), nodes_(nodes), awaited_(awaited) {}
 
-  void run() {
+  // Returns whether a disk became full.
+  bool fill(Duration within) {
     awaited_ = "no call is refused for a full disk";
+    const Instant deadline = world_.fibers.now() + within;
     while (!send(any_node(), filler_bytes).contains("disk is full")) {
-      if (!pause(filler_pause)) return;
+      if (!pause(filler_pause) || world_.fibers.now() > deadline) return false;
     }
+    return true;
+  }
+
+  void run() {
+    if (!fill(filled_and_purged_at_most)) return;
     // A call that was still running needs a later job. Each adds to the metadata, so they get
     // rarer.
     Duration wait = purge_pause;
@@ -100,7 +107,7 @@ class FullClusterClient {
   io::World& world_;
   const std::vector<std::string>& nodes_;
   std::string& awaited_;
-  std::uint64_t calls_ = 0;
+  std::uint64_t calls_ = world_.random.below("filler.keys", 1 << 30);
 };
 
 // A purge frees only what the calls have taken. The metadata's log does not shrink with the small
@@ -120,7 +127,23 @@ std::string largest_files(const Fleet& fleet) {
   return fmt::format("\nbytes by kind of file: {}", bytes);
 }
 
+Host& add_filler(Universe& universe) {
+  return universe.add_host(
+      {.name = fmt::format("filler{}", universe.hosts().size()), .helper = true});
+}
+
 }  // namespace
+
+void start_filling(Experiment& experiment, const Fleet& fleet, SmallDisks& disks, Duration lasts) {
+  for (Host* node : fleet.hosts()) {
+    if (is_serving(*node))
+      disks.shrink(*node, {.free_bytes = space_to_fill(*node), .lasts = lasts});
+  }
+  add_filler(experiment.universe()).start(on_shard_0([&fleet, lasts](io::World& world) {
+    std::string awaited;
+    FullClusterClient(world, fleet.names(), awaited).fill(lasts);
+  }));
+}
 
 bool recovers_by_purge(Experiment& experiment, const Fleet& fleet) {
   Universe& universe = experiment.universe();
@@ -132,10 +155,9 @@ bool recovers_by_purge(Experiment& experiment, const Fleet& fleet) {
     node->disk().leave_free(space_to_fill(*node));
   }
   const auto awaited = std::make_shared<std::string>("the client has not started");
-  universe.add_host({.name = "filler", .helper = true})
-      .start(on_shard_0([nodes = fleet.names(), awaited](io::World& world) {
-        FullClusterClient(world, nodes, *awaited).run();
-      }));
+  add_filler(universe).start(on_shard_0([nodes = fleet.names(), awaited](io::World& world) {
+    FullClusterClient(world, nodes, *awaited).run();
+  }));
   const auto still_wrong = [&] { return awaited->empty() ? "" : *awaited + largest_files(fleet); };
   if (!comes_to_be(experiment, filled_and_purged_at_most, "liveness.purge", still_wrong))
     return false;

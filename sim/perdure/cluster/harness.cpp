@@ -21,16 +21,15 @@
 #include "sim/perdure/cluster/accidents.h"
 #include "sim/perdure/cluster/checked_cluster.h"
 #include "sim/perdure/cluster/disk_accidents.h"
-#include "sim/perdure/cluster/disk_rotation.h"
 #include "sim/perdure/cluster/drill.h"
+#include "sim/perdure/cluster/echo_deployment.h"
 #include "sim/perdure/cluster/faults_at_rest.h"
 #include "sim/perdure/cluster/fleet.h"
-#include "sim/perdure/cluster/full_cluster.h"
+#include "sim/perdure/cluster/injectors.h"
 #include "sim/perdure/cluster/leader_pins.h"
 #include "sim/perdure/cluster/memory_limits.h"
 #include "sim/perdure/cluster/serving.h"
-#include "sim/perdure/cluster/small_disks.h"
-#include "sim/perdure/cluster/wrong_volumes.h"
+#include "sim/perdure/cluster/settling.h"
 #include "sim/perdure/workloads/backup/cluster_backup.h"
 #include "sim/perdure/workloads/backup/migration.h"
 #include "sim/perdure/workloads/backup/recovery_drill.h"
@@ -45,8 +44,6 @@ using std::chrono::seconds;
 constexpr Duration form_at_most = seconds(60);
 // A backup that is slow to read is verified less often: after up to 24 of the longest interval.
 constexpr Duration verification_pause_max = 24 * seconds(20);
-// A disk's reserve grows with the segments, and a run with a lasting fault writes more than that.
-constexpr std::uint64_t lasting_segment_bytes_max = 128 << 10;
 
 // Where a crash is worth more than at any other moment.
 const std::vector<std::string> crash_marks = {"node.joined",
@@ -94,7 +91,7 @@ std::set<faults::Kind> excluded_faults(const std::optional<FeatureFaults>& featu
 }
 
 FleetShape draw_cluster_shape(Experiment& experiment, const std::optional<FeatureFaults>& feature) {
-  FleetShape shape = draw_fleet(experiment);
+  FleetShape shape = feature ? draw_fleet(experiment) : draw_any_fleet(experiment);
   if (feature && !feature->upgrades) shape.upgraded_in.clear();
   return shape;
 }
@@ -126,6 +123,8 @@ class ClusterRun {
     for (const std::string_view mark : property::all) {
       if (has_fault_drill_) verdict.marks.try_emplace(std::string(mark), 0);
     }
+    if (has_fault_drill_ && workload_.ends_all_work())
+      verdict.marks.try_emplace(std::string(property::resources_returned), 0);
     // A check that never looked proves nothing.
     verdict.marks["check.replicas.compared"] = original_.replicas().compared();
     verdict.marks["check.replicas.openings"] = original_.replicas().openings();
@@ -154,6 +153,7 @@ class ClusterRun {
     Experiment& experiment = *experiment_;
     forms_first_ = true;
     if (!forms()) return;
+    true_time_of(original_);
     experiment.have_fair_weather(false);
     workload_.start();
     const faults::Victims victims = {
@@ -162,24 +162,25 @@ class ClusterRun {
     workload_.stop();
     if (!experiment.heal(heal_, [this] { return workload_.is_finished(); })) return;
     workload_.check_end();
-    comes_to_rest(experiment, fleet());
+    if (comes_to_rest(experiment, fleet())) passes_drawn_drill(original_);
+  }
+
+  bool passes_drawn_drill(CheckedCluster& cluster) {
+    if (!has_fault_drill_) return true;
+    const std::optional<std::string> deployment = deploy_echo(*experiment_, cluster.fleet());
+    return deployment &&
+           passes_drill(
+               *experiment_, cluster.fleet(), cluster.shape(), true_time_of(cluster),
+               draw_drill(experiment_->dice("cluster.drill"), cluster.shape(), *deployment));
   }
 
   void run_with_accidents() {
     draw_events();
-    accidents_ =
-        draw_accidents(*experiment_, original_.shape(),
-                       {.has_lasting_fault = lasting_.has_value(),
-                        .has_operator = operated_,
-                        .may_lose_disks = disks_go_,
-                        .has_backup = backup_.has_value(),
-                        .restores = restores_,
-                        .has_small_segments = options_.segment_bytes <= lasting_segment_bytes_max});
-    if (accidents_.early_snapshot_at > Duration())
-      take_snapshot_after(accidents_.early_snapshot_at);
+    take_snapshot_after(snapshot_times_.after_first_start);
     if (!forms()) return;
     if (forms_first_) true_time_of(original_);
-    if (is_steady_ && workload_.ends_all_work()) resources_.emplace(*experiment_, fleet());
+    if (forms_first_ && (is_steady_ || has_fault_drill_) && workload_.ends_all_work())
+      resources_.emplace(*experiment_, fleet());
     if (survives_faults()) {
       const bool can_restore = restores_ && !backup_->latest_cut().empty();
       if (can_restore ? restored_cluster_recovers() : original_recovers()) {
@@ -198,7 +199,8 @@ class ClusterRun {
     heal_ = experiment.setting_ms("time.heal_ms", workload_.heal_timeout());
     options_ = draw_node_options(experiment);
     options_.remove_stateless_after = seconds(1);  // All nodes have data, so none may be removed.
-    if (!feature_) draw_lasting_settings();
+    has_fault_drill_ = experiment.extra("limit.fault_drill", 1) != 0;
+    if (!feature_) draw_faults();
     // Beside a lasting fault, the core must serve every request.
     if (!feature_ && !lasting_) memory_.emplace(experiment, options_);
     workload_.configure(experiment, original_.shape(), options_);
@@ -213,8 +215,6 @@ class ClusterRun {
       restores_ = workload_.can_move() && experiment.extra("limit.restore", dice.below(2)) != 0;
       trims_.count_bucket([this](PartitionId id) { return backup_->bucket().newest_snapshot(id); });
     }
-    disks_go_ = !feature_ && may_lose_disks(experiment, plan_);
-    if (!feature_) draw_wrong_volumes();
     original_.start(options_, [this](Host& host, node::Options& options) {
       if (backup_) backup_->configure_original(host, options);
       if (migration_) migration_->configure_original(options);
@@ -222,26 +222,8 @@ class ClusterRun {
       return !original_.is_abandoned();
     });
     if (!feature_) draw_speeds();
-    if (disks_go_ && !lasting_) set_budget(experiment, fleet(), original_.shape());
+    if (disks_go_) set_budget(experiment, fleet(), original_.shape());
     workload_.deploy(view_of(original_));
-  }
-
-  // The cluster may replace a node that starts empty, which is a lost disk beside any other.
-  void draw_wrong_volumes() {
-    Dice dice = experiment_->dice("cluster.empty_starts");
-    std::uint64_t left = original_.shape().nodes;
-    const auto count = [&](std::string_view limit, std::uint64_t drawn) {
-      const std::uint64_t nodes = std::min(experiment_->extra(limit, drawn), left);
-      left -= nodes;
-      return nodes;
-    };
-    const bool is_drawn = dice.below(2) == 0 && !disks_go_ && !lasting_;
-    const std::uint64_t all = is_drawn ? dice.between(1, left) : 0, old = dice.below(all + 1);
-    wrong_volumes_.empty = count("limit.empty_starts", dice.below(3) == 0 ? all : all - old);
-    wrong_volumes_.old = count("limit.old_starts", old);
-    wrong_volumes_.spoiled =
-        count("limit.spoiled_starts", dice.below(3) == 0 && disks_go_ && !lasting_);
-    options_.rejoin = options_.rejoin || wrong_volumes_.empty > 0;
   }
 
   // The workloads' payloads are small, so these go far below the speeds of real machines.
@@ -256,52 +238,67 @@ class ClusterRun {
     for (Host* host : fleet().hosts()) host->set_cpu_per_byte(cpu_per_byte);
   }
 
-  // The sick node is the one loss that the cluster must survive. So no data is lost before that
-  // node has recovered, and no operator freezes or drains the core.
-  void draw_lasting_settings() {
+  void draw_faults() {
     Experiment& experiment = *experiment_;
     Dice dice = experiment.dice("cluster.replace_after");
     const std::uint64_t soon_ms =
         experiment.extra("limit.replace_after_ms", dice.below(2) * dice.between(1000, 20'000));
     if (soon_ms > 0) options_.replace_after = milliseconds(soon_ms);
-    lasting_ = draw_lasting_faults(experiment, original_.shape());
-    if (!lasting_) return;
-    options_.segment_bytes = experiment.setting(
-        "limit.segment_bytes", std::min(options_.segment_bytes, lasting_segment_bytes_max));
+    const Duration chaos = experiment.setting_ms("time.chaos_ms", chaos_of_servers(experiment));
+    lasting_ = add_lasting_faults(experiment, original_.shape(), chaos);
+    if (lasting_) {
+      options_.segment_bytes = experiment.setting(
+          "limit.segment_bytes", std::min(options_.segment_bytes, fillable_segment_bytes_max));
+    }
+    disks_go_ = may_lose_disks(experiment, plan_);
+    snapshot_times_ = add_accidents(experiment, {.shape = original_.shape(),
+                                                 .options = options_,
+                                                 .chaos = lasting_ ? lasting_->alone_after : chaos,
+                                                 .may_lose_disks = disks_go_});
+    options_.rejoin = options_.rejoin || has_fault(faults::Kind::empty_volume);
+    experiment.fault_hooks().injects_at_rest = true;
+  }
+
+  bool has_fault(faults::Kind kind) const {
+    return experiment_->swarm().has(kind) ||
+           std::ranges::any_of(experiment_->named_faults(), [kind](const faults::Misfortune& each) {
+             return kind_of(each.fault) == kind;
+           });
   }
 
   void draw_events() {
     Experiment& experiment = *experiment_;
     probe_within_ = milliseconds(
         experiment.extra("limit.failover_within_ms", failover_at_most / milliseconds(1)));
-    has_fault_drill_ = experiment.extra("limit.fault_drill", 1) != 0;
-    // A disk that is lost before the others know what was on it is lost for good.
-    const bool forms_first =
-        experiment.dice("cluster.forms_first").below(3) != 0 || disks_go_ || lasting_;
+    // A disk that is lost before the others know what was on it is lost for good. Likewise, a
+    // node that is still alone must follow its own clock.
+    const bool forms_first = experiment.dice("cluster.forms_first").below(3) != 0 || disks_go_ ||
+                             lasting_ || has_fault(faults::Kind::wrong_clock);
     forms_first_ = experiment.setting("limit.forms_first", forms_first) != 0;
 
-    // The swarm alone seldom wipes a disk.  One may go during the faults, or else after them.
-    Dice loss = experiment.dice("cluster.loss");
-    loses_disk_at_ = milliseconds(experiment.extra(
-        "limit.lose_disk_at_ms",
-        disks_go_ && !lasting_ && loss.below(3) == 0 ? loss.between(1, 20'000) : 0));
-    loses_disk_at_rest_ = experiment.extra("limit.lose_disk_at_rest", disks_go_) != 0;
+    Dice end = experiment.dice("cluster.end");
+    drills_recovery_ = experiment.extra("limit.recovery_drill", end.below(3) == 0) != 0;
+    exports_live_ = restores_ && experiment.extra("limit.migrate_live", end.below(3) != 0) != 0;
+    damages_bucket_ = backup_ && experiment.extra("limit.damage_bucket", end.below(4) != 0) != 0;
 
     const bool operated =
-        experiment.dice("cluster.operated").below(experiment.explores() ? 2 : 3) == 0 && !lasting_;
+        experiment.dice("cluster.operated").below(experiment.explores() && !lasting_ ? 2 : 3) == 0;
     operated_ = experiment.setting("limit.operated", operated) != 0 && forms_first_;
+    if (lasting_) lasting_->follows_operator = operated_;
     // In the other seeds, further faults and the last restart come while the nodes are still busy.
     const bool steady = experiment.dice("cluster.steady").below(2) == 0;
     is_steady_ = experiment.extra("limit.steady", steady) != 0 && forms_first_ && !operated_;
     operator_.emplace(experiment, OperatorOptions{.nodes = fleet().names(),
                                                   .copies = original_.shape().copies,
-                                                  .zones = original_.shape().zones});
+                                                  .zones = original_.shape().zones,
+                                                  .regions = original_.shape().regions});
   }
 
   // The first one counts. A volume without a storage marker would be just an empty one.
   void take_snapshot_after(Duration delay) {
+    if (delay == Duration()) return;
     universe_.loop.after(nanos(delay), Life(), Kind::nemesis, 0, [this] {
-      Host& host = host_that_loses_data(*experiment_, fleet());
+      Host& host = *fleet().hosts()[index_that_loses_data(*experiment_, fleet().hosts().size())];
       if (!snapshot_ && host.disk().durable(wal::marker_path) != nullptr) snapshot_.emplace(host);
     });
   }
@@ -318,47 +315,47 @@ class ClusterRun {
     experiment.have_fair_weather(false);
     // Beside a disk that is lost this would be one loss too many.
     const bool no_disk_goes = !operated_ && plan_.misfortunes.empty() && !disks_go_ && !lasting_ &&
-                              wrong_volumes_.empty + wrong_volumes_.old == 0;
+                              !has_fault(faults::Kind::empty_volume) &&
+                              !has_fault(faults::Kind::old_volume);
     let_tables_rot(experiment, fleet().hosts(), no_disk_goes);
-    // Other damage to a disk may be beyond repair, and would then block that of the log.
-    const bool may_corrupt = options_.scrub_every > Duration::zero() &&
-                             original_.shape().copies > 1 && !operated_ && !disks_go_;
-    corrupts_ = experiment.setting("limit.latent_corruption", may_corrupt) != 0;
+    experiment.budget().limit_wrong_clocks((original_.shape().nodes - 1) / 2);
+    injectors_.emplace(experiment, original_, corruption_, options_.segment_bytes);
     workload_.start();
     if (operated_) operator_->start();
-    if (loses_disk_at_ > Duration()) {
-      universe_.loop.after(nanos(loses_disk_at_), Life(), Kind::nemesis, 0,
-                           [this] { lose_a_disk(*experiment_, fleet()); });
-    }
-    if (accidents_.snapshot_at > Duration()) take_snapshot_after(accidents_.snapshot_at);
-    WrongVolumes wrong_volumes(experiment, original_, wrong_volumes_);
-    small_disks_.emplace(experiment, std::span(fleet().hosts()).first(accidents_.small_disks),
-                         options_.segment_bytes);
+    take_snapshot_after(snapshot_times_.during_faults);
     const faults::Victims victims = {
         .nodes = fleet().names(), .helpers = workload_.helpers(), .marks = crash_marks};
-    const Nanos sick_until = lasting_ ? check_liveness(experiment, fleet(), original_.shape(),
-                                                       *lasting_, options_.replace_after)
-                                      : 0;
+    const Nanos begun = universe_.loop.now();
+    if (lasting_) {
+      check_liveness(experiment, fleet(), original_.shape(), *lasting_, options_.replace_after,
+                     [this] { end_all_but_lasting_faults(); });
+    }
     if (memory_) memory_->set_pressure(true);
-    const bool survived = experiment.chaos(victims, chaos_of_servers(experiment)) &&
-                          (!lasting_ || outlasts(sick_until));
+    if (!experiment.chaos(victims, chaos_of_servers(experiment))) return false;
+    const Nanos end = begun + (lasting_ ? nanos(end_of_liveness_check(*lasting_)) : 0);
+    if (universe_.loop.now() < end) (void)universe_.run_until(end, [] { return false; });
     if (memory_) memory_->set_pressure(false);
-    wrong_volumes.end();
-    small_disks_->start_operator();
+    injectors_->end();
+    injectors_->small_disks().start_operator();
     operator_->finish();
-    return survived;
+    experiment.budget().refund_ended_faults();
+    return !universe_.loop.stopped();
   }
 
-  bool outlasts(Nanos sick_until) {
-    if (universe_.loop.now() < sick_until)
-      (void)universe_.run_until(sick_until, [] { return false; });
-    if (disks_go_) set_budget(*experiment_, fleet(), original_.shape());
-    return !universe_.loop.stopped();
+  void end_all_but_lasting_faults() {
+    injectors_->end();
+    injectors_->small_disks().enlarge_all();
+    operator_->finish();
+    const Obligations owed = obligations_under(lasting_->faults, fleet().names());
+    for (const std::string& node : fleet().names()) {
+      if (!owed.owes_progress(node)) operator_->avoid(node);
+    }
+    experiment_->end_faults();
   }
 
   bool original_recovers() {
     Experiment& experiment = *experiment_;
-    if (accidents_.drills_recovery) drill_.emplace(experiment, original_);
+    if (drills_recovery_) drill_.emplace(experiment, original_);
     workload_.stop();
     if (backup_) fleet().finish_upgrade();  // Backups wait for it.
     if (is_steady_) pins_.emplace(experiment, fleet().names());
@@ -366,11 +363,12 @@ class ClusterRun {
       return operator_->finished() && workload_.is_finished() && (!drill_ || drill_->is_finished());
     };
     if (!experiment.heal(heal_, is_finished)) return false;
-    small_disks_->enlarge_all();
+    injectors_->small_disks().enlarge_all();
     return (!is_steady_ || finishes_under_same_leaders()) && comes_to_rest(experiment, fleet()) &&
            (!backup_ || comes_to_be(experiment, rest_at_most, "liveness.backup",
                                     [this] { return backup_->unarchived(); })) &&
-           (!accidents_.damages_bucket || repairs_bucket()) && survives_faults_at_rest(original_);
+           (!damages_bucket_ || repairs_bucket()) && survives_faults_at_rest(original_) &&
+           (is_steady_ || !resources_ || resources_->return_to_idle());
   }
 
   bool finishes_under_same_leaders() {
@@ -382,51 +380,35 @@ class ClusterRun {
   }
 
   bool repairs_bucket() {
+    const auto is_repaired = [this] {
+      return comes_to_be(*experiment_, heal_ + verification_pause_max, "backup-repaired",
+                         [this] { return backup_->bucket().unrepaired(); });
+    };
+    Dice dice = experiment_->dice("cluster.list_lag");
+    universe_.weather.bucket_list_lag = seconds(dice.below(11));
     backup_->damage_bucket(experiment_->dice("cluster.bucket_damage"));
-    universe_.weather.bucket_list_lag = seconds(experiment_->dice("cluster.list_lag").below(11));
-    const bool is_repaired =
-        comes_to_be(*experiment_, heal_ + verification_pause_max, "backup-repaired",
-                    [this] { return backup_->bucket().unrepaired(); });
+    if (!is_repaired()) return false;
+    if (dice.below(2) == 0) backup_->lose_catalog_after_point(fleet().names().front());
+    if (!is_repaired()) return false;
     universe_.calm();
-    return is_repaired;
+    return true;
   }
 
   bool survives_faults_at_rest(CheckedCluster& cluster) {
-    Experiment& experiment = *experiment_;
-    const Fleet& nodes = cluster.fleet();
-    const bool has_snapshot = snapshot_ && &cluster == &original_;
-    return goes_on_without_one(experiment, nodes, probe_within_) &&
-           (!has_fault_drill_ ||
-            passes_drill(experiment, nodes, cluster.shape(), true_time_of(cluster))) &&
-           (!accidents_.fills_disk_at_rest || goes_on_beside_full_disk(experiment, nodes)) &&
-           (!accidents_.fills_all_disks || recovers_by_purge(experiment, nodes)) &&
-           (!accidents_.has_quota_at_rest || starts_under_quota(experiment, nodes)) &&
-           (!has_snapshot || survives_old_files(experiment, cluster, *snapshot_)) &&
-           (!loses_disk_at_rest_ || restores_copies(experiment, nodes)) &&
-           (!accidents_.rotates_disks || survives_disk_rotation(experiment, nodes)) &&
-           (!corrupts_ || repairs_latent_corruption(nodes, cluster.replicas()));
-  }
-
-  // Half of the time the node restarts first, so that it has no log records in memory.
-  bool repairs_latent_corruption(const Fleet& nodes, Replicas& replicas) {
-    Dice dice = experiment_->dice("cluster.latent_corruption");
-    corrupted_ = nodes.hosts()[dice.below(nodes.hosts().size())];
-    if (dice.below(2) == 0) {
-      corrupted_->crash(Death::process_crash);
-      corrupted_->restart_after(0);
-      if (!comes_to_rest(*experiment_, nodes)) return false;
+    if (!goes_on_without_one(*experiment_, cluster.fleet(), probe_within_) ||
+        !passes_drawn_drill(cluster))
+      return false;
+    FaultsAtRest checks(*experiment_, cluster, corruption_, true_time_of(cluster),
+                        snapshot_ && &cluster == &original_ ? &*snapshot_ : nullptr);
+    for (const faults::Misfortune& each : experiment_->named_faults()) {
+      if (each.on_mark == faults::at_rest && !checks.survives(each)) return false;
     }
-    // The scrubber leaves the files of a replica alone once that has moved.
-    if (!stops_moving_replicas(*experiment_, nodes)) return false;
-    replicas.set_corrupted(corrupted_);
-    const bool repaired =
-        corruption_.is_repaired(*corrupted_, nodes.hosts()) && comes_to_rest(*experiment_, nodes);
-    replicas.set_corrupted(nullptr);
-    return repaired;
+    corrupted_ = checks.corrupted();
+    return true;
   }
 
   void lose_original() {
-    small_disks_->enlarge_all();
+    injectors_->small_disks().enlarge_all();
     original_.abandon();
     trims_.stop();
     for (Host* host : fleet().hosts()) {
@@ -444,7 +426,7 @@ class ClusterRun {
   }
 
   bool restored_cluster_recovers() {
-    const bool is_live = accidents_.exports_live && migration_->uses_export();
+    const bool is_live = exports_live_ && migration_->uses_export();
     if (is_live && !exports_original()) return false;
     lose_original();
     backup_->start_verifying();
@@ -466,6 +448,7 @@ class ClusterRun {
       migration_->configure(options);
       return true;
     });
+    experiment_->budget().refund_disks();
     if (disks_go_) set_budget(*experiment_, restored.fleet(), restored.shape());
     workload_.move_to(view_of(restored));
     restored.replicas().inherit(original_.replicas(),
@@ -492,16 +475,16 @@ class ClusterRun {
   std::optional<CheckedCluster> restored_;
   std::optional<Operator> operator_;
   std::optional<MemoryLimits> memory_;
-  std::optional<SmallDisks> small_disks_;
+  std::optional<Injectors> injectors_;
   std::optional<Resources> resources_;
   std::optional<LeaderPins> pins_;
   std::optional<RecoveryDrill> drill_;
   Host* corrupted_ = nullptr;
-  Duration heal_ = {}, probe_within_ = {}, loses_disk_at_ = {};
-  bool restores_ = false, disks_go_ = false, forms_first_ = false, loses_disk_at_rest_ = false;
-  bool operated_ = false, corrupts_ = false, is_steady_ = false, has_fault_drill_ = false;
-  Accidents accidents_;
-  WrongVolumes::Counts wrong_volumes_;
+  Duration heal_ = {}, probe_within_ = {};
+  bool restores_ = false, disks_go_ = false, forms_first_ = false;
+  bool operated_ = false, is_steady_ = false, has_fault_drill_ = false;
+  bool drills_recovery_ = false, exports_live_ = false, damages_bucket_ = false;
+  SnapshotTimes snapshot_times_;
   std::optional<VolumeSnapshot> snapshot_;
   std::optional<LastingFaults> lasting_;
   std::map<const CheckedCluster*, TrueTime> true_times_;

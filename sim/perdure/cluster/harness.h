@@ -28,7 +28,7 @@ struct SimulatedCluster {
 };
 
 // A scenario for one feature runs under the swarm's faults alone: no disk is lost, there is no
-// operator or backup, and nothing more happens to the cluster once the faults have stopped.
+// operator or backup, and only the fault drill follows.
 struct FeatureFaults {
   Duration lasts = std::chrono::seconds(30);
   std::vector<std::string> crash_marks = {};  // where a crash is most likely to show a bug
@@ -58,8 +58,8 @@ class ClusterWorkload {
   virtual void abandon() { UNREACHABLE(); }
   virtual void stop() = 0;
   virtual bool is_finished() const = 0;
-  // Whether no invocation runs or waits once it has finished. The seeds that keep their leaders
-  // after the faults then check that the nodes give back all they took (check/resources.h).
+  // Whether no invocation runs or waits once it has finished. The nodes must then give back all
+  // that they took (check/resources.h).
   virtual bool ends_all_work() const { return false; }
   virtual void check_end() = 0;  // see final_checks.h
 };

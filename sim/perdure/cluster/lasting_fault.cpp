@@ -5,11 +5,12 @@
 #include <algorithm>
 #include <iterator>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "engine/base/check.h"
-#include "engine/log/quorum.h"
-#include "sim/perdure/check/liveness.h"
+#include "sim/framework/world/choices.h"
+#include "sim/framework/world/random.h"
 #include "sim/perdure/check/obligations.h"
 
 namespace perdure::sim {
@@ -31,21 +32,19 @@ enum class LastingAlias : std::uint8_t {
   bucket_hangs = 12,
 };
 
+constexpr std::uint64_t alias_kinds = std::to_underlying(LastingAlias::bucket_hangs);
 constexpr const auto& refusable_operations = faults::DiskRefusal::operations;
 constexpr std::uint64_t lasting_from_ms_max = 15'000;
 constexpr std::uint32_t crawl_factor = 3000;
-// The node is then up while its status is checked, but does not count as stable yet.
-constexpr Duration steady_at_the_end = std::chrono::seconds(22);
 
 struct AliasTarget {
   std::string node, peer, refused;
-  Duration lasts;
 };
 
 std::vector<faults::Fault> faults_of(LastingAlias alias, const AliasTarget& target,
                                      const FleetShape& shape) {
   const std::string& node = target.node;
-  const Duration lasts = target.lasts;
+  constexpr Duration lasts = faults::for_ever;
   const auto cut = [&](std::string to, bool both_ways) {
     return faults::Cut{.from = node, .to = std::move(to), .both_ways = both_ways, .lasts = lasts};
   };
@@ -61,7 +60,7 @@ std::vector<faults::Fault> faults_of(LastingAlias alias, const AliasTarget& targ
     case link_cut: return {cut(target.peer, true)};
     case link_cut_one_way: return {cut(target.peer, false)};
     case deployment_cut: return {cut("handlers", true)};
-    case flaps: return {faults::FlappingHost{.host = node, .lasts = lasts - steady_at_the_end}};
+    case flaps: return {faults::FlappingHost{.host = node, .lasts = lasts}};
     case bucket_down: return {faults::BucketOutage{.lasts = lasts}};
     case bucket_hangs: return {faults::BucketHang{.lasts = lasts}};
     case isolated: break;
@@ -73,89 +72,141 @@ std::vector<faults::Fault> faults_of(LastingAlias alias, const AliasTarget& targ
   return cuts;
 }
 
-void add_second_fault(Experiment& experiment, const FleetShape& shape, std::uint32_t first_node,
-                      AliasTarget target, LastingFaults& lasting) {
+bool goes_on_under(const FleetShape& shape, const LastingFaults& lasting,
+                   const std::set<std::string>& lost_disks = {}) {
+  const Obligations owed = obligations_under(lasting.faults, shape.names());
+  // After earlier faults, one node and the bucket may have the only copies of trimmed records.
+  const bool needs_bucket =
+      lasting.alone_after > Duration() && (owed.named_max() > 0 || !lost_disks.empty());
+  return !(owed.is_bucket_impaired && needs_bucket) && tolerates(shape, lasting.faults, lost_disks);
+}
+
+bool add_if_tolerated(const FleetShape& shape, const std::vector<faults::Fault>& more,
+                      LastingFaults& lasting) {
+  LastingFaults all = lasting;
+  std::ranges::copy(more, std::back_inserter(all.faults));
+  if (!goes_on_under(shape, all)) return false;
+  lasting = std::move(all);
+  return true;
+}
+
+// The indexes of the nodes that the cluster can do without, beside the faults that it has.
+std::vector<std::uint32_t> dispensable_nodes(const FleetShape& shape,
+                                             const LastingFaults& lasting) {
   const std::vector<std::string> names = shape.names();
   const Obligations owed = obligations_under(lasting.faults, names);
   std::vector<std::uint32_t> dispensable;
   for (std::uint32_t i = 0; i < shape.nodes; ++i) {
-    if (!owed.concerns(names[i]) && others_suffice(shape, {first_node, i}))
+    if (!owed.concerns(names[i]) && goes_on_under(shape, lasting, {names[i]}))
       dispensable.push_back(i);
   }
-  // After earlier faults, one node and the bucket may have the only copies of trimmed records.
-  if (owed.is_bucket_impaired && lasting.from > Duration()) dispensable.clear();
-  Dice dice = experiment.dice("cluster.second_lasting_fault");
-  constexpr std::uint64_t kinds = std::to_underlying(LastingAlias::disk_refuses);
-  const std::uint64_t kind =
-      experiment.extra("limit.lasting_second_fault",
-                       dispensable.empty() || dice.below(4) == 0 ? 0 : dice.between(1, kinds));
-  if (kind == 0) return;
-  if (kind > kinds || dispensable.empty()) {
-    return experiment.report(
-        {.check = "harness.plan",
-         .subject = "file",
-         .detail = fmt::format("lasting_second_fault must be 1 to {}, and the cluster must be able "
-                               "to do without two of its nodes",
-                               kinds)});
+  return dispensable;
+}
+
+struct AliasNumbers {
+  std::uint64_t kind = 0, node = 0, peer = 0, refused = 0;
+};
+
+void add_alias(Experiment& experiment, const FleetShape& shape, AliasNumbers alias,
+               LastingFaults& lasting) {
+  if (alias.kind == 0) return;
+  const std::vector<std::uint32_t> dispensable = dispensable_nodes(shape, lasting);
+  if (alias.kind <= alias_kinds && alias.refused < refusable_operations.size() &&
+      !dispensable.empty()) {
+    const std::uint32_t victim = dispensable[alias.node % dispensable.size()];
+    const std::vector<std::string> names = shape.names();
+    const AliasTarget target{
+        .node = names[victim],
+        .peer = names[(victim + 1 + alias.peer % (shape.nodes - 1)) % shape.nodes],
+        .refused = std::string(refusable_operations.at(alias.refused))};
+    if (add_if_tolerated(shape, faults_of(static_cast<LastingAlias>(alias.kind), target, shape),
+                         lasting))
+      return;
   }
-  target.node = names[dispensable[dice.below(dispensable.size())]];
-  std::ranges::move(faults_of(static_cast<LastingAlias>(kind), target, shape),
-                    std::back_inserter(lasting.faults));
+  if (experiment.explores()) return;
+  experiment.report({.check = "harness.plan",
+                     .subject = "file",
+                     .detail = fmt::format("lasting_fault and lasting_second_fault must be 1 to "
+                                           "{}, and lasting_refusal 0 to {}. The "
+                                           "cluster must be able to do without a node for each",
+                                           alias_kinds, refusable_operations.size() - 1)});
+}
+
+LastingFaults draw_numbered_faults(Experiment& experiment, const FleetShape& shape,
+                                   Duration chaos) {
+  Dice dice = experiment.dice("cluster.lasting_fault");
+  // There are eight operations to refuse, so that kind is drawn more often.
+  std::uint64_t drawn = dice.between(1, alias_kinds + 2);
+  if (drawn > alias_kinds) drawn = std::to_underlying(LastingAlias::disk_refuses);
+  AliasNumbers alias{
+      .kind = experiment.alias("limit.lasting_fault", dice.below(2) == 0 ? drawn : 0),
+      .node = experiment.alias("limit.lasting_node", dice.below(shape.nodes)),
+      .peer = experiment.alias("limit.lasting_peer", dice.below(shape.nodes)),
+      .refused =
+          experiment.alias("limit.lasting_refusal", dice.below(refusable_operations.size()))};
+  const std::chrono::milliseconds early(dice.below(4) == 0 ? 0
+                                                           : dice.between(1, lasting_from_ms_max));
+  const Duration in_a_file = alias.kind > 0 ? Duration() : chaos;
+  LastingFaults lasting{.alone_after = experiment.setting_ms(
+                            "limit.lasting_from_ms", experiment.explores() ? early : in_a_file)};
+  add_alias(experiment, shape, alias, lasting);
+  Dice again = experiment.dice("cluster.second_lasting_fault");
+  const bool has_second = again.below(4) != 0 && alias.kind > 0;
+  alias.kind = experiment.alias("limit.lasting_second_fault",
+                                has_second ? again.between(1, alias_kinds) : 0);
+  alias.node = again.below(shape.nodes);
+  add_alias(experiment, shape, alias, lasting);
+  return lasting;
+}
+
+// These have a size, which is drawn over orders of magnitude.
+void draw_sized_faults(Experiment& experiment, const FleetShape& shape, LastingFaults& lasting) {
+  Dice dice = experiment.dice("cluster.sized_lasting_faults");
+  AddressedRandom random(experiment.universe().seed(), stream_id("cluster.sized_lasting_faults"));
+  const auto draw = [&]<class Each>(std::type_identity<Each> /*kind*/, std::uint64_t one_in) {
+    faults::Drawer drawer(random, Each::name, faults::Profile::rough);
+    Each fault = Each::draw(drawer, {.nodes = shape.names()});
+    fault.lasts = faults::for_ever;
+    if (dice.below(one_in) == 0) add_if_tolerated(shape, {fault}, lasting);
+  };
+  if (shape.nodes > 2) draw(std::type_identity<faults::WrongClock>(), 12);
+  draw(std::type_identity<faults::DistantHost>(), lasting.faults.empty() ? 40 : 6);
+}
+
+// With a round trip between regions for each row, no query meets the deadline of the check. A real
+// server always has the usual sizes.
+void keep_query_pages_large(Experiment& experiment) {
+  for (const char* knob : {"query.result_piece_bytes", "routing.scan_piece_bytes",
+                           "routing.keys_of_a_read", "routing.attempts_of_a_piece"})
+    CHECK(experiment.choices().force(fmt::format("knob.{}#0", knob), choice_positions - 1));
 }
 
 }  // namespace
 
-bool others_suffice(const FleetShape& shape, const std::set<std::uint32_t>& absent) {
-  std::vector<log::Member> servers;
-  log::Nodes present;
-  for (std::uint32_t i = 0; i < shape.nodes; ++i) {
-    if ((shape.roles_of(i) & std::to_underlying(membership::NodeRole::log)) == 0) continue;
-    servers.push_back({.node = NodeId(i + 1), .zone = shape.zone_of(i)});
-    if (!absent.contains(i)) present.push_back(NodeId(i + 1));
+std::optional<LastingFaults> add_lasting_faults(Experiment& experiment, const FleetShape& shape,
+                                                Duration chaos) {
+  LastingFaults drawn = draw_numbered_faults(experiment, shape, chaos);
+  Duration begin = drawn.alone_after;
+  if (experiment.explores()) {
+    draw_sized_faults(experiment, shape, drawn);
+    Dice dice = experiment.dice("cluster.lasting_begin");
+    if (dice.below(2) == 0)
+      begin = std::chrono::milliseconds(dice.between(0, nanos(begin) / millisecond));
   }
-  return shape.copies > absent.size() && shape.voters() > 2 * absent.size() &&
-         log::is_write_quorum(servers, {.copies = shape.copies, .zones = shape.zones}, present);
-}
+  for (const faults::Fault& fault : drawn.faults)
+    experiment.add_fault({.at = begin, .fault = fault});
 
-std::optional<LastingFaults> draw_lasting_faults(Experiment& experiment, const FleetShape& shape) {
-  std::vector<std::uint32_t> dispensable;
-  for (std::uint32_t i = 0; i < shape.nodes; ++i) {
-    if (others_suffice(shape, {i})) dispensable.push_back(i);
+  LastingFaults lasting{.alone_after = drawn.alone_after};
+  for (const faults::Misfortune& each : experiment.named_faults()) {
+    if (!lasts_for_ever(each.fault)) continue;
+    lasting.faults.push_back(each.fault);
+    if (kind_of(each.fault) == faults::Kind::distant_host) keep_query_pages_large(experiment);
+    lasting.alone_after = std::max(lasting.alone_after, each.at);
   }
-  Dice dice = experiment.dice("cluster.lasting_fault");
-  constexpr std::uint64_t kinds = std::to_underlying(LastingAlias::bucket_hangs);
-  // There are eight operations to refuse, so that kind is drawn more often.
-  std::uint64_t drawn = dice.between(1, kinds + 2);
-  if (drawn > kinds) drawn = std::to_underlying(LastingAlias::disk_refuses);
-  const std::uint64_t kind = experiment.extra(
-      "limit.lasting_fault", dice.below(2) == 0 && !dispensable.empty() ? drawn : 0);
-  const std::uint64_t node = experiment.extra("limit.lasting_node", dice.below(shape.nodes));
-  const std::uint64_t peer = experiment.extra("limit.lasting_peer", dice.below(shape.nodes));
-  const std::uint64_t refused =
-      experiment.extra("limit.lasting_refusal", dice.below(refusable_operations.size()));
-  const std::uint64_t from_ms = experiment.extra(
-      "limit.lasting_from_ms", dice.below(4) == 0 ? 0 : dice.between(1, lasting_from_ms_max));
-  if (kind == 0) return std::nullopt;
-  if (kind > kinds || refused >= refusable_operations.size() || dispensable.empty()) {
-    experiment.report(
-        {.check = "harness.plan",
-         .subject = "file",
-         .detail = fmt::format("lasting_fault must be 1 to {} and lasting_refusal 0 to {}, and the "
-                               "cluster must be able to do without one of its nodes",
-                               kinds, refusable_operations.size() - 1)});
-    return std::nullopt;
-  }
-  CHECK(shape.nodes > 1);
-  const std::uint32_t victim = dispensable[node % dispensable.size()];
-  const std::vector<std::string> names = shape.names();
-  const Duration from = std::chrono::milliseconds(from_ms);
-  const AliasTarget target{.node = names[victim],
-                           .peer = names[(victim + 1 + peer % (shape.nodes - 1)) % shape.nodes],
-                           .refused = std::string(refusable_operations.at(refused)),
-                           .lasts = liveness_check_time(from)};
-  LastingFaults lasting{.faults = faults_of(static_cast<LastingAlias>(kind), target, shape),
-                        .from = from};
-  add_second_fault(experiment, shape, victim, target, lasting);
+  if (lasting.faults.empty()) return std::nullopt;
+  experiment.budget().allow_lasting([&shape, lasting](const std::set<std::string>& lost_disks) {
+    return goes_on_under(shape, lasting, lost_disks);
+  });
   return lasting;
 }
 

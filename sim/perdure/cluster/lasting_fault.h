@@ -1,10 +1,8 @@
-// Draws the faults that do not heal while the cluster is checked. They hit nodes that the cluster
-// can do without, by the manual. sim/perdure/check/liveness.h has the checks.
+// The faults that last for ever. They begin amid the others, and the cluster is checked under them
+// once those have ended (sim/perdure/check/liveness.h). Only then does an operator repair them.
 #pragma once
 
-#include <cstdint>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include "faults/fault.h"
@@ -15,13 +13,13 @@ namespace perdure::sim {
 
 struct LastingFaults {
   std::vector<faults::Fault> faults;
-  Duration from = {};  // since the other faults began, which end then
+  Duration alone_after = {};  // The other faults end this long after they began.
+  bool follows_operator = false;
 };
 
-// Whether the nodes without those indexes can write to the logs and change the metadata.
-bool others_suffice(const FleetShape& shape, const std::set<std::uint32_t>& absent);
-
-// Half of the clusters that can do without a node get some, which is a third of all.
-std::optional<LastingFaults> draw_lasting_faults(Experiment& experiment, const FleetShape& shape);
+// Adds some to half of the clusters that can do without a node, and tells the budget which are
+// tolerated. The result includes those of a scenario file. `shape` must outlive the experiment.
+std::optional<LastingFaults> add_lasting_faults(Experiment& experiment, const FleetShape& shape,
+                                                Duration chaos);
 
 }  // namespace perdure::sim

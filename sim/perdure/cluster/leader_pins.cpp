@@ -8,7 +8,7 @@
 #include "engine/io/fibers.h"
 #include "engine/io/random.h"
 #include "sim/framework/world/guests.h"
-#include "sim/perdure/cluster/faults_at_rest.h"
+#include "sim/perdure/cluster/settling.h"
 #include "sim/perdure/workloads/requests.h"
 
 namespace perdure::sim {

@@ -16,22 +16,32 @@
 
 namespace perdure::sim {
 
+// No less than a server without data keeps free.
+std::uint64_t initial_reserve(std::uint32_t shards, std::uint64_t segment_bytes);
+
 // It must outlive the experiment's events.
 class SmallDisks {
  public:
-  // Shrinks the disks.
+  // Precondition: the workload has not stored anything yet.
   SmallDisks(Experiment& experiment, std::span<Host* const> hosts, std::uint64_t segment_bytes);
 
+  void shrink(Host& host, const faults::SmallDisk& fault);
   void start_operator();
   // The faults that follow assume that every node has space for all replicas.
   void enlarge_all();
 
  private:
+  struct Small {
+    Host* host = nullptr;
+    bool has_reserve = false;  // It shows its size, and had space for the reserve when it shrank.
+  };
   void enlarge(Host& host);
 
   Experiment& experiment_;
-  const bool has_quotas_;
-  std::vector<Host*> small_;
+  const std::uint64_t segment_bytes_;
+  Nanos empty_until_ = 0;
+  std::uint64_t round_ = 0;  // enlarge_all() ends one
+  std::vector<Small> small_;
 };
 
 }  // namespace perdure::sim

@@ -15,45 +15,28 @@ namespace {
 
 constexpr Nanos accident_poll_interval = 100 * millisecond;
 
-enum class Volume : std::uint8_t { empty, old, spoiled };
-
-// For each old copy that is in use: the number of voters that it knows.
-using OldCopies = std::multiset<std::size_t>;
-
 }  // namespace
 
 class WrongVolumes::Accident : public std::enable_shared_from_this<Accident> {
  public:
-  struct Plan {
-    Volume volume = Volume::empty;
-    Nanos snapshot_after = 0, begins_after = 0, lasts = 0;
-  };
-
-  Accident(Experiment& experiment, Replicas& replicas, Host& host, Plan plan,
-           std::vector<Host*> members, std::shared_ptr<OldCopies> old_copies)
-      : experiment_(experiment),
-        universe_(experiment.universe()),
-        replicas_(replicas),
+  Accident(WrongVolumes& all, Host& host, Mistake plan)
+      : all_(all),
+        universe_(all.experiment_.universe()),
         host_(host),
         plan_(plan),
-        members_(members),
-        unaware_(std::move(members)),
-        old_copies_(std::move(old_copies)) {
-    is_member_ = std::erase(unaware_, &host) > 0;
-  }
+        unaware_(all.members_),
+        earliest_(universe_.loop.now() + nanos(plan.age)),
+        is_member_(std::erase(unaware_, &host) > 0) {}
 
-  void schedule() {
-    earliest_ = universe_.loop.now() + plan_.begins_after;
-    if (plan_.volume == Volume::empty) return after(plan_.begins_after, &Accident::start_empty);
-    after(plan_.snapshot_after, &Accident::take_snapshot);
-  }
+  void begin() { plan_.volume == Volume::empty ? start_empty() : take_snapshot(); }
+  bool is_over() const { return is_over_; }
 
   // A volume that an operator has replaced meanwhile, or that the cluster has admitted, stays.
   void end() {
     if (std::exchange(is_over_, true) || !current_) return;
-    replicas_.set_volume_aside(host_, nullptr);
+    all_.replicas_.set_volume_aside(host_, nullptr);
     if (plan_.volume == Volume::old && is_member_)
-      old_copies_->erase(old_copies_->find(snapshot_->voters()));
+      all_.old_copies_.erase(all_.old_copies_.find(snapshot_->voters()));
     const bool stays = plan_.volume == Volume::empty
                            ? host_.disk().bytes(wal::marker_path).has_value()
                            : host_.wipes() != wipes_;
@@ -75,16 +58,16 @@ class WrongVolumes::Accident : public std::enable_shared_from_this<Accident> {
       universe_.recorder.tell_fault(host_.life(), fault, host_.name() + " starts " + how, 0);
     wipes_ = host_.wipes();
     host_.restart_after(0);
-    after(plan_.lasts, &Accident::end);
+    after(nanos(plan_.lasts), &Accident::end);
   }
 
   void take_out_volume() {
     current_.emplace(VolumeSnapshot::take_out(host_));
-    replicas_.set_volume_aside(host_, &current_->disk());
+    all_.replicas_.set_volume_aside(host_, &current_->disk());
   }
 
   void start_empty() {
-    if (host_.disk().durable(wal::marker_path) == nullptr) return;
+    if (host_.disk().durable(wal::marker_path) == nullptr) return end();
     take_out_volume();
     host_.wipe();
     restart("empty_start", "empty");
@@ -99,12 +82,12 @@ class WrongVolumes::Accident : public std::enable_shared_from_this<Accident> {
 
   bool would_be_minority() const {
     std::size_t voters = snapshot_->voters();
-    if (!old_copies_->empty()) voters = std::min(voters, *old_copies_->begin());
-    return !is_member_ || 2 * (old_copies_->size() + 1) < voters;
+    if (!all_.old_copies_.empty()) voters = std::min(voters, *all_.old_copies_.begin());
+    return !is_member_ || 2 * (all_.old_copies_.size() + 1) < voters;
   }
 
   void wait_until_outdated() {
-    if (host_.wipes() != wipes_) return;
+    if (host_.wipes() != wipes_) return end();
     std::erase_if(unaware_,
                   [this](Host* member) { return snapshot_->is_known_as_outdated_by(*member); });
     if (!unaware_.empty() || universe_.loop.now() < earliest_ || !would_be_minority())
@@ -113,61 +96,46 @@ class WrongVolumes::Accident : public std::enable_shared_from_this<Accident> {
   }
 
   void start_old() {
-    if (is_member_) old_copies_->insert(snapshot_->voters());
+    if (is_member_) all_.old_copies_.insert(snapshot_->voters());
     take_out_volume();
     snapshot_->put_back(host_);
     restart("old_start", "from an old snapshot");
   }
 
   void start_spoiled() {
-    if (!experiment_.budget().spend(faults::WipeDisk{.host = host_.name()})) return;
-    const Dice dice = experiment_.dice("accidents.spoiled_file");
-    restart("spoiled_start", "with " + snapshot_->spoil_one_file(host_, members_, dice));
+    const Dice dice = all_.experiment_.dice("accidents.spoiled_file");
+    restart("spoiled_start", "with " + snapshot_->spoil_one_file(host_, all_.members_, dice));
   }
 
-  Experiment& experiment_;
+  WrongVolumes& all_;
   Universe& universe_;
-  Replicas& replicas_;
   Host& host_;
-  const Plan plan_;
-  const std::vector<Host*> members_;  // of the metadata group
-  std::vector<Host*> unaware_;        // members that do not know yet that the snapshot is outdated
-  const std::shared_ptr<OldCopies> old_copies_;
+  const Mistake plan_;
+  std::vector<Host*> unaware_;  // members that do not know yet that the snapshot is outdated
   std::optional<VolumeSnapshot> snapshot_, current_;
   Nanos earliest_ = 0;
   std::uint64_t wipes_ = 0;
   bool is_member_ = false, is_over_ = false;
 };
 
-WrongVolumes::WrongVolumes(Experiment& experiment, CheckedCluster& cluster, Counts counts) {
+WrongVolumes::WrongVolumes(Experiment& experiment, CheckedCluster& cluster)
+    : experiment_(experiment), replicas_(cluster.replicas()) {
   const FleetShape& shape = cluster.shape();
-  std::vector<Volume> volumes(counts.empty, Volume::empty);
-  volumes.resize(volumes.size() + counts.old, Volume::old);
-  volumes.resize(volumes.size() + counts.spoiled, Volume::spoiled);
-  std::vector<Host*> unused = cluster.fleet().hosts(), members;
-  CHECK(volumes.size() <= unused.size());
   for (std::uint32_t index = 0; index < shape.nodes; ++index) {
     if ((shape.roles_of(index) & std::to_underlying(membership::NodeRole::metadata)) != 0)
-      members.push_back(unused[index]);
-  }
-  Dice dice = experiment.dice("accidents.empty_starts");
-  const Nanos first = dice.below(15 * second);
-  const auto old_copies = std::make_shared<OldCopies>();
-  for (const Volume volume : volumes) {
-    Host* const host = unused[dice.below(unused.size())];
-    std::erase(unused, host);
-    Accident::Plan plan{.volume = volume,
-                        .begins_after = first + dice.log_between(millisecond, 8 * second),
-                        .lasts = dice.between(second, 12 * second)};
-    if (volume != Volume::empty) plan.snapshot_after = dice.below(plan.begins_after);
-    accidents_.push_back(std::make_shared<Accident>(experiment, cluster.replicas(), *host, plan,
-                                                    members, old_copies));
-    accidents_.back()->schedule();
+      members_.push_back(cluster.fleet().hosts()[index]);
   }
 }
 
+void WrongVolumes::begin(Host& host, Mistake mistake) {
+  std::shared_ptr<Accident>& accident = accidents_[host.name()];
+  if (accident && !accident->is_over()) return;
+  accident = std::make_shared<Accident>(*this, host, mistake);
+  accident->begin();
+}
+
 void WrongVolumes::end() {
-  for (const std::shared_ptr<Accident>& accident : accidents_) accident->end();
+  for (const auto& [host, accident] : accidents_) accident->end();
 }
 
 }  // namespace perdure::sim

@@ -1,10 +1,4 @@
-// Nodes that start with the wrong volume, under load and beside the other faults.
-//
-//     empty      Any number of nodes, at about the same time. Each gets its volume back after some
-//                seconds, unless the cluster has admitted the empty one in its place.
-//     old        The same with a snapshot of the node's own volume.
-//     spoiled    One file is old, missing or cut short for good, or one stream of the log is old.
-//                That counts as a lost disk.
+// Injects `empty_volume`, `old_volume` and `spoiled_file`, under load and beside the other faults.
 //
 // No cluster can tell a majority of old copies from its own past, or a copy from the current volume
 // before it has heard of a later write (docs/user/recovery.md). A snapshot is therefore used only
@@ -13,7 +7,11 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <map>
 #include <memory>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "sim/framework/scenario.h"
@@ -21,19 +19,27 @@
 
 namespace perdure::sim {
 
+// It must outlive the experiment's events.
 class WrongVolumes {
  public:
-  struct Counts {
-    std::size_t empty = 0, old = 0, spoiled = 0;  // of nodes
+  enum class Volume : std::uint8_t { empty, old, spoiled };
+  struct Mistake {
+    Volume volume = Volume::empty;
+    Duration age = {}, lasts = {};
   };
 
-  // The accidents begin within some seconds. Precondition: each can have a node of its own.
-  WrongVolumes(Experiment& experiment, CheckedCluster& cluster, Counts counts);
-  void end();  // for all of them, now
+  WrongVolumes(Experiment& experiment, CheckedCluster& cluster);
+  void begin(Host& host, Mistake mistake);  // unless the host has one already
+  void end();                               // for all of them, now
 
  private:
   class Accident;
-  std::vector<std::shared_ptr<Accident>> accidents_;
+
+  Experiment& experiment_;
+  Replicas& replicas_;
+  std::vector<Host*> members_;             // of the metadata group
+  std::multiset<std::size_t> old_copies_;  // for each that is in use, the voters that it knows
+  std::map<std::string, std::shared_ptr<Accident>> accidents_;  // by host
 };
 
 }  // namespace perdure::sim

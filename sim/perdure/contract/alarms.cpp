@@ -42,7 +42,9 @@ void report_alarm(Universe& universe, const std::string& observed) {
 
 Alarms::Alarms(Universe& universe)
     : universe_(universe), counters_at_start_(universe.recorder.counters()) {
-  universe.recorder.observe([&universe](const TraceEvent& event) {
+  universe.recorder.observe([&universe,
+                             watcher = std::weak_ptr(lifetime_)](const TraceEvent& event) {
+    if (watcher.expired()) return;
     if (event.level < io::Level::warn || universe.host(event.host).helper() || is_provoked(event))
       return;
     report_alarm(universe,

@@ -2,13 +2,15 @@
 // in the log, and no counter of errors that grows, except for what the cases provoke.
 #pragma once
 
+#include <memory>
+
 #include "sim/framework/world/universe.h"
 
 namespace perdure::sim::contract {
 
 class Alarms {
  public:
-  // Watches the log from now on. The universe keeps no reference to this object.
+  // Watches the log for as long as this object lives.
   explicit Alarms(Universe& universe);
 
   void check_counters() const;
@@ -16,6 +18,7 @@ class Alarms {
  private:
   Universe& universe_;
   const Recorder::Marks counters_at_start_;
+  const std::shared_ptr<bool> lifetime_ = std::make_shared<bool>();
 };
 
 }  // namespace perdure::sim::contract

@@ -4,7 +4,7 @@
 #include <map>
 
 #include "engine/base/number.h"
-#include "sim/perdure/cluster/lasting_fault.h"
+#include "sim/perdure/check/obligations.h"
 #include "sim/perdure/contract/cases.h"
 
 namespace perdure::sim::contract {

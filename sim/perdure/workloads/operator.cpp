@@ -9,6 +9,7 @@
 #include "engine/io/fibers.h"
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
+#include "engine/log/quorum.h"
 #include "sim/framework/world/guests.h"
 #include "sim/perdure/check/removed_copies.h"
 #include "sim/perdure/workloads/requests.h"
@@ -72,7 +73,8 @@ class Operator::Shift {
   // Asks a node that is drawn, once.  Absent when it did not answer, or said to ask again.
   std::optional<Answered> ask_somebody(std::string method, std::string target,
                                        std::string body = {}) {
-    const auto& nodes = all_.options_.nodes;
+    std::vector<std::string> nodes = all_.options_.nodes;
+    for (const std::string& avoided : all_.avoided_) std::erase(nodes, avoided);
     const std::string& node = nodes[world_.random.below("operator.node", nodes.size())];
     const auto answer = ask(world_,
                             {.authority = node + ":5122",
@@ -128,8 +130,7 @@ class Operator::Shift {
 
   std::string copies(std::uint32_t more) const {
     const OperatorOptions& options = all_.options_;
-    const std::string zones = options.zones > 1 ? fmt::format("zone: {}, ", options.zones) : "";
-    return fmt::format("{{{}node: {}}}", zones, options.copies + more);
+    return log::to_text({options.copies + more, options.zones, options.regions});
   }
   // Never fewer than at the start, on which the budget of disks to lose rests.
   bool ask_for_copies(std::uint32_t more) { return act("replication", copies(more)); }

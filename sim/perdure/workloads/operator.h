@@ -25,6 +25,7 @@ struct OperatorOptions {
   std::uint32_t copies = 1, zones = 1;     // the replication that it began with
   Duration gap = std::chrono::seconds(4);  // at most, between two acts
   bool removes = true;
+  std::uint32_t regions = 1;  // of that replication
 };
 
 class Operator {
@@ -33,7 +34,8 @@ class Operator {
       : experiment_(experiment), options_(std::move(options)) {}
 
   void start();
-  void finish() { over_ = true; }  // nothing new is begun
+  void finish() { over_ = true; }                                    // nothing new is begun
+  void avoid(const std::string& node) { avoided_.push_back(node); }  // It gets no more requests.
   bool finished() const { return finished_; }
 
  private:
@@ -44,6 +46,7 @@ class Operator {
   Experiment& experiment_;
   const OperatorOptions options_;
   bool over_ = false, finished_ = true;
+  std::vector<std::string> avoided_;
 };
 
 }  // namespace perdure::sim

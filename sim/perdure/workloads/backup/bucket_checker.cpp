@@ -232,6 +232,13 @@ void BucketChecker::damage_one(Dice& dice) {
   universe_.bucket().damage(key);
 }
 
+void BucketChecker::lose_catalog() {
+  const std::string key = backup::Keys(original_).catalog();
+  damaged_.insert(key);
+  was_damaged_ = true;
+  universe_.bucket().lose(key);
+}
+
 std::string BucketChecker::unrepaired() const {
   if (catalogs_.at(original_).is_behind) return "the new catalog has no new point";
   for (const std::vector<std::string>& kind : needed_by_kind()) {

@@ -38,6 +38,7 @@ class BucketChecker {
   void damage_newest_snapshots();
   // Damages or deletes one object that the original's latest point needs.
   void damage_one(Dice& dice);
+  void lose_catalog();  // the original's
   bool was_damaged() const { return was_damaged_; }
   std::string unrepaired() const;  // such an object that the latest point still needs
   // The last version of the original's catalog before that was damaged, or null.

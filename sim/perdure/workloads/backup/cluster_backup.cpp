@@ -7,7 +7,9 @@
 
 #include "engine/backup/verify.h"
 #include "sim/framework/world/guests.h"
+#include "sim/perdure/check/properties.h"
 #include "sim/perdure/cluster/shard_view.h"
+#include "sim/perdure/workloads/requests.h"
 
 namespace perdure::sim {
 
@@ -110,6 +112,23 @@ std::string ClusterBackup::unarchived() {
 void ClusterBackup::damage_bucket(Dice dice) {
   universe_.recorder.count("check.backup.damaged", 1);
   for (std::uint64_t left = dice.between(1, 3); left > 0; --left) bucket_.damage_one(dice);
+}
+
+void ClusterBackup::lose_catalog_after_point(const std::string& node) {
+  constexpr Duration timeout = std::chrono::seconds(30);
+  const auto is_done = std::make_shared<bool>(false);
+  universe_.add_host({.name = "archivist", .helper = true}).start(on_shard_0([=](io::World& world) {
+    const Asked request{.authority = node + ":5122",
+                        .method = "POST",
+                        .target = "/cluster/backup",
+                        .body = R"({"request":1})"};
+    const Result<Answered> response = ask(world, request, world.fibers.now() + timeout);
+    *is_done = response && response->body.contains(R"("created":")");
+  }));
+  if (!universe_.run_until(universe_.loop.now() + nanos(timeout), [&] { return *is_done; })) return;
+  universe_.recorder.count(property::its_word, 1);
+  universe_.recorder.count("check.backup.catalogs_lost", 1);
+  bucket_.lose_catalog();
 }
 
 void ClusterBackup::start_verifying() {

@@ -38,6 +38,9 @@ class ClusterBackup {
   // Starts to verify the backup of the original, which must have stopped writing.
   void start_verifying();
   void damage_bucket(Dice dice);  // one to three objects of the latest point
+  // An operator asks that node for a restore point, and the catalog is lost as soon as it is done.
+  // Runs between events.
+  void lose_catalog_after_point(const std::string& node);
 
  private:
   void check_claims(Host& host);

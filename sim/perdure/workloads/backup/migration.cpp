@@ -12,7 +12,7 @@
 #include "engine/migration/migration.h"
 #include "engine/migration/parts.h"
 #include "sim/framework/world/guests.h"
-#include "sim/perdure/cluster/faults_at_rest.h"
+#include "sim/perdure/cluster/settling.h"
 #include "sim/perdure/workloads/requests.h"
 
 namespace perdure::sim {
