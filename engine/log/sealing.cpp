@@ -1,6 +1,7 @@
 #include "engine/log/sealing.h"
 
 #include <algorithm>
+#include <set>
 
 #include "engine/base/knob.h"
 #include "engine/base/match.h"
@@ -215,6 +216,18 @@ class Journey {
     return plan;
   }
 
+  // A node whose disk hangs still reports what it stores, and may always be the first to do so.
+  std::vector<Digest> without_doubtful_targets(std::vector<Digest> digests) const {
+    std::set<NodeId> doubtful = failed_targets_;
+    for (const Candidate& each :
+         reach_.servers != nullptr ? reach_.servers->members() : std::vector<Candidate>()) {
+      if (!each.alive) doubtful.insert(each.member.node);
+    }
+    for (Digest& digest : digests)
+      digest.writable = digest.writable && !doubtful.contains(digest.node);
+    return digests;
+  }
+
   Result<RepairPlan> decide(Survey<DigestReply>& survey, const Placement& place,
                             RepairRange range) {
     Instant until = deadline_;
@@ -223,8 +236,18 @@ class Journey {
       if (!woken && woken.error().code == Code::cancelled) return std::unexpected(woken.error());
       const auto digests = as_digests(survey.answers(), reach_.states());
       const Placement lasting = lasting_placement();
-      const RepairDecision decision =
-          plan_repair(place.nodeset, place.replication, digests, range, lasting);
+      RepairDecision decision = plan_repair(place.nodeset, place.replication,
+                                            without_doubtful_targets(digests), range, lasting);
+      if (std::holds_alternative<MoreDigests>(decision)) {
+        decision = plan_repair(place.nodeset, place.replication, digests, range, lasting);
+        if (std::holds_alternative<RepairPlan>(decision) && woken &&
+            digests.size() < place.nodeset.size()) {
+          PROBE("log.repair_waits_for_better_target");
+          until = std::min(until, reach_.fibers.now() + digest_patience_);
+          continue;
+        }
+        if (std::holds_alternative<RepairPlan>(decision)) failed_targets_.clear();
+      }
       if (const auto* plan = std::get_if<RepairPlan>(&decision)) {
         // A scrub waits for all who are not gone for good: a copy elsewhere is one less to make.
         const bool all_answered = std::ranges::all_of(lasting.nodeset, [&](const Member& member) {
@@ -270,7 +293,9 @@ class Journey {
                                 .records = records},
                                std::min(deadline, deadline_));
         };
-        TRY_VOID(transfer_timeout_.run(reach_.fibers, write));
+        const auto written = transfer_timeout_.run(reach_.fibers, write);
+        if (!written) failed_targets_.insert(to);
+        TRY_VOID(written);
       }
       first = last.next();
     }
@@ -305,6 +330,7 @@ class Journey {
   const Instant deadline_;
   Doubtful doubtful_ = Doubtful::kept;
   TransferTimeout transfer_timeout_;
+  std::set<NodeId> failed_targets_;  // of copies
   Instant uses_spares_from_ = io::never;
   std::function<Replication()> required_;
   std::optional<Relocation> relocation_;  // if the latest answers need one
