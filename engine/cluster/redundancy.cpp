@@ -60,6 +60,15 @@ std::optional<std::size_t> last_loglet_on_removed_node(const log::Chain& chain,
   return std::nullopt;
 }
 
+// Records keep the replication of their loglet when an operator raises it.
+std::optional<std::size_t> last_loglet_with_one_copy(const log::Chain& chain) {
+  for (std::size_t index = chain.loglets.size(); index-- > 0;) {
+    const log::Loglet& loglet = chain.loglets[index];
+    if (loglet.replication.copies < 2 && log::tail_of(chain, index) != loglet.base) return index;
+  }
+  return std::nullopt;
+}
+
 const ReplicaProgress* progress_of_leader(const PartitionCopies& copies) {
   const auto leader = copies.replicas.find(copies.placement.leader.value_or(NodeId(0)));
   return leader != copies.replicas.end() && leader->second.leads ? &leader->second : nullptr;
@@ -93,6 +102,8 @@ std::optional<Risk> risk_of_partition(const RedundancyFacts& facts, const Partit
   }
   if (last_loglet_on_removed_node(copies.chain, facts.nodes))
     return risk("still has log records that were stored on a removed node");
+  if (last_loglet_with_one_copy(copies.chain))
+    return risk("still has log records with only one copy");
   if (placement.frozen) return risk("is frozen, so it would not fail over");
   return std::nullopt;
 }
@@ -208,7 +219,8 @@ Lsn checkpoint_for_redundancy(const PartitionCopies& copies, const membership::N
   const ReplicaProgress* const leader = progress_of_leader(copies);
   if (leader == nullptr) return Lsn(0);
   const Lsn needed = checkpoint_needed(*leader, reports_of(copies), {});
-  const std::optional<std::size_t> index = last_loglet_on_removed_node(copies.chain, nodes);
+  const std::optional<std::size_t> index = std::max(
+      last_loglet_on_removed_node(copies.chain, nodes), last_loglet_with_one_copy(copies.chain));
   const Lsn tail = index ? log::tail_of(copies.chain, *index) : Lsn(0);
   return tail == Lsn(0) ? needed : std::max(needed, tail.prev());
 }

@@ -63,4 +63,16 @@ Lsn last_on_leaving_nodes(const log::Chain& chain, const membership::Nodes& node
   return Lsn(0);
 }
 
+Lsn last_below_replication(const log::Chain& chain, log::Replication wanted) {
+  CHECK(!chain.loglets.empty());
+  for (std::size_t next = chain.loglets.size() - 1; next > 0; --next) {
+    const log::Loglet& loglet = chain.loglets[next - 1];
+    const log::Replication had = loglet.replication;
+    const bool is_below =
+        had.copies < wanted.copies || had.zones < wanted.zones || had.regions < wanted.regions;
+    if (is_below && loglet.base < chain.loglets[next].base) return chain.loglets[next].base.prev();
+  }
+  return Lsn(0);
+}
+
 }  // namespace perdure::replica

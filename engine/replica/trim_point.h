@@ -51,5 +51,7 @@ bool needs_trim(Lsn safe, Lsn current, const log::Chain&);
 // The last record of which a draining or removed node has a copy, or 0.  The open loglet does not
 // count: the leader soon replaces it with one on other nodes.
 Lsn last_on_leaving_nodes(const log::Chain&, const membership::Nodes&);
+// The same for records that have fewer copies, or span fewer zones or regions, than are wanted now.
+Lsn last_below_replication(const log::Chain& chain, log::Replication wanted);
 
 }  // namespace perdure::replica

@@ -70,11 +70,14 @@ void Replica::checkpoint_soon() const {
 }
 
 Lsn Replica::kept_by_who_leaves() const {
-  return last_on_leaving_nodes(standing_->log->chain(), needs_.state.nodes());
+  const log::Chain& chain = standing_->log->chain();
+  return std::max(last_on_leaving_nodes(chain, needs_.state.nodes()),
+                  last_below_replication(chain, needs_.state.replication()));
 }
 
 // Where the log has one copy, a node can be removed only when its records are trimmed.  That takes
 // checkpoints, which a partition in which nothing happens does not take by itself.
+// A higher replication likewise protects all data only once the earlier records are trimmed.
 void Replica::trim_for_who_leaves() {
   io::Fibers& fibers = needs_.world.fibers;
   const Duration pause = std::min(needs_.options.checkpoint_every, trim_pause);

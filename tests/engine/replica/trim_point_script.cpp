@@ -6,6 +6,7 @@
 //   node n=2 active|draining|gone
 //   needed safe=10 current=5                             whether a trim changes anything
 //   leaving                                              the last record on a node that leaves
+//   below copies=2                                       the last record with fewer copies
 #include "engine/replica/trim_point.h"
 
 #include <string>
@@ -41,6 +42,8 @@ class Driver {
           needs_trim(Lsn(tests::number(c, "safe")), Lsn(tests::number(c, "current")), chain_));
     }
     if (c.verb == "leaving") return lsn_line(last_on_leaving_nodes(chain_, nodes_));
+    if (c.verb == "below")
+      return lsn_line(last_below_replication(chain_, tests::loglet_of(c).replication));
     if (c.verb == "loglet") {
       chain_.loglets.push_back(tests::loglet_of(c));
     } else if (c.verb == "node") {
