@@ -47,8 +47,9 @@ bool is_leading(const std::optional<ReplicaProgress>& replica) { return replica 
 bool may_take_over(const std::optional<ReplicaProgress>& leader,
                    const std::optional<ReplicaProgress>& candidate) {
   if (!leader || !leader->leads) return true;
-  // Behind the trim point it would first fetch a snapshot, however few records it lacks.
-  return candidate && candidate->applied >= leader->trimmed &&
+  // Behind the trim point it would first fetch a snapshot, however few records it lacks. It
+  // may be unable to read an earlier loglet at all, since the leader no longer needs those nodes.
+  return candidate && candidate->applied >= std::max(leader->trimmed, leader->inherited) &&
          candidate->applied.raw() + lag_max >= leader->applied.raw();
 }
 

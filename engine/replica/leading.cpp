@@ -13,6 +13,7 @@
 #include "engine/replica/repeated_trims.h"
 #include "engine/replica/replica.h"
 #include "engine/replica/replicas.h"
+#include "engine/replica/snapshot_sources.h"
 
 namespace perdure::replica {
 namespace {
@@ -109,6 +110,7 @@ Result<void> Replica::lead() {
   TRY_VOID(open_log());
   Result<void> done = partition_->open(*standing_->log);
   const bool too_late = !done && done.error().code == Code::not_found;  // trimmed, maybe unseen
+  const bool is_stuck = !done && done.error().code != Code::cancelled && settled_ && !*settled_;
   if (done) done = partition_->lead(epoch, needs_.state.nodes().features);
   if (done) {
     // The announcement is in the new loglet, so every record of the predecessors is applied.
@@ -123,7 +125,8 @@ Result<void> Replica::lead() {
   CHECK(!partition_->leads());
   standing_->log->stop();
   standing_->log.reset();
-  if (too_late) return replace_stale_tables();
+  if (too_late || (is_stuck && can_skip_unreadable_log(needs_, id_, partition_->applied())))
+    return replace_stale_tables();
   if (done && role() == Role::leader) return catch_up_with_placement(needs_, changed_);
   if (done || !partition_->broken()) return done;
   return std::unexpected(*partition_->broken());

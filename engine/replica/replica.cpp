@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "engine/base/probe.h"
-#include "engine/cluster/progress.h"
 #include "engine/io/clock.h"
 #include "engine/io/peers.h"
 #include "engine/io/trace.h"
@@ -16,6 +15,7 @@
 #include "engine/replica/replicas.h"
 #include "engine/replica/rot_watch.h"
 #include "engine/replica/snapshot_fetch.h"
+#include "engine/replica/snapshot_sources.h"
 
 namespace perdure::replica {
 namespace {
@@ -23,19 +23,7 @@ namespace {
 constexpr Duration going_pause = std::chrono::milliseconds(1);
 constexpr Duration full_disk_pause = std::chrono::milliseconds(100);
 constexpr Duration source_poll = std::chrono::seconds(1);
-
-std::set<NodeId> find_checkpoints_beyond(const ReplicaNeeds& needs, PartitionId id, Lsn applied) {
-  std::set<NodeId> found;
-  const cluster::PlanLine* const line = needs.state.line_of(id);
-  for (const NodeId node : line == nullptr ? std::vector<NodeId>() : line->replicas) {
-    const auto shard = needs.state.shard_of(node, id);
-    if (!shard || node == needs.layout.node) continue;
-    const auto progress =
-        cluster::ask_progress(needs.rpc, *shard, id, needs.world.fibers.now() + source_poll);
-    if (progress && progress->laid_down > applied) found.insert(node);
-  }
-  return found;
-}
+constexpr Duration unreadable_after = std::chrono::seconds(5);
 
 // A bucket that is down takes over a minute to fail. A replica that returns meanwhile is quicker.
 Result<void> restore_unless_replica_returns(const ReplicaNeeds& needs, PartitionId id, Lsn applied,
@@ -266,7 +254,7 @@ Result<void> Replica::follow() {
   return *by_itself;
 }
 
-// Error: not_found, when what comes next is trimmed.
+// Error: not_found, when what comes next is trimmed, or only in a snapshot.
 Result<void> Replica::read_and_apply() {
   // After an outage all partitions read ahead at once, so each gets its share of the memory.
   log::ReaderOptions options;
@@ -282,6 +270,7 @@ Result<void> Replica::read_and_apply() {
                      options, partition_->applied().next());
   reader.start();
   Result<void> done;
+  bool is_behind = false;  // although the last wait has brought no record
   while (done) {
     // The leader does not hold back for a replica that is being replaced.
     if (needs_.state.disk().report.level == cluster::DiskLevel::critical &&
@@ -290,9 +279,15 @@ Result<void> Replica::read_and_apply() {
       done = needs_.world.fibers.sleep_until(needs_.world.fibers.now() + full_disk_pause);
       continue;
     }
-    Result<log::Reader::Batch> batch = reader.next(io::never);
+    Result<log::Reader::Batch> batch = reader.next(needs_.world.fibers.now() + unreadable_after);
+    const bool was_behind =
+        std::exchange(is_behind, !batch && reader.known_committed() > reader.cursor());
     if (!batch) {
-      done = std::unexpected(batch.error());
+      const Code why = batch.error().code;
+      if (why != Code::timed_out) done = std::unexpected(batch.error());
+      const bool is_stuck = why == Code::corrupt || (why == Code::timed_out && was_behind);
+      if (is_stuck && can_skip_unreadable_log(needs_, id_, partition_->applied()))
+        done = fail(Code::not_found, "no log server has the next record to apply");
     } else if (std::holds_alternative<log::Reader::Gap>(*batch)) {
       done = fail(Code::not_found, "the next record to apply has been trimmed");
     } else {
