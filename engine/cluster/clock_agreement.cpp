@@ -6,12 +6,6 @@
 #include "engine/base/check.h"
 
 namespace perdure::cluster {
-namespace {
-
-// A node rather stays down than risk a larger error that an absent node could rule out.
-constexpr std::chrono::milliseconds guessed_error_max = std::chrono::minutes(1);
-
-}  // namespace
 
 std::optional<TimeRange> bounds_of_majority(const ClockSurvey& survey) {
   CHECK(survey.readings.size() <= survey.clocks);
@@ -42,9 +36,10 @@ std::optional<WallTime> first_time(const ClockSurvey& survey, WallTime own,
   if (survey.readings.empty()) return own;
   if (!bounds)
     bounds = bounds_of_majority({.clocks = survey.readings.size(), .readings = survey.readings});
-  if (!is_complete && bounds.value().width() > std::max(tolerance, guessed_error_max))
-    return std::nullopt;
-  return bounds.value().earliest;  // A late timer does less harm than an early one.
+  // Either guess may be wrong by this much, and the absent nodes can rule that out. A time that is
+  // too early is no safer, because its correction fires the timers that were set by it.
+  if (!is_complete && bounds.value().width() > 2 * tolerance) return std::nullopt;
+  return bounds.value().earliest;  // It spares what was stored before this start.
 }
 
 }  // namespace perdure::cluster

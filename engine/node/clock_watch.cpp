@@ -55,6 +55,15 @@ void add_reading(cluster::ClockSurvey& survey, const ClockReply& reply, millisec
         (reply.agreed_origin ? *reply.agreed_origin + reply.uptime : reply.host) - received);
 }
 
+void report_jump(io::Trace& trace, milliseconds jump, milliseconds tolerance,
+                 std::string_view why) {
+  if (std::chrono::abs(jump) <= tolerance) return;
+  trace.count("clock.jumps");
+  trace.event(io::Level::warn, "node.clock.jumped",
+              {{jump.count() > 0 ? "forward" : "back", wire::duration_text(std::chrono::abs(jump))},
+               {"why", why}});
+}
+
 }  // namespace
 
 ClockWatch::ClockWatch(Shard::Rooms& shard) : r_(shard), clock_(*shard.checked_clock) {
@@ -176,10 +185,13 @@ Result<void> ClockWatch::run() {
     while (clock_.steady() < due && !has_jumped() && r_.state->nodes_version() == nodes_version)
       TRY_VOID(r_.world.fibers.sleep_until(clock_.steady() + clock_jump_poll));
     const Readings readings = read_clocks();
+    const WallTime agreed = clock_.agreed_origin().value();
     // A node without data has no clock to go by while all others run an earlier release.
-    publish(readings.survey.clocks == 0
-                ? clock_.host_origin()
-                : cluster::corrected_time(readings.survey, clock_.agreed_origin().value()));
+    publish(readings.survey.clocks == 0 ? clock_.host_origin()
+                                        : cluster::corrected_time(readings.survey, agreed));
+    report_jump(
+        r_.world.trace, clock_.agreed_origin().value() - agreed, clock_.tolerance(),
+        "the cluster follows most of its clocks, so timers and expiry have moved with them");
     const bool is_confirmed = was_wrong && clock_.is_host_wrong();
     PROBE_IF(is_confirmed, "node.clock_overruled");
     confirmed_error_ = is_confirmed ? clock_.host_error() : milliseconds(0);
@@ -195,13 +207,8 @@ Result<void> ClockWatch::report_jumps_while_alone() {
     Result<void> waited = r_.state->wait_for_nodes(r_.state->nodes_version() + 1,
                                                    clock_.steady() + clock_survey_interval);
     if (!waited && waited.error().code == Code::cancelled) return waited;
-    const milliseconds jump = clock_.host_origin() - origin;
-    if (std::chrono::abs(jump) <= clock_.tolerance()) continue;
-    r_.world.trace.count("clock.jumps");
-    r_.world.trace.event(
-        io::Level::warn, "node.clock.jumped",
-        {{jump.count() > 0 ? "forward" : "back", wire::duration_text(std::chrono::abs(jump))},
-         {"why", "a single server follows its clock, so timers and expiry have moved with it"}});
+    report_jump(r_.world.trace, clock_.host_origin() - origin, clock_.tolerance(),
+                "a single server follows its clock, so timers and expiry have moved with it");
   }
   if (!clock_.agreed_origin()) publish(clock_.host_origin());
   return {};

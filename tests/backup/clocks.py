@@ -90,6 +90,23 @@ def one_wrong_clock(binary, folder):
         yield "no other clock is named", not any(log_says(first, "clock_wrong", f"name=n{n}") for n in (1, 2))
 
 
+def restart_without_the_deciding_clock(binary, folder):
+    with Site(preloading(binary, folder, MOVED_CLOCK, "_GNU_SOURCE"), folder) as site:
+        first, slow, third = nodes = site.cluster(3, "--replication", "2")
+        for node in nodes:
+            node.kill()
+            set_clock(node, -50 if node is slow else 0)
+        first.launch()
+        slow.launch()
+        wait_until(lambda: log_says(first, "no majority of the nodes agrees", "read=2") or log_says(first, "clock_wrong"),
+                   PATIENT, "they compare their clocks")
+        yield "the right clock is not overruled", not log_says(first, "clock_wrong")
+        third.start()
+        for node in nodes:
+            set_clock(node, DAY)
+        wait_until(lambda: metric(third, "perdure_clock_jumps_total"), PATIENT, "a jump of most clocks is reported")
+
+
 def single_server(binary, folder):
     with Site(preloading(binary, folder, MOVED_CLOCK, "_GNU_SOURCE"), folder) as site:
         node = site.node()
@@ -101,4 +118,4 @@ def single_server(binary, folder):
 
 
 if __name__ == "__main__":
-    sys.exit(run(one_wrong_clock, single_server))
+    sys.exit(run(one_wrong_clock, restart_without_the_deciding_clock, single_server))
