@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "engine/backup/repository.h"
+#include "engine/base/probe.h"
 #include "engine/io/random.h"
 
 namespace perdure::backup {
@@ -57,13 +58,25 @@ void keep_beating(io::World& world, io::Objects& bucket, std::uint64_t cluster,
                                            beat_interval_min, beat_interval_max);
   Repository repository(bucket, world.fibers, beat_interval_max);
   for (Instant next = world.fibers.now(); world.fibers.sleep_until(next);) {
-    next = world.fibers.now() + (owns_backup() ? interval : beat_interval_min);
-    if (!owns_backup()) continue;
+    const bool beats = owns_backup();
+    next = world.fibers.now() + (beats ? interval : beat_interval_min);
+    if (!beats) continue;
     // The coordinator's other requests report a bucket that fails.
     (void)repository.put(Keys(cluster).heartbeat(),
                          wire::encode(Heartbeat{.nonce = world.random.draw("backup.heartbeat"),
                                                 .interval = interval}));
   }
+}
+
+void stand_in_for_coordinator(io::World& world, io::Objects& bucket, std::uint64_t cluster,
+                              Duration archive_interval,
+                              const std::function<bool()>& lacks_coordinator) {
+  Repository repository(bucket, world.fibers, beat_interval_max);
+  keep_beating(world, bucket, cluster, archive_interval, [&] {
+    const bool stands_in = lacks_coordinator() && repository.get(Keys(cluster).heartbeat());
+    PROBE_IF(stands_in, "backup.heartbeat_without_coordinator");
+    return stands_in;
+  });
 }
 
 Result<bool> is_being_written(io::Fibers& fibers, io::Objects& bucket) {

@@ -16,6 +16,13 @@ namespace perdure::backup {
 void keep_beating(io::World& world, io::Objects& bucket, std::uint64_t cluster,
                   Duration archive_interval, const std::function<bool()>& owns_backup);
 
+// The same for any other node, which writes only while the cluster `lacks_coordinator`. Partitions
+// keep running then. It never writes the first heartbeat, since the bucket may be another
+// cluster's.
+void stand_in_for_coordinator(io::World& world, io::Objects& bucket, std::uint64_t cluster,
+                              Duration archive_interval,
+                              const std::function<bool()>& lacks_coordinator);
+
 // Parks for 3 to 11 s if no cluster writes to the bucket.
 Result<bool> is_being_written(io::Fibers& fibers, io::Objects& bucket);
 

@@ -30,6 +30,17 @@ Result<void> pause_if_original_runs(io::World& world, const backup::Options& opt
   return backup::save_seed(world, seed);
 }
 
+bool lacks_metadata_quorum(const cluster::ClusterState& state) {
+  std::size_t voters = 0, usable = 0;
+  for (const membership::NodeEntry& node : state.nodes().nodes) {
+    if (node.state == membership::NodeState::gone || !node.has(membership::NodeRole::metadata))
+      continue;
+    ++voters;
+    usable += state.is_usable(node.id) ? 1 : 0;
+  }
+  return !state.is_alone() && 2 * usable <= voters;
+}
+
 }  // namespace
 
 Result<void> restore_if_asked(Shard::Rooms& r) {
@@ -100,6 +111,12 @@ void start_backups(Shard::Rooms& r) {
     return;
   }
   r.archiver->start(*r.replicas);
+  const auto stand_in = [&r] {
+    backup::stand_in_for_coordinator(r.world, *r.bucket, r.layout.fingerprint,
+                                     r.options.backup.archive_every,
+                                     [&r] { return lacks_metadata_quorum(*r.state); });
+  };
+  if (r.first()) r.errands.start("backup.stand_in", stand_in, io::Stack::large);
   if (!r.store_of_metadata) return;
   r.backup_coordinator = std::make_unique<backup::Coordinator>(
       backup::Coordinator::Parts{.world = r.world,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
+#include <iostream>
 #include <nlohmann/json.hpp>
 
 #include "engine/backup/restore.h"
@@ -188,6 +189,8 @@ Result<void> read_export_source(Process& process, const ExportSource& source,
   if (is_server(source.from.front())) return read_server(world, source, sink, items);
   if (is_data_directory(source.from.front())) return read_directories(process, source, items);
   TRY_VOID(restore_backup(process, source));
+  std::cerr << "note: if the cluster of this backup still runs, import with --start-paused; "
+               "otherwise both run its unfinished invocations\n";
   return migration::export_restored(world, items);
 }
 
