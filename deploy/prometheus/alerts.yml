@@ -44,6 +44,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.instance }} has jumped, and timers and expiry have moved with it."
+      - alert: PerdureClusterPaused
+        expr: max by (namespace, job) (perdure_cluster_paused) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster accepts work but starts none. `perdure cluster resume` ends the pause.
       - alert: PerdurePartitionsWithoutLeader
         expr: max by (namespace, job) (perdure_cluster_partitions) - sum by (namespace, job) (perdure_partitions{mode="leader"}) > 0
         for: 1m

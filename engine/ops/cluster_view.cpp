@@ -86,6 +86,14 @@ Json warnings_json(const cluster::ClusterState& state) {
   if (std::string why = cluster::why_no_spare(state.nodes(), state.replication()); !why.empty())
     warnings.push_back(std::move(why));
   if (state.is_paused_by_restore()) warnings.push_back(cluster::why_paused_by_restore);
+  for (const cluster::PlanLine& line : state.plan().lines) {
+    for (const NodeId replica : line.frozen ? line.replicas : std::vector<NodeId>()) {
+      const membership::NodeEntry* const node = state.nodes().find(replica);
+      if (node == nullptr || node->state != membership::NodeState::draining) continue;
+      warnings.push_back("node " + node->name + " cannot finish draining while partition " +
+                         std::to_string(line.partition.raw()) + " is frozen");
+    }
+  }
   return warnings;
 }
 

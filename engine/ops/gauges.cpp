@@ -156,6 +156,8 @@ std::string cluster_gauges_text(const ClusterGaugeSources& r) {
   gauges.only("live", "1 if /health/live passes.", r.is_live ? 1 : 0);
   gauges.only("ready", "1 if /health/ready passes.", r.is_ready ? 1 : 0);
   gauges.only("cluster_partitions", "Partitions of the cluster.", r.node.partitions.size());
+  gauges.only("cluster_paused", "1 if no handler starts until an operator resumes the cluster.",
+              r.state != nullptr && r.state->is_paused() ? 1 : 0);
   gauges.only("data_loss_reports", "Reports of lost data that no operator has cleared.",
               r.loss_reports);
 

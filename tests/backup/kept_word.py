@@ -8,11 +8,12 @@ import sys
 import threading
 import time
 
-from bank import PATIENT, Site, insist, log_says, run, wait_until
+from bank import PATIENT, Site, insist, log_says, metric, run, sql, wait_until
 from damaged_backups import restores
 from odd_store import odd_store
 from old_copies import three_nodes, write
 from planned_stops import ran_once, running_steps
+from processes import start_all
 from service import Handler, Server
 
 
@@ -37,6 +38,45 @@ def no_node_to_spare(binary, folder):
         yield "the absent node is still a member", site.ask(third, "cluster", "wait-safe", "--timeout", "100s")[0] == 0
         yield "raising it again warns", \
             "no node to spare" in site.ask(first, "cluster", "reconfigure", "--replication", "3")[2]
+        insist(first, "node", "POST", "/cluster/replication", 2)
+        insist(first, "node", "POST", "/cluster/partitions/0/freeze")
+        holder = insist(first, "node", "GET", "/cluster/partitions")["partitions"][0]["replicas"][0]
+        insist(first, "node", "POST", f"/cluster/nodes/{holder}/draining")
+        wait_until(lambda: "is frozen" in site.ask(first, "cluster", "status")[1], PATIENT, "a stuck drain is named")
+
+
+def raised_replication(binary, folder):
+    with Site(binary, folder) as site:
+        first, *others = site.cluster(3, "--replication", "1")
+        site.register(first)
+        write(first, "before", 24)
+        insist(first, "node", "POST", "/cluster/replication", 2)
+        yield "it becomes safe", site.ask(first, "cluster", "wait-safe", "--timeout", "100s")[0] == 0
+        for node in site.nodes:
+            node.kill()
+        start_all(others)
+        yield "two nodes have what was written with one copy", \
+            len(sql(others[0], "select service_key from state where service_key like 'before%'")) == 24
+
+
+def new_replica_of_an_unreadable_log(binary, folder):
+    with Site(binary, folder) as site:
+        first, second, _ = site.cluster(3, "--replication", "1")
+
+        def replicas():
+            return insist(second, "node", "GET", "/cluster/status")["partitions"]
+
+        def led_by(*nodes):
+            return {each["id"] for each in replicas() if each["mode"] == "leader" and each["node"] in nodes}
+
+        wait_until(lambda: led_by(2) and led_by(3) and len(replicas()) == 4, PATIENT, "the leaders are balanced")
+        first.kill()  # It has the only copy of the first records of each log.
+        joining = site.node("--join", f"127.0.0.1:{second.ports['node']}")
+        joining.start()
+        insist(second, "node", "POST", "/cluster/nodes/2/draining")
+        insist(second, "node", "POST", "/cluster/nodes/3/draining")
+        wait_until(lambda: led_by(4) or log_says(joining, "processor.broken"), PATIENT, "the new node takes over")
+        yield "it starts from a snapshot, and leads only then", not log_says(joining, "processor.broken")
 
 
 def log_node_stops(binary, folder):
@@ -122,6 +162,22 @@ def copy_beside_production(binary, folder):
         yield "it runs at once if told to", not insist(told, "node", "GET", "/cluster/status")["paused"]
 
 
+def copy_beside_a_cluster_without_quorum(binary, folder):
+    with Site(binary, folder) as site:
+        bucket = str(site.folder / "bucket")
+        nodes = site.cluster(3, "--replication", "2", "--snapshot-destination", bucket)
+        site.register(nodes[0])
+        site.create(nodes[0])
+        wait_until(lambda: list(pathlib.Path(bucket).rglob("heartbeat*")), PATIENT, "the first heartbeat")
+        for node in nodes[:2]:
+            node.kill()
+        [copy] = site.cluster(1, "--restore-from", bucket)
+        yield "the copy is paused", insist(copy, "node", "GET", "/cluster/status")["paused"]
+        yield "a metric says so", metric(copy, "perdure_cluster_paused") == 1
+        yield "an export of that backup warns", \
+            "--start-paused" in site.perdure("export", "--from", f"file://{bucket}", "--to", site.folder / "out")[2]
+
+
 def single_server_without_small_files(binary, folder):
     with Site(binary, folder) as site:
         [node] = site.cluster(1)
@@ -137,5 +193,6 @@ def single_server_without_small_files(binary, folder):
 
 
 if __name__ == "__main__":
-    sys.exit(run(no_node_to_spare, log_node_stops, erratic_deployment, lost_catalog_with_late_listing,
-                 copy_beside_production, single_server_without_small_files))
+    sys.exit(run(no_node_to_spare, raised_replication, new_replica_of_an_unreadable_log, log_node_stops,
+                 erratic_deployment, lost_catalog_with_late_listing, copy_beside_production,
+                 copy_beside_a_cluster_without_quorum, single_server_without_small_files))

@@ -14,6 +14,8 @@ tests:
       - {series: 'perdure_ready{job="sick",instance="a"}', values: 0x70}
       - {series: 'perdure_node_unhealthy{job="well",instance="a",node="N2"}', values: 1x5 0x64}
       - {series: 'perdure_node_unhealthy{job="sick",instance="a",node="N2"}', values: 1x70}
+      - {series: 'perdure_cluster_paused{job="well",instance="a"}', values: 1x5 0x64}
+      - {series: 'perdure_cluster_paused{job="sick",instance="a"}', values: 1x70}
       - {series: 'perdure_clock_jumps_total{job="well",instance="a"}', values: 1x70}
       - {series: 'perdure_clock_jumps_total{job="sick",instance="a"}', values: 0x50 1x19}
       - {series: 'perdure_cluster_partitions{job="well",instance="a"}', values: 4x70}
@@ -72,7 +74,7 @@ tests:
       - expr: count by (job) (count by (job, alertname) (ALERTS{alertstate="firing"}))
         eval_time: 65m
         exp_samples:
-          - {labels: '{job="sick"}', value: 23}
+          - {labels: '{job="sick"}', value: 24}
   - name: releases of one name in several namespaces, and targets that go
     interval: 1m
     input_series:
