@@ -5,7 +5,7 @@ import re
 import subprocess
 from pathlib import Path
 
-from run import ROOT, Run
+from run import ROOT, Failure, Run
 
 SEEDS = 1000         # those of CI
 PROBE_SEEDS = 3000
@@ -13,6 +13,9 @@ PROBE_SEEDS = 3000
 REACHED_BY_REGRESSIONS = ("probe.backup.trimmed_records_were_archived", "probe.replica.tables_still_closing",
                           "probe.replica.trim_point_from_other_node", "probe.rocks.compaction_widened",
                           "probe.wal.head_repaired")
+# The least percentage of the cluster seeds that must really evaluate each property.
+PROPERTY_PERCENTS = {"true_time": 10, "its_word": 40, "no_harm": 45, "not_silent": 40, "back_to_normal": 70,
+                     "resources_returned": 25}
 EVENT = re.compile(r'\bevent\(\s*[^";]*"([a-z_]+\.[a-z_.]+)"')
 
 Counts = dict[str, dict[int, int]]  # executions, by file and line
@@ -65,12 +68,20 @@ def coverage(run: Run) -> str:
                         f"events that never fired: {' '.join(silent_events(results))}"])
 
 
+def require_property_shares(report: str) -> None:
+    found = re.findall(r"^property\.(\w+): evaluated in (\d+) of (\d+) seeds$", report, re.MULTILINE)
+    percents = {name: 100 * int(evaluated) // int(seeds) for name, evaluated, seeds in found}
+    for name, least in PROPERTY_PERCENTS.items():
+        if percents.get(name, 0) < least:
+            raise Failure(f"only {percents.get(name, 0)} % of the seeds evaluated {name}, instead of {least} %")
+
+
 def probes(run: Run) -> str:
-    """Run 3,000 new seeds, once, and fail if none of them reaches some probe."""
+    """Run 3,000 new seeds, once, and fail if none reaches some probe, or too few evaluate some property."""
     results, first = run.directory / "seeds.jsonl", run.seed * 1000
     simulator = run.build / "perdure-sim"
-    run.require("seeds", simulator, "run", "--seed-range", f"{first}:{first + PROBE_SEEDS}", "--jobs", run.jobs,
-                "--json", results)
+    require_property_shares(run.require("seeds", simulator, "run", "--seed-range", f"{first}:{first + PROBE_SEEDS}",
+                                        "--jobs", run.jobs, "--json", results))
     outcome = run.execute("probes", simulator, "coverage", "--probes", results)
     report = outcome.output()
     missed = set(re.findall(r"^never reached: (.+)$", report, re.MULTILINE))
