@@ -24,9 +24,10 @@ Result<void> resize_ballast(io::Disk& disk, std::uint64_t bytes, std::uint64_t m
   TRY(file, disk.open(ballast_file, io::Open::create));
   Result<void> resized = file->truncate(bytes + margin_bytes);
   if (!resized && resized.error().code != Code::full) return resized;
-  if (!file->truncate(resized ? bytes : 0)) (void)disk.remove(ballast_file);
+  Result<void> shrunk = file->truncate(resized ? bytes : 0);
+  if (!shrunk) (void)disk.remove(ballast_file);
   (void)file->sync();  // Some file systems give space back only then.
-  return resized;
+  return resized ? shrunk : resized;
 }
 
 std::uint64_t stored_bytes_of(const cluster::DiskFacts& facts) {
@@ -79,7 +80,9 @@ void Ballast::adjust(const cluster::DiskFacts& facts) {
   };
   if (!is_plenty_after(0)) {
     spent_.reset();
-    if (file_bytes_ && world_.disk.remove(ballast_file)) file_bytes_.reset();
+    if (!file_bytes_) return;
+    const Result<void> removed = world_.disk.remove(ballast_file);
+    if (removed || removed.error().code == Code::not_found) file_bytes_.reset();
     return;
   }
   const bool has_errors = std::ranges::any_of(facts.shards, &cluster::DiskUse::has_write_errors);
@@ -94,13 +97,10 @@ void Ballast::adjust(const cluster::DiskFacts& facts) {
 
 void Ballast::hold(std::uint64_t bytes, std::uint64_t margin_bytes, std::uint64_t stored_bytes) {
   const Result<void> resized = resize_ballast(world_.disk, bytes, margin_bytes);
-  if (resized) {
-    file_bytes_ = bytes;
-    spent_.reset();
-  }
+  file_bytes_ = resized ? bytes : 0;  // After any error, the next measurement tries again.
+  if (resized) spent_.reset();
   if (resized || resized.error().code != Code::full) return;
   PROBE("node.ballast_spent");
-  file_bytes_ = 0;
   if (!spent_) {
     spent_ = {.stored_bytes = stored_bytes};
     world_.trace.event(io::Level::warn, "node.disk.over_quota", {{"why", resized.error().detail}});
