@@ -227,8 +227,11 @@ void HealthTracker::blame_links(const HealthFacts& facts, Instant now, NodeVerdi
       const NodeId node = each.first;
       std::set<NodeId> absent = {node};
       for (const auto& [sick, verdict] : evidence) absent.insert(sick);
-      return std::tuple(each.second.size(), others_suffice(facts, absent),
-                        facts.nodes.find(node)->is_stateless(), node);
+      const NodeEntry& entry = *facts.nodes.find(node);
+      const bool has_only_copies =
+          facts.replication.copies < 2 && (entry.has(NodeRole::worker) || entry.has(NodeRole::log));
+      return std::tuple(each.second.size(), others_suffice(facts, absent), !has_only_copies,
+                        entry.is_stateless(), node);
     });
     evidence[blamed] = {.defect = Defect::unreachable, .peers = peers};
   }

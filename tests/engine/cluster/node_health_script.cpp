@@ -1,6 +1,6 @@
 // Drives the decisions of node_health.h from text. Times are in milliseconds.
 //
-//   cluster nodes=3 copies=2 [zones=2] [replace_after=60000] [stateless=4]
+//   cluster nodes=3 copies=2 [zones=2] [replace_after=60000] [stateless=4] [only_votes=1]
 //                                          odd and even nodes are in two zones
 //   report n=1 [stalled=3000] [typical=600] [slowest=900] [failing] [unreachable=2,3]
 //          [lost=dp_a] [reached=dp_a] [flapping=3]
@@ -62,6 +62,8 @@ class HealthDriver {
                               .state = membership::NodeState::active});
       if (id == tests::number(c, "stateless"))
         nodes_.nodes.back().roles = static_cast<std::uint32_t>(membership::NodeRole::ingress);
+      if (id == tests::number(c, "only_votes"))
+        nodes_.nodes.back().roles = static_cast<std::uint32_t>(membership::NodeRole::metadata);
       alive_[NodeId(id)] = {};
     }
     replication_ = {.copies = static_cast<std::uint32_t>(tests::number(c, "copies")),
