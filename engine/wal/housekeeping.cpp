@@ -63,6 +63,10 @@ Result<void> Wal::keep_house() {
   }
   const Result<void> prepared = prepare_next();
   if (!prepared && !is_full()) return prepared;
+  // In an idle log, no further trim would make the postponed ones durable.
+  if (has_put_off_ && !is_full() && !failure_ && !stopping_ &&
+      admit(bytes_to_tell(), Admission::finishing))
+    tell_what_was_put_off();
   if (worth_rolling()) begin_next();
   // Without room above all: a few frames may keep the file that is wanted.
   if (worth_moving()) TRY_VOID(move_survivors());

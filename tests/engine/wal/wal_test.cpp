@@ -461,6 +461,24 @@ TEST(Wal, ADropThatWasPutOffIsToldByTheNextSegment) {
   EXPECT_EQ(node.wal->find(LogletId(7)).has_value(), is_there);
 }
 
+TEST(Wal, APostponedDropBecomesDurableInAnIdleLog) {
+  WalNode node;
+  node.start();
+  ASSERT_TRUE(node.run([&] {
+    ASSERT_TRUE(node.write(7, 1, "gone"));
+    ASSERT_TRUE(node.wal->seal(LogletId(7)));
+    ASSERT_TRUE(node.wal->trim(LogletId(7), Offset(1)));
+    for (std::uint64_t offset = 1;
+         node.append(2, offset, record(offset, 200), Admission::reserved);)
+      ++offset;
+    ASSERT_EQ(node.wal->drop(LogletId(7)), Wal::later);
+    ASSERT_TRUE(node.loop->fibers.sleep_until(node.loop->in(seconds(5))));
+  }));
+  node.lose_power();
+  node.start();
+  EXPECT_FALSE(node.wal->find(LogletId(7)).has_value());
+}
+
 // The first segment is wanted no more, the second is too small for what comes, and power is lost
 // before there is anything in the third.
 TEST(Wal, ASegmentThatIsPassedOverTellsOfThoseBeforeIt) {
