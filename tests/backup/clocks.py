@@ -98,7 +98,7 @@ def restart_without_the_deciding_clock(binary, folder):
             set_clock(node, -50 if node is slow else 0)
         first.launch()
         slow.launch()
-        wait_until(lambda: log_says(first, "no majority of the nodes agrees", "read=2") or log_says(first, "clock_wrong"),
+        wait_until(lambda: log_says(first, "node.clock.undecided", "read=2") or log_says(first, "clock_wrong"),
                    PATIENT, "they compare their clocks")
         yield "the right clock is not overruled", not log_says(first, "clock_wrong")
         third.start()

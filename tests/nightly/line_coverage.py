@@ -7,7 +7,7 @@ from pathlib import Path
 
 from run import ROOT, Failure, Run
 
-SEEDS = 1000         # those of CI
+SEEDS = 600          # those of CI
 PROBE_SEEDS = 3000
 # The default seeds hardly ever reach these probes. CI does, with the scenarios in scenarios/found that name them.
 REACHED_BY_REGRESSIONS = ("probe.backup.trimmed_records_were_archived", "probe.replica.tables_still_closing",

@@ -32,6 +32,8 @@ constexpr Duration quiet_before_drill = seconds(4);  // longer than a leader wai
 constexpr Duration drill_poll = milliseconds(250), drill_at_most = std::chrono::minutes(9);
 constexpr std::size_t drill_keys = 8;
 constexpr std::uint64_t slowest_link_bytes_per_second = 1 << 20;  // that the harness draws
+// On that link, this is twice the smallest window of a shard's copies (docs/design/cluster.md).
+constexpr Duration link_queue_per_shard_max = milliseconds(250);
 using Latencies = std::array<Duration, drill_keys>;
 
 // What the recorder's observer, which outlives the drill, shares with it.
@@ -267,9 +269,29 @@ class Drill {
     universe().network().set_bandwidth(slowest_link_bytes_per_second);
   }
 
+  // Gossip, Raft and appends wait behind whatever a link has yet to send.
+  Result<void> check_link_queues() {
+    for (const Host* from : parts_.fleet.hosts()) {
+      for (const Host* to : parts_.fleet.hosts()) {
+        const Duration wait(universe().network().transmission(*from, *to, 0));
+        if (wait <= link_queue_per_shard_max * to->shards()) continue;
+        return fail(Code::failed, fmt::format("frames on {} wait for {}", link_name(*from, *to),
+                                              faults::show(wait)));
+      }
+    }
+    return sleep(milliseconds(20));
+  }
+
   Result<void> serve_while_copying() {
     TRY_VOID(set_replication(parts_.shape.copies + 1));
-    TRY_VOID(serve_through_faults());
+    io::Group watching(world_.fibers);
+    watching.start("drill.links", [this] {
+      while (require(check_link_queues(), "no-harm", "link", "copying delays all else")) {
+      }
+    });
+    const Result<void> served = serve_through_faults();
+    watching.stop();
+    TRY_VOID(served);
     return set_replication(parts_.shape.copies);
   }
 

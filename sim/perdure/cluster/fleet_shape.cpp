@@ -99,6 +99,7 @@ std::uint32_t FleetShape::roles_of(std::uint32_t index) const {
 
 std::vector<std::string> FleetShape::names() const {
   std::vector<std::string> all;
+  all.reserve(nodes);
   for (std::uint32_t i = 0; i < nodes; ++i) all.push_back(fmt::format("{}{}", prefix, i + 1));
   return all;
 }

@@ -173,11 +173,13 @@ void draw_sized_faults(Experiment& experiment, const FleetShape& shape, LastingF
   draw(std::type_identity<faults::DistantHost>(), lasting.faults.empty() ? 40 : 6);
 }
 
-// With a round trip between regions for each row, no query meets the deadline of the check. A real
-// server always has the usual sizes.
-void keep_query_pages_large(Experiment& experiment) {
-  for (const char* knob : {"query.result_piece_bytes", "routing.scan_piece_bytes",
-                           "routing.keys_of_a_read", "routing.attempts_of_a_piece"})
+// With a round trip between regions for each row or record, no request meets the deadline of the
+// check. A real server always has the usual sizes.
+void keep_usual_batches(Experiment& experiment) {
+  for (const char* knob :
+       {"query.result_piece_bytes", "routing.scan_piece_bytes", "routing.keys_of_a_read",
+        "routing.attempts_of_a_piece", "processor.pending_records_max", "log.window_records",
+        "log.window_bytes"})
     CHECK(experiment.choices().force(fmt::format("knob.{}#0", knob), choice_positions - 1));
 }
 
@@ -200,7 +202,7 @@ std::optional<LastingFaults> add_lasting_faults(Experiment& experiment, const Fl
   for (const faults::Misfortune& each : experiment.named_faults()) {
     if (!lasts_for_ever(each.fault)) continue;
     lasting.faults.push_back(each.fault);
-    if (kind_of(each.fault) == faults::Kind::distant_host) keep_query_pages_large(experiment);
+    if (kind_of(each.fault) == faults::Kind::distant_host) keep_usual_batches(experiment);
     lasting.alone_after = std::max(lasting.alone_after, each.at);
   }
   if (lasting.faults.empty()) return std::nullopt;
