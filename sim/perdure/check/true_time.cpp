@@ -21,20 +21,31 @@ constexpr Nanos time_per_drift = 1000;  // Two clocks may each drift by 500 ppm.
 TrueTime::TrueTime(Universe& universe, std::vector<Host*> nodes, Replicas& replicas)
     : universe_(universe),
       nodes_(std::move(nodes)),
-      lead_of_founder_(nodes_.front()->clocks().most_ahead()) {
+      lead_of_founder_(nodes_.front()->clocks().most_ahead()),
+      leads_(nodes_.size()) {
+  universe.recorder.observe([this](const TraceEvent& /*event*/) { read_clocks(); });
   replicas.on_committed([this](const CommittedRecord& committed) { follow(committed); });
+}
+
+// A node logs an event when it finds a clock wrong, or follows one.
+void TrueTime::read_clocks() {
+  const Nanos now = universe_.loop.now();
+  for (std::size_t i = 0; i < nodes_.size(); ++i) {
+    const HostClocks& clocks = nodes_[i]->clocks();
+    leads_[i] = std::max<Duration>(
+        {leads_[i], clocks.most_ahead(), clocks.wall(now) - clocks.true_time(now)});
+  }
 }
 
 // At no time were half of the clocks further ahead than this.
 Duration TrueTime::lead_of_majority() const {
-  std::vector<Duration> leads;
-  leads.reserve(nodes_.size());
-  for (Host* node : nodes_) leads.push_back(node->clocks().most_ahead());
+  std::vector<Duration> leads = leads_;
   std::ranges::sort(leads);
   return std::max(lead_of_founder_, leads[leads.size() / 2]);
 }
 
 void TrueTime::follow(const CommittedRecord& committed) {
+  read_clocks();
   check(committed, "its time", committed.record.at);
   for (const wire::Command& command : committed.record.commands) {
     const auto* const invoke = std::get_if<wire::Invoke>(&command.body);

@@ -28,11 +28,13 @@ class TrueTime {
  private:
   void follow(const CommittedRecord& committed);
   void check(const CommittedRecord& committed, std::string_view what, WallTime time);
+  void read_clocks();
   Duration lead_of_majority() const;
 
   Universe& universe_;
   const std::vector<Host*> nodes_;
   const Duration lead_of_founder_;  // It had no other clock to compare with.
+  std::vector<Duration> leads_;     // the most that each clock has been ahead, by any fault
   bool is_strict_ = false;
 };
 
