@@ -36,14 +36,24 @@ std::vector<std::uint32_t> shards_of(const Fleet& fleet) {
   return shards;
 }
 
-// A log server keeps state for each open loglet whose nodeset it is in.
-std::size_t open_loglet_members(const Fleet& fleet) {
-  std::size_t members = 0;
+// A log server keeps state for each open loglet whose nodeset it is in, and more if the leader is
+// another node.
+struct LogletMembers {
+  std::size_t all = 0, remote = 0;
+};
+
+LogletMembers open_loglet_members(const Fleet& fleet) {
+  LogletMembers members;
   for (Host* node : fleet.hosts()) {
     for (const ShardView& shard : shards_on(*node)) {
       if (!shard.replicas()) continue;
-      for (const auto& [partition, replica] : shard.replicas()->all())
-        members += replica->log() ? replica->log()->chain().loglets.back().nodeset.size() : 0;
+      for (const auto& [partition, replica] : shard.replicas()->all()) {
+        if (!replica->log()) continue;
+        const std::vector<log::Member>& nodeset = replica->log()->chain().loglets.back().nodeset;
+        members.all += nodeset.size();
+        members.remote += nodeset.size() - static_cast<std::size_t>(std::ranges::count(
+                                               nodeset, shard.layout().node, &log::Member::node));
+      }
     }
   }
   return members;
@@ -83,7 +93,7 @@ bool Resources::return_to_idle() {
   if (universe.loop.stopped() || excess_in(least).empty()) return !universe.loop.stopped();
 
   universe.recorder.count("check.resources.restarts", 1);
-  const std::size_t members = open_loglet_members(fleet_);
+  const LogletMembers before = open_loglet_members(fleet_);
   for (Host* node : fleet_.hosts()) node->crash(Death::process_crash);
   for (Host* node : fleet_.hosts()) {
     node->use_shards(node->shards());
@@ -96,9 +106,12 @@ bool Resources::return_to_idle() {
   raise_idle_levels();
   // The first leaders after a restart may choose among fewer nodes. Each member that their loglets
   // lack would hold one more of each type that the log and the WAL keep.
-  const std::size_t lacking = members - std::min(members, open_loglet_members(fleet_));
+  const LogletMembers after = open_loglet_members(fleet_);
+  const std::size_t lacking = before.all - std::min(before.all, after.all);
   for (auto& [type, level] : idle_)
     level += level > 0 && (type.starts_with("log.") || type.starts_with("wal.")) ? lacking : 0;
+  // They may also be members, where the earlier leaders were not.
+  idle_["log.remote_writers"] = before.remote;
   return comes_to_be(experiment_, Duration(), "resources-remain", [&] { return excess_in(least); });
 }
 
