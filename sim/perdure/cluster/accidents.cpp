@@ -7,6 +7,7 @@
 
 #include "sim/framework/world/random.h"
 #include "sim/perdure/cluster/faults_at_rest.h"
+#include "sim/perdure/cluster/restart_settings.h"
 #include "sim/perdure/cluster/small_disks.h"
 
 namespace perdure::sim {
@@ -44,9 +45,12 @@ class AccidentDrawer {
         "limit.small_disks", dice_.below(4) == 0 ? dice_.between(1, nodes_.size()) : 0);
     const bool is_quota = experiment_.alias("limit.quotas", one_in(3, "cluster.quotas")) != 0;
     for (std::size_t i = 0; i < std::min(count, nodes_.size()); ++i) {
-      const std::uint64_t reserve =
-          initial_reserve(setting_.shape.shards[i], setting_.options.segment_bytes);
       Dice dice = experiment_.dice("accidents.small_disk." + nodes_[i]);
+      // A node may start with more shards, whose reserve the other half of the disks then lack.
+      const bool fits_any =
+          restarts_change_settings(experiment_) && one_in(2, "accidents.any_shards." + nodes_[i]);
+      const std::uint64_t reserve = initial_reserve(
+          fits_any ? restart_shards_max : setting_.shape.shards[i], setting_.options.segment_bytes);
       experiment_.add_fault(
           {.fault = faults::SmallDisk{.host = nodes_[i],
                                       .free_bytes = reserve + dice.log_between(8 << 10, reserve),

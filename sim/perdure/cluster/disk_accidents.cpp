@@ -94,8 +94,6 @@ VolumeSnapshot::VolumeSnapshot(Host& host)
     : disk_(host.disk()), tables_(host.tables()), wipes_(host.wipes()) {
   disk_.power_loss();
   disk_.heal();
-  disk_.leave_free(faults::Weather().disk_bytes);
-  disk_.overstate_free(0);
   const std::vector<ShardView> shards = shards_on(host);
   if (shards.empty()) return;
   const cluster::Layout& layout = shards.front().layout();

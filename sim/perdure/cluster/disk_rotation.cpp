@@ -70,6 +70,7 @@ std::shared_ptr<RotationProgress> start_disk_rotation(Experiment& experiment, co
               : wait_for(world, *progress, {nodes[dice.below(nodes.size())]}, "/cluster/safe");
       if (!may_take || turn == disks) break;
       replace_disk_soon(universe, *fleet.hosts()[(first + turn) % nodes.size()]);
+      ++progress->replaced;
       if (!world.fibers.sleep_until(world.fibers.now() + std::chrono::milliseconds(1))) break;
     }
     progress->obstacle.clear();

@@ -13,6 +13,7 @@ namespace perdure::sim {
 struct RotationProgress {
   std::string obstacle = "no node has responded";  // empty once it is done
   bool is_cancelled = false;
+  std::uint32_t replaced = 0;  // disks
 };
 
 // Between events. It is done once the cluster is safe after the last disk, of which there may be

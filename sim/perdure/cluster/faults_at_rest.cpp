@@ -236,8 +236,12 @@ bool FaultsAtRest::survives_loss(const faults::Fault& fault) {
 
 bool FaultsAtRest::rotates_disks(std::size_t first, std::uint32_t disks) {
   const auto progress = start_disk_rotation(experiment_, fleet_, first, disks);
-  return comes_to_be(experiment_, rest_at_most * (disks + 1), "liveness.disk-rotation",
-                     [&] { return progress->obstacle; });
+  for (std::uint32_t turn = 0; turn <= disks; ++turn) {
+    if (!comes_to_be(experiment_, rest_at_most, "liveness.disk-rotation",
+                     [&] { return progress->replaced > turn ? "" : progress->obstacle; }))
+      return false;
+  }
+  return true;
 }
 
 bool FaultsAtRest::restores_copies(Host& host, Duration restart_after) {
@@ -273,6 +277,7 @@ bool FaultsAtRest::survives_old_files(Host& host, Duration age, bool may_be_whol
     snapshot.put_back_log(host, *stream);
   } else {
     snapshot.put_back(host);
+    enlarge_disk(experiment_, host);
   }
   if (snapshot.is_own_cluster()) cluster_.ignore_raft_member_on(host);
   if (!(snapshot.is_own_cluster() ? is_refused_soon : stays_refused)(experiment_, host))

@@ -26,7 +26,7 @@ void set_injector(Experiment& experiment, CheckedCluster& cluster,
 Injectors::Injectors(Experiment& experiment, CheckedCluster& cluster, LatentCorruption& corruption,
                      std::uint64_t segment_bytes)
     : small_disks_(experiment, cluster.fleet().hosts(), segment_bytes),
-      wrong_volumes_(experiment, cluster) {
+      wrong_volumes_(experiment, cluster, small_disks_) {
   using enum WrongVolumes::Volume;
   set_injector<faults::SmallDisk>(experiment, cluster, [this](Host& host, const auto& fault) {
     small_disks_.shrink(host, fault);

@@ -6,9 +6,13 @@
 
 namespace perdure::sim {
 
-bool draw_restarts_change_settings(Experiment& experiment) {
+bool restarts_change_settings(Experiment& experiment) {
   const std::uint64_t drawn = experiment.dice("node.restarts").below(2);
-  const bool changes = experiment.extra("limit.restarts_change_settings", drawn) != 0;
+  return experiment.extra("limit.restarts_change_settings", drawn) != 0;
+}
+
+bool draw_restarts_change_settings(Experiment& experiment) {
+  const bool changes = restarts_change_settings(experiment);
   if (changes) check_resharding(experiment.universe());
   return changes;
 }

@@ -14,6 +14,8 @@ namespace perdure::sim {
 inline constexpr std::uint32_t restart_shards_max = 3;
 
 // The setting "limit.restarts_change_settings". If it is on, this attaches reshard_rules.h.
+bool restarts_change_settings(Experiment& experiment);
+// The same, and if so it starts the checks of resharding.
 bool draw_restarts_change_settings(Experiment& experiment);
 
 // At each start of `host`, which was added with restart_shards_max shards or more.  Changes the

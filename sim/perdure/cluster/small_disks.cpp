@@ -47,6 +47,10 @@ void SmallDisks::start_operator() {
                                     [this] { start_operator(); });
 }
 
+void SmallDisks::on_volume_returned(Host& host) {
+  if (std::ranges::count(small_, &host, &Small::host) == 0) enlarge_disk(experiment_, host);
+}
+
 void SmallDisks::enlarge_all() {
   ++round_;
   while (!small_.empty()) enlarge(*small_.front().host);

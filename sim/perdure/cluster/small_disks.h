@@ -27,6 +27,8 @@ class SmallDisks {
 
   void shrink(Host& host, const faults::SmallDisk& fault);
   void start_operator();
+  // A volume that is put back keeps its size, unless the fault has ended meanwhile.
+  void on_volume_returned(Host& host);
   // The faults that follow assume that every node has space for all replicas.
   void enlarge_all();
 

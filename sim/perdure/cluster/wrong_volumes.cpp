@@ -42,6 +42,7 @@ class WrongVolumes::Accident : public std::enable_shared_from_this<Accident> {
                            : host_.wipes() != wipes_;
     if (stays) return;
     current_->put_back(host_);
+    all_.small_disks_.on_volume_returned(host_);
     host_.restart_after(0);
   }
 
@@ -99,6 +100,7 @@ class WrongVolumes::Accident : public std::enable_shared_from_this<Accident> {
     if (is_member_) all_.old_copies_.insert(snapshot_->voters());
     take_out_volume();
     snapshot_->put_back(host_);
+    all_.small_disks_.on_volume_returned(host_);
     restart("old_start", "from an old snapshot");
   }
 
@@ -118,8 +120,8 @@ class WrongVolumes::Accident : public std::enable_shared_from_this<Accident> {
   bool is_member_ = false, is_over_ = false;
 };
 
-WrongVolumes::WrongVolumes(Experiment& experiment, CheckedCluster& cluster)
-    : experiment_(experiment), replicas_(cluster.replicas()) {
+WrongVolumes::WrongVolumes(Experiment& experiment, CheckedCluster& cluster, SmallDisks& small_disks)
+    : experiment_(experiment), replicas_(cluster.replicas()), small_disks_(small_disks) {
   const FleetShape& shape = cluster.shape();
   for (std::uint32_t index = 0; index < shape.nodes; ++index) {
     if ((shape.roles_of(index) & std::to_underlying(membership::NodeRole::metadata)) != 0)

@@ -16,6 +16,7 @@
 
 #include "sim/framework/scenario.h"
 #include "sim/perdure/cluster/checked_cluster.h"
+#include "sim/perdure/cluster/small_disks.h"
 
 namespace perdure::sim {
 
@@ -28,7 +29,7 @@ class WrongVolumes {
     Duration age = {}, lasts = {};
   };
 
-  WrongVolumes(Experiment& experiment, CheckedCluster& cluster);
+  WrongVolumes(Experiment& experiment, CheckedCluster& cluster, SmallDisks& small_disks);
   void begin(Host& host, Mistake mistake);  // unless the host has one already
   void end();                               // for all of them, now
 
@@ -37,6 +38,7 @@ class WrongVolumes {
 
   Experiment& experiment_;
   Replicas& replicas_;
+  SmallDisks& small_disks_;
   std::vector<Host*> members_;             // of the metadata group
   std::multiset<std::size_t> old_copies_;  // for each that is in use, the voters that it knows
   std::map<std::string, std::shared_ptr<Accident>> accidents_;  // by host
