@@ -20,6 +20,20 @@ Result<void> wait_until_told_to_provision(const IdentityNeeds& r) {
   return {};
 }
 
+// A join uses up a node id, and removes a dead node of the same name. So a directory that could not
+// keep its new identity must fail before it.
+Result<void> check_can_keep_identity(io::Disk& disk) {
+  const Result<std::vector<std::string>> streams = disk.list("wal");
+  if (!streams && streams.error().code != Code::not_found) return std::unexpected(streams.error());
+  if (streams && !streams->empty()) {
+    return fail(
+        Code::corrupt,
+        "the data directory has a log but no storage marker: restore the marker, or keep this "
+        "directory and join as a new node with another, empty one");
+  }
+  return membership::keep_known_nodes(disk, {});
+}
+
 // Of an empty disk.
 Result<wal::StorageMarker> new_marker(const IdentityNeeds& r) {
   wal::StorageMarker marker{.cluster = r.options.cluster_name,
@@ -27,6 +41,7 @@ Result<wal::StorageMarker> new_marker(const IdentityNeeds& r) {
                             .streams = r.world.peers.shards(),
                             .id = r.world.random.draw("node.storage_id")};
   if (r.before_joining) TRY_VOID(r.before_joining());
+  if (!r.options.join.empty()) TRY_VOID(check_can_keep_identity(r.world.disk));
   r.layout.streams = marker.streams;
   r.layout.storage_id = marker.id;
   Result<JoinAnswer> joined = join(r.world, r.options, r.entry(), r.told_to_provision);

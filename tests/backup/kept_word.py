@@ -4,6 +4,7 @@
 """
 import pathlib
 import random
+import shutil
 import sys
 import threading
 import time
@@ -11,7 +12,7 @@ import time
 from bank import PATIENT, Site, insist, log_says, metric, run, sql, wait_until
 from damaged_backups import restores
 from odd_store import odd_store
-from old_copies import three_nodes, write
+from old_copies import is_refused, three_nodes, write
 from planned_stops import ran_once, running_steps
 from processes import start_all
 from service import Handler, Server
@@ -192,7 +193,31 @@ def single_server_without_small_files(binary, folder):
         yield "it starts with all its data", insist(node, "ingress", "POST", "/Account/a/balance") == 2
 
 
+def unusable_directory(binary, folder):
+    with Site(binary, folder) as site:
+        first, _, third = site.cluster(3, "--replication", "2")
+        yield "it is safe", site.ask(first, "cluster", "wait-safe", "--timeout", "100s")[0] == 0
+
+        def members():
+            return {(node["id"], node["state"]) for node in insist(first, "node", "GET", "/cluster/status")["nodes"]}
+
+        before = members()
+        third.kill()
+        directory = pathlib.Path(third.folder)
+        marker = (directory / "storage-marker").rename(site.folder / "marker")
+        yield "a log without its marker is refused", is_refused(third, "no storage marker")
+        yield "before the node is replaced", members() == before
+        kept = directory.rename(site.folder / "kept")
+        (directory / "nodes").mkdir(parents=True)  # No file can be renamed to that.
+        yield "a directory that cannot be written is refused", is_refused(third, "Is a directory")
+        yield "before it gets a node id", members() == before
+        shutil.rmtree(directory)
+        marker.rename(kept.rename(directory) / "storage-marker")
+        third.start()
+        yield "the node returns with its marker", site.ask(third, "cluster", "wait-safe", "--timeout", "100s")[0] == 0
+
+
 if __name__ == "__main__":
     sys.exit(run(no_node_to_spare, raised_replication, new_replica_of_an_unreadable_log, log_node_stops,
                  erratic_deployment, lost_catalog_with_late_listing, copy_beside_production,
-                 copy_beside_a_cluster_without_quorum, single_server_without_small_files))
+                 copy_beside_a_cluster_without_quorum, single_server_without_small_files, unusable_directory))
