@@ -47,6 +47,14 @@ bool has_any_clock_stepped(const Universe& universe) {
 
 }  // namespace
 
+FlowChecker::FlowChecker(Universe& universe, LimitHistory& limits, std::set<std::string> services)
+    : universe_(universe), limits_(limits), services_(std::move(services)) {
+  universe.recorder.observe_debug("log.appended", [this](const TraceEvent& event) {
+    settled_at_append_.try_emplace({event.number("partition"), event.number("lsn")},
+                                   limits_.settled());
+  });
+}
+
 const FlowChecker::Invocation* FlowChecker::find(const Id& id) const {
   const auto found = invocations_.find(id);
   return found == invocations_.end() ? nullptr : &found->second;
@@ -145,9 +153,12 @@ void FlowChecker::follow_invocation(const CommittedRecord& committed, const Id& 
   }
   if (!invocations_.contains(id)) {
     if (!row || !services_.contains(row->target.service)) return;
+    // A leader grants a free slot when it appends the record, however late that commits.
+    const auto appended = settled_at_append_.find({committed.partition.raw(), committed.lsn.raw()});
+    const bool is_decided = committed.record.free_slot && appended != settled_at_append_.end();
     invocations_[id] = {.target = row->target,
                         .counters = limits_.counters_of(row->target),
-                        .oldest_version = limits_.settled()};
+                        .oldest_version = is_decided ? appended->second : limits_.settled()};
   }
   Invocation& invocation = invocations_.at(id);
   Partition& partition = partitions_[committed.partition];

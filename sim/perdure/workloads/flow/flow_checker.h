@@ -38,8 +38,7 @@ class FlowChecker {
   };
 
   // It follows only the invocations of these services.
-  FlowChecker(Universe& universe, LimitHistory& limits, std::set<std::string> services)
-      : universe_(universe), limits_(limits), services_(std::move(services)) {}
+  FlowChecker(Universe& universe, LimitHistory& limits, std::set<std::string> services);
 
   void follow(const CommittedRecord& committed);
 
@@ -95,6 +94,8 @@ class FlowChecker {
   std::map<PartitionId, Partition> partitions_;
   std::map<FlowCounter, std::size_t> used_;  // slots, or permits if the counter is cluster-wide
   std::map<Permit, std::vector<FlowCounter>> granted_;
+  // LimitHistory::settled() when a record was first appended there, by partition and LSN
+  std::map<std::pair<std::uint64_t, std::uint64_t>, std::uint64_t> settled_at_append_;
 };
 
 }  // namespace perdure::sim
