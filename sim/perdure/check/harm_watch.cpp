@@ -2,8 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
+
+#include "engine/wire/ids.h"
 
 namespace perdure::sim {
 
@@ -20,6 +23,9 @@ HarmWatch::HarmWatch(const nlohmann::json& status, Obligations owed, bool moves_
 
 std::string HarmWatch::see(const TraceEvent& event) {
   const std::string host(event.host);
+  if (event.name == "drill.step.began") return see_closure(std::string(event.text("invocation")));
+  if (std::ranges::none_of(names_, [&host](const auto& node) { return node.second == host; }))
+    return "";  // It is of another cluster.
   is_upgrading_ = is_upgrading_ || event.name == "node.features.in_use";
   if (event.name == "processor.leader.announced")
     return see_takeover(event.number("partition"), host);
@@ -34,12 +40,22 @@ std::string HarmWatch::see(const TraceEvent& event) {
 
 std::string HarmWatch::see_takeover(std::uint64_t partition, const std::string& leader) {
   const std::string before = std::exchange(leaders_[partition], leader);
+  closures_.erase(partition);
   // The other leaders are balanced again when a node loses its partitions. A leader announces a new
   // feature level by taking over from itself.
   const bool has_cause = before != leader ? owed_.named_max() > 0 || moves_replicas_
                                           : owed_.concerns(leader) || is_upgrading_;
   return has_cause ? ""
                    : fmt::format("{} took over partition {} from {}", leader, partition, before);
+}
+
+std::string HarmWatch::see_closure(const std::string& invocation) {
+  const std::uint64_t key = wire::InvocationId::from_text(invocation).value().partition_key;
+  const std::uint64_t partition = wire::partition_of(key, leaders_.size()).raw();
+  const std::string& leader = leaders_.at(partition);
+  if (closures_[partition].insert(invocation).second || owed_.concerns(leader)) return "";
+  return fmt::format("the closure of {} began again, although {} still leads partition {}",
+                     invocation, leader, partition);
 }
 
 }  // namespace perdure::sim

@@ -1,10 +1,11 @@
-// The check `no-harm`: each takeover, election, verdict and exit traces to an active fault. A
-// takeover repeats every running closure, also when a leader takes over from itself.
+// The check `no-harm`: each takeover, election, verdict, exit and repeated closure traces to an
+// active fault.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <nlohmann/json_fwd.hpp>
+#include <set>
 #include <string>
 
 #include "sim/framework/world/recorder.h"
@@ -23,11 +24,13 @@ class HarmWatch {
 
  private:
   std::string see_takeover(std::uint64_t partition, const std::string& leader);
+  std::string see_closure(const std::string& invocation);
 
   const Obligations owed_;
   const bool moves_replicas_;
-  std::map<std::uint64_t, std::string> names_;    // by node id
-  std::map<std::uint64_t, std::string> leaders_;  // by partition
+  std::map<std::uint64_t, std::string> names_;               // by node id
+  std::map<std::uint64_t, std::string> leaders_;             // by partition
+  std::map<std::uint64_t, std::set<std::string>> closures_;  // begun under those leaders
   bool is_upgrading_ = false;
 };
 

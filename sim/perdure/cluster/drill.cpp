@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <functional>
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -16,8 +17,10 @@
 #include "sim/framework/world/guests.h"
 #include "sim/perdure/check/harm_watch.h"
 #include "sim/perdure/check/properties.h"
+#include "sim/perdure/cluster/drill_deployments.h"
 #include "sim/perdure/cluster/drill_plan.h"
 #include "sim/perdure/cluster/settling.h"
+#include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/workloads/requests.h"
 
 namespace perdure::sim {
@@ -29,8 +32,10 @@ using std::chrono::seconds;
 constexpr Duration accepted_within = seconds(10);  // docs/user/cluster.md
 constexpr Duration alerted_within = seconds(12), normal_within = seconds(20);
 constexpr Duration quiet_before_drill = seconds(4);  // longer than a leader waits to renew a loglet
-constexpr Duration drill_poll = milliseconds(250), drill_at_most = std::chrono::minutes(9);
+constexpr Duration drill_poll = milliseconds(250), drill_at_most = std::chrono::hours(1);
 constexpr std::size_t drill_keys = 8;
+constexpr int steps_at_fault = 4;
+constexpr std::uint64_t lag_max = 16;  // records, of a replica that has caught up
 constexpr std::uint64_t slowest_link_bytes_per_second = 1 << 20;  // that the harness draws
 // On that link, this is twice the smallest window of a shard's copies (docs/design/cluster.md).
 constexpr Duration link_queue_per_shard_max = milliseconds(250);
@@ -159,6 +164,14 @@ class Drill {
     return {};
   }
 
+  // A node with small budgets may refuse it.
+  void start_step() {
+    if (!parts_.plan.runs_steps) return;
+    (void)request(
+        {.authority = serving_.front() + ":8080", .method = "POST", .target = "/Drill/step/send"},
+        now() + accepted_within);
+  }
+
   Result<Latencies> write_all(Duration within) {
     Result<Latencies> latencies;
     const Instant began = now();
@@ -244,10 +257,12 @@ class Drill {
     TRY(before, status());
     parts_.state->harm.emplace(before, owed_, /*moves_replicas=*/parts_.plan.copied_bytes > 0);
     parts_.true_time.set_strict(true);
+    for (int step = 0; step < steps_at_fault; ++step) start_step();
     inject_faults();
-    for (const Instant end = now() + parts_.plan.lasts; now() < end;) {
+    for (const Instant end = now() + parts_.plan.lasts; now() < end || is_copying_;) {
       TRY_VOID(require_writes("safe", "a cluster that was safe and ready accepts no write"));
       (void)send(new_key_++, now() + accepted_within);  // It gives the deployment work.
+      start_step();
       TRY_VOID(sleep(seconds(1)));
     }
     parts_.state->harm.reset();
@@ -259,7 +274,7 @@ class Drill {
 
   // The kept results are the state. A node with small budgets may refuse some of the calls.
   void add_state_and_slow_links() {
-    constexpr std::size_t body_bytes = 16 << 10;
+    const std::size_t body_bytes = std::max<std::size_t>(16 << 10, parts_.plan.copied_bytes / 512);
     Dice dice = universe().dice("drill.state");
     for (std::size_t bytes = 0; bytes < parts_.plan.copied_bytes; bytes += body_bytes) {
       std::string body(body_bytes, ' ');
@@ -282,6 +297,40 @@ class Drill {
     return sleep(milliseconds(20));
   }
 
+  // Each call is stored with its result, in the log and in a snapshot, and one link may carry all.
+  // Each piece takes a round trip, so a distant node may need minutes.
+  Duration transfer_time_max() const {
+    const std::size_t bytes = 4 * parts_.plan.copied_bytes;
+    std::size_t piece_bytes = bytes;
+    for (Host* node : parts_.fleet.hosts()) {
+      for (const ShardView& shard : shards_on(*node))
+        piece_bytes = std::min(piece_bytes, shard.options().snapshot_piece_bytes);
+    }
+    const Duration round_trip = parts_.plan.distance ? 2 * parts_.plan.distance->delay : Duration();
+    return seconds(bytes / slowest_link_bytes_per_second) +
+           round_trip * static_cast<Duration::rep>(bytes / piece_bytes);
+  }
+
+  Result<void> expect_copies() {
+    const Instant began = now();
+    const auto are_complete = [this]() -> Result<void> {
+      TRY(cluster, status());
+      std::map<std::uint64_t, std::vector<std::uint64_t>> applied;
+      for (const nlohmann::json& replica : cluster.at("partitions"))
+        applied[replica.at("id")].push_back(replica.value("applied", std::uint64_t{0}));
+      for (const auto& [partition, lsns] : applied) {
+        if (lsns.size() <= parts_.shape.copies ||
+            std::ranges::min(lsns) + lag_max < std::ranges::max(lsns))
+          return fail(Code::failed, cluster.at("partitions").dump());
+      }
+      return {};
+    };
+    TRY_VOID(require(retry_for(rest_at_most + transfer_time_max(), are_complete), "back-to-normal",
+                     "copy", "a new replica does not catch up"));
+    if (now() - began >= std::chrono::minutes(1)) count("check.long_copies");
+    return {};
+  }
+
   Result<void> serve_while_copying() {
     TRY_VOID(set_replication(parts_.shape.copies + 1));
     io::Group watching(world_.fibers);
@@ -289,6 +338,8 @@ class Drill {
       while (require(check_link_queues(), "no-harm", "link", "copying delays all else")) {
       }
     });
+    is_copying_ = true;
+    watching.start("drill.copies", [this] { is_copying_ = !expect_copies(); }, io::Stack::large);
     const Result<void> served = serve_through_faults();
     watching.stop();
     TRY_VOID(served);
@@ -391,6 +442,7 @@ class Drill {
   const Obligations owed_;
   std::vector<std::string> serving_;
   bool has_witness_ = false;  // a node that no fault impairs
+  bool is_copying_ = false;
   std::size_t new_key_ = drill_keys;
 };
 
@@ -432,6 +484,23 @@ bool passes_drill(Experiment& experiment, const Fleet& fleet, const FleetShape& 
     return false;
   experiment.end_faults();
   return comes_to_rest(experiment, fleet);
+}
+
+bool passes_drawn_drill(Experiment& experiment, const CheckedCluster& cluster, TrueTime& true_time,
+                        std::size_t copied_bytes) {
+  const std::optional<std::string> echo = deploy_for_drill(experiment, cluster.fleet());
+  if (!echo) return false;
+  DrillPlan plan = copied_bytes > 0
+                       ? DrillPlan{.copied_bytes = copied_bytes}
+                       : draw_drill(experiment.dice("cluster.drill"), cluster.shape(), *echo);
+  plan.runs_steps = true;
+  return passes_drill(experiment, cluster.fleet(), cluster.shape(), true_time, std::move(plan));
+}
+
+bool has_drill(Experiment& experiment) { return experiment.extra("limit.fault_drill", 1) != 0; }
+
+void add_property_marks(Verdict& verdict) {
+  for (const std::string_view mark : property::all) verdict.marks.try_emplace(std::string(mark), 0);
 }
 
 }  // namespace perdure::sim

@@ -80,6 +80,8 @@ DrillPlan draw_drill(Dice dice, const FleetShape& shape, const std::string& depl
   }
   if (dice.below(10) == 0 && shape.copies < shape.copies_max()) {
     plan.copied_bytes = dice.between(512 << 10, 2 << 20);
+    if (dice.below(4) == 0)
+      plan.distance = {.host = node, .delay = 80ms, .lasts = until_drill_ends};
   } else if (theme == slow_syncs) {
     plan.lasts = 1s;
     plan.faults = {faults::DiskStall{.host = node, .lasts = draw_span(dice, 50ms, 300ms)}};

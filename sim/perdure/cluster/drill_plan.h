@@ -24,6 +24,7 @@ struct DrillPlan {
   std::size_t copied_bytes = 0;
   // The operator first adds a copy, and the faults begin as soon as the cluster calls itself safe.
   bool raises_replication = false;
+  bool runs_steps = false;  // of Drill/step, which must then be registered
 };
 
 // `deployment` is the host that serves Echo/echo.

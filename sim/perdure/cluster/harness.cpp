@@ -22,7 +22,6 @@
 #include "sim/perdure/cluster/checked_cluster.h"
 #include "sim/perdure/cluster/disk_accidents.h"
 #include "sim/perdure/cluster/drill.h"
-#include "sim/perdure/cluster/echo_deployment.h"
 #include "sim/perdure/cluster/faults_at_rest.h"
 #include "sim/perdure/cluster/fleet.h"
 #include "sim/perdure/cluster/injectors.h"
@@ -59,8 +58,8 @@ const std::vector<std::string> crash_marks = {"node.joined",
                                               "node.replica.leads_no_longer",
                                               "node.checkpoint.done"};
 
-// In half of the seeds, and where a scenario asks for it.  The others have what would be one loss
-// too many beside a disk: tables that rot, chaos before the cluster has formed.
+// In half of the seeds, and where a scenario asks for it. Only the others may have faults before
+// the cluster has formed, when a disk has the only copy.
 bool may_lose_disks(Experiment& experiment, const Plan& plan) {
   const auto loses_data = [](faults::Kind kind) { return faults::entry(kind).loses_data; };
   const bool asked = std::ranges::any_of(plan.rules.always, loses_data) ||
@@ -120,9 +119,7 @@ class ClusterRun {
                                  original_.metadata_group().elections(), original_.epochs().moves(),
                                  restored_ ? "; restored" : "");
     if (lasting_) verdict.drawn += "; " + show_all(lasting_->faults);
-    for (const std::string_view mark : property::all) {
-      if (has_fault_drill_) verdict.marks.try_emplace(std::string(mark), 0);
-    }
+    if (has_fault_drill_) add_property_marks(verdict);
     if (has_fault_drill_ && workload_.ends_all_work())
       verdict.marks.try_emplace(std::string(property::resources_returned), 0);
     // A check that never looked proves nothing.
@@ -166,12 +163,8 @@ class ClusterRun {
   }
 
   bool passes_drawn_drill(CheckedCluster& cluster) {
-    if (!has_fault_drill_) return true;
-    const std::optional<std::string> deployment = deploy_echo(*experiment_, cluster.fleet());
-    return deployment &&
-           passes_drill(
-               *experiment_, cluster.fleet(), cluster.shape(), true_time_of(cluster),
-               draw_drill(experiment_->dice("cluster.drill"), cluster.shape(), *deployment));
+    return !has_fault_drill_ ||
+           sim::passes_drawn_drill(*experiment_, cluster, true_time_of(cluster));
   }
 
   void run_with_accidents() {
@@ -199,10 +192,9 @@ class ClusterRun {
     heal_ = experiment.setting_ms("time.heal_ms", workload_.heal_timeout());
     options_ = draw_node_options(experiment);
     options_.remove_stateless_after = seconds(1);  // All nodes have data, so none may be removed.
-    has_fault_drill_ = experiment.extra("limit.fault_drill", 1) != 0;
+    has_fault_drill_ = has_drill(experiment);
     if (!feature_) draw_faults();
-    // Beside a lasting fault, the core must serve every request.
-    if (!feature_ && !lasting_) memory_.emplace(experiment, options_);
+    if (!feature_) memory_.emplace(experiment, options_);
     workload_.configure(experiment, original_.shape(), options_);
     Dice dice = experiment.dice("cluster.backups");
     const bool needs_bucket =
@@ -313,11 +305,10 @@ class ClusterRun {
   bool survives_faults() {
     Experiment& experiment = *experiment_;
     experiment.have_fair_weather(false);
-    // Beside a disk that is lost this would be one loss too many.
-    const bool no_disk_goes = !operated_ && plan_.misfortunes.empty() && !disks_go_ && !lasting_ &&
-                              !has_fault(faults::Kind::empty_volume) &&
-                              !has_fault(faults::Kind::old_volume);
-    let_tables_rot(experiment, fleet().hosts(), no_disk_goes);
+    // Corrupt tables use up the budget, so they are rarer where other faults need it.
+    const bool is_budget_free = !operated_ && plan_.misfortunes.empty() && !disks_go_ && !lasting_;
+    const bool competes = experiment.explores() && experiment.dice("tables.compete").below(4) == 0;
+    let_tables_rot(experiment, fleet().hosts(), is_budget_free || competes);
     experiment.budget().limit_wrong_clocks((original_.shape().nodes - 1) / 2);
     injectors_.emplace(experiment, original_, corruption_, options_.segment_bytes);
     workload_.start();
@@ -343,6 +334,7 @@ class ClusterRun {
   }
 
   void end_all_but_lasting_faults() {
+    memory_.value().set_pressure(false);
     injectors_->end();
     injectors_->small_disks().enlarge_all();
     operator_->finish();

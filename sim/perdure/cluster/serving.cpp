@@ -228,20 +228,25 @@ void let_tables_rot(Experiment& experiment, const std::vector<Host*>& nodes, boo
   const bool drawn = experiment.dice("tables.rots").below(2) == 0;
   if (experiment.setting("limit.tables_rot", may && drawn ? 1 : 0) == 0) return;
   Universe& universe = experiment.universe();
+  // The budget counts this as it does any other risk to the data of a node.
+  const auto is_allowed = [&experiment](const Host& node) {
+    return experiment.budget().spend(faults::EmptyVolume{.host = node.name()}).has_value();
+  };
   Dice live = experiment.dice("tables.unreadable");
   if (const std::uint64_t at_ms =
           experiment.extra("limit.corrupt_tables_at_ms", live.below(20'000))) {
     Host* const node = nodes[live.below(nodes.size())];
-    universe.loop.after(at_ms * millisecond, Life(), Kind::nemesis, 0, [node] {
+    universe.loop.after(at_ms * millisecond, Life(), Kind::nemesis, 0, [node, is_allowed] {
+      if (!is_allowed(*node)) return;
       for (const PartitionId id : replicated_on(*node))
         node->tables().make_unreadable(fmt::format("partition-{}", id.raw()));
     });
   }
   for (Host* const node : nodes) {
-    node->on_death([&universe, node](Death) {
+    node->on_death([&universe, node, is_allowed](Death) {
       Dice dice =
           universe.dice("tables.rot", std::uint64_t{node->number()} << 32 | node->crashes());
-      if (dice.below(8) != 0) return;
+      if (dice.below(8) != 0 || !is_allowed(*node)) return;
       node->tables().rot();
       universe.recorder.count("tables.rotted", 1);
     });

@@ -15,8 +15,10 @@
 #include "sim/perdure/check/trims.h"
 #include "sim/perdure/cluster/checked_cluster.h"
 #include "sim/perdure/cluster/disk_accidents.h"
+#include "sim/perdure/cluster/drill.h"
 #include "sim/perdure/cluster/node_guest.h"
 #include "sim/perdure/cluster/serving.h"
+#include "sim/perdure/cluster/settling.h"
 #include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/workloads/backup/cluster_backup.h"
 #include "sim/perdure/workloads/backup/guarded_bucket.h"
@@ -164,6 +166,7 @@ class BackupRun {
     starts_paused_ = flag("limit.start_paused", 4);
     loses_local_copies_ = flag("limit.lose_local_snapshots", 4);
     restores_at_rest_ = experiment_->extra("limit.restore_at_rest", 1) != 0;
+    has_drill_ = has_drill(*experiment_) && restored_.shape().nodes > 1;
     // Two clusters in one consumer group would each get only some of its partitions.
     if (!original_survives_) topics_.enable_sometimes(*experiment_, options_);
     journals_.set_clock([this] { return universe_.loop.now(); });
@@ -193,6 +196,7 @@ class BackupRun {
       if (experiment_->chaos(victims, backup_chaos)) finish();
     }
     Verdict verdict = experiment_->verdict();
+    if (true_time_) add_property_marks(verdict);
     verdict.drawn += fmt::format("; {} nodes with replication {}, restored to {} with {}",
                                  original_.shape().nodes, original_.shape().copies,
                                  restored_.shape().nodes, restored_.shape().copies);
@@ -341,10 +345,17 @@ class BackupRun {
     const std::uint64_t restored =
         shards_on(*restored_.fleet().hosts().front()).front().layout().fingerprint;
     if (migration_.keeps_backups()) check_garbage(restored);
+    if (has_drill_ && !passes_restored_drill()) return;
     // The point after the snapshot may have been under way.
     if (old_copy_ && bucket_.catalog(bucket_.original())->generation > copied_at_ + 1)
       start_old_copy();
     if (restores_at_rest_ && migration_.keeps_backups()) restore_beside(restored);
+  }
+
+  bool passes_restored_drill() {
+    true_time_.emplace(universe_, restored_.fleet().hosts(), restored_.replicas());
+    return comes_to_rest(*experiment_, restored_.fleet()) &&
+           passes_drawn_drill(*experiment_, restored_, *true_time_);
   }
 
   // Under faults, a restore may not notice that its original still runs. Now it must.
@@ -473,13 +484,14 @@ class BackupRun {
                                    .is_migrated = migration_.is_enabled()};
   std::map<std::string, RestoredWitness> witnesses_;  // by host
   std::optional<FlowWorkload> flow_;
+  std::optional<TrueTime> true_time_;
 
   std::optional<VolumeSnapshot> old_copy_;
   std::uint64_t copied_at_ = 0;    // the generation of the catalog
   bool restores_at_rest_ = false;  // once more, beside the restored cluster
   Duration restore_at_ = {};
   bool original_survives_ = false, restores_manual_point_ = false, damages_snapshots_ = false;
-  bool starts_paused_ = false, loses_local_copies_ = false;
+  bool starts_paused_ = false, loses_local_copies_ = false, has_drill_ = false;
   bool registered_ = false, restoring_ = false, resumed_ = false;
   std::uint64_t oldest_acceptable_ = 0;
   std::optional<std::uint64_t> restore_to_;

@@ -158,6 +158,7 @@ void SettingRules::check_deployment(const reference::Invocation& invocation, std
   const std::optional<std::string> share = share_since(since);
   if (!second_ || !share || has_unknown_request_) return;
   const wire::Target& target = invocation.target();
+  if (target.service == "Drill") return;  // It has a deployment of its own.
   const bool is_on_second = invocation.deployment == second_;
   bool belongs_on_second = !share->empty();
   if (belongs_on_second && share != "100") {

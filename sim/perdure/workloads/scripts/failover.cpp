@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -13,6 +14,7 @@
 
 #include "sim/framework/network/network.h"
 #include "sim/framework/world/guests.h"
+#include "sim/perdure/cluster/drill.h"
 #include "sim/perdure/cluster/shard_view.h"
 #include "sim/perdure/workloads/requests.h"
 #include "sim/perdure/workloads/scripts/loaded_cluster.h"
@@ -42,9 +44,12 @@ class FailoverRun {
         cluster_.experiment().chaos({.nodes = cluster_.fleet().names()}, milliseconds(0))) {
       std::uint64_t round = 0;
       while (round < rounds_ && run_round(round)) ++round;
+      // The drill comes first, because its links may be too slow for a large record.
+      if (round == rounds_ && has_drill_) drill();
       if (round == rounds_ && large_call_bytes_ > 0) serve_large_call();
     }
     Verdict verdict = cluster_.experiment().verdict();
+    if (true_time_) add_property_marks(verdict);
     verdict.drawn += fmt::format("; {} nodes, replication {}; longest waits in ms: {}", shape.nodes,
                                  shape.copies, fmt::join(waits_, ", "));
     return verdict;
@@ -76,6 +81,11 @@ class FailoverRun {
     large_call_bytes_ = experiment.extra("limit.large_call_kib", shape.nodes == 3 ? large_kib : 0)
                         << 10;
     shape.segment_bytes = std::max(shape.segment_bytes, 2 * large_call_bytes_);
+    has_drill_ = has_drill(experiment);
+    // With all disks and checks in memory, a run needs about 80 times as much.
+    copied_bytes_ = experiment.extra("limit.copied_kib",
+                                     dice.below(3) == 0 ? dice.log_between(2 << 10, 8 << 10) : 0)
+                    << 10;
     return shape;
   }
 
@@ -128,6 +138,14 @@ class FailoverRun {
                          failure_names.at(static_cast<std::size_t>(failure)), waits_.back(),
                          faults::show(bound_))});
     return false;
+  }
+
+  // The drills of the other scenarios have drawn settings, and this one has the defaults.
+  void drill() {
+    if (!cluster_.wait_until("liveness.at-rest", [this] { return cluster_.is_healthy(); })) return;
+    true_time_.emplace(cluster_.universe(), cluster_.fleet().hosts(),
+                       cluster_.checked().replicas());
+    passes_drawn_drill(cluster_.experiment(), cluster_.checked(), *true_time_, copied_bytes_);
   }
 
   // Each transfer takes longer than any that the nodes have seen.
@@ -237,14 +255,16 @@ class FailoverRun {
     return *hosts[dice.below(hosts.size())];
   }
 
+  std::optional<TrueTime> true_time_;  // It outlives the experiment.
   LoadedCluster cluster_;
   std::uint32_t clients_ = 0;
   std::uint64_t rounds_ = 0;
   std::uint64_t large_call_bytes_ = 0;
+  std::uint64_t copied_bytes_ = 0;
   Duration sync_time_{0};
   Duration stall_{0};
   Duration bound_{0};
-  bool only_freezes_ = false;
+  bool only_freezes_ = false, has_drill_ = false;
   std::vector<Duration::rep> waits_;  // in ms, of each round
 };
 

@@ -35,6 +35,7 @@ class LoadedCluster {
   Experiment& experiment() { return *experiment_; }
   Universe& universe() { return experiment_->universe(); }
   const Fleet& fleet() const { return cluster_->fleet(); }
+  CheckedCluster& checked() { return cluster_.value(); }  // after form()
 
   // The functions that return a bool run the simulation, and return false after a finding.
   // Starts the nodes and waits until each can serve and has its replicas. Call this once.
