@@ -5,166 +5,142 @@ namespace perdure::sim {
 
 std::string_view focus_table() {
   return R"table(
-probe.backup.catalog_conflict generated 13
+probe.backup.catalog_conflict generated 2
   cluster.backups#0 0 333
+  cluster.backups#1 200 500
   cluster.bucket_damage#0 334 1000
   cluster.bucket_damage#1 0 250
   cluster.bucket_damage#3 0 500
   cluster.bucket_damage#4 40 200
+  cluster.list_lag#1 40 500
+probe.backup.cut_moved_back generated 25
+  node.options#0 750 1000
 probe.backup.cut_moved_back backup 50
   swarm.code_sites#0 0 400
+probe.backup.cut_moved_back cluster 25
+  node.options#0 750 1000
 probe.backup.leader_changed_in_window generated 25
   cluster.backups#0 40 333
   node.options#0 900 1000
-  races#1 334 1000
 probe.cluster.deployment_unreachable generated 25
-  cluster.backups#0 0 333
   cluster.backups#1 500 1000
   cluster.lasting_fault#0 500 666
-  cluster.lasting_fault#1 0 500
+  cluster.lasting_fault#1 40 500
   cluster.shape#1 125 1000
   knob.migration.inline_entries_bytes#0 0 600
-  knob.migration.inline_entries_bytes#1 0 625
   knobs#0 334 1000
   migration#0 500 1000
-probe.cluster.deployment_unreachable cluster 21
+probe.cluster.deployment_unreachable cluster 25
   cluster.lasting_fault#0 500 666
-  cluster.lasting_fault#1 0 500
+  cluster.lasting_fault#1 40 500
   cluster.shape#1 125 1000
 probe.cluster.join_before_founder generated 25
-  cluster.forms_first#0 0 333
+  cluster.forms_first#0 0 375
   swarm.wipe_disk#0 500 1000
 probe.cluster.join_before_founder cluster 25
-  cluster.forms_first#0 0 333
+  cluster.forms_first#0 0 375
   swarm.wipe_disk#0 500 1000
 probe.cluster.join_before_founder backup 50
   backup.shape.r#0 500 1000
 probe.cluster.last_copy_not_replaced cluster 25
   cluster.lasting_fault#1 500 1000
-probe.cluster.node_was_removed cluster 25
-  cluster.operated#0 0 500
-  swarm.profile#0 0 400
+probe.cluster.node_was_removed generated 6
+  cluster.operated#0 125 500
+  trigger.probe.raft.leader_removed#0 375 400
 probe.cluster.removal_refused_for_open_loglet generated 25
+  cluster.end#0 0 333
   cluster.lasting_fault#1 500 1000
   cluster.operated#0 0 500
   swarm.wipe_disk#0 0 500
-probe.cluster.sick_again generated 25
-  cluster.quotas#0 300 1000
 probe.flow.permit_requested_by_newer_schema generated 25
   cluster.backups#0 0 333
   cluster.backups#1 500 1000
   generator.set_limit#0 0 666
   migration#0 0 500
-probe.flow.permit_requested_by_newer_schema backup 50
-  flow.workload#0 40 250
 probe.gossip.late_within_grace generated 25
   knob.rpc.large_message_bytes#0 0 600
-  knob.rpc.large_message_bytes#1 0 200
+  knob.rpc.large_message_bytes#1 0 300
   knobs#0 334 1000
 probe.gossip.late_within_grace cluster 25
   knob.rpc.large_message_bytes#0 0 600
-  knob.rpc.large_message_bytes#1 0 200
+  knob.rpc.large_message_bytes#1 0 300
   knobs#0 334 1000
 probe.invoker.proposal_fenced generated 25
   migration#1 500 1000
+probe.jobs.deferred_page generated 3
+  generator.start_job#0 0 375
+  knob.processor.journal_piece_bytes#0 0 600
+  knob.processor.journal_piece_bytes#1 0 666
+  knobs#0 334 1000
 probe.jobs.listing_continued generated 25
   generator.start_job#0 0 333
-  swarm.profile#0 80 400
+  swarm.profile#0 200 400
+probe.kafka.record_in_head_start generated 25
+  generator.produce#0 0 500
+  generator.set_time_to_live#0 0 600
 probe.kafka.record_in_head_start backup 50
   backup.plan#1 250 1000
   backup.shape.r#0 500 1000
   kafka.enabled#0 0 200
-probe.kafka.record_in_head_start generated 25
-  generator.produce#0 0 500
-probe.kafka.records_deleted cluster 3
-  kafka.enabled#0 0 200
-  kafka.retention#0 500 1000
-probe.kafka.topic_has_another_id cluster 22
-  kafka.enabled#0 0 200
-  kafka.new_topic#0 500 1000
-  rate.fault.bucket_lag#0 750 1000
-  swarm.bucket_lag#0 0 500
 probe.kafka.topic_replaced cluster 25
   kafka.enabled#0 0 200
   kafka.new_topic#0 500 1000
   kafka.new_topic#3 500 1000
   kafka.new_topic#4 0 500
   knob.invoker.bytes#0 0 600
-  knob.invoker.bytes#1 0 200
+  knobs#0 334 1000
 probe.kafka.topic_replaced kafka 50
   kafka.new_topic#0 500 1000
 probe.kafka.topic_replaced backup 50
   backup.plan#1 250 1000
   kafka.enabled#0 0 200
-probe.log.chain_trim_failed log_cluster 50
+probe.log.chain_trim_failed log_cluster 47
   log_cluster.shape#5 334 1000
   log_cluster.terms#3 500 1000
-probe.log.chain_trim_failed generated 25
-  cluster.shape#2 40 500
-  rate.fault.sync_error#0 625 1000
-  swarm.sync_error#0 0 500
 probe.log.seal_timed_out generated 25
   cluster.lasting_fault#1 40 500
   swarm.disk_full#0 0 500
-probe.log.tail_relocated log_cluster 50
-  log_cluster.shape#1 334 1000
-  log_cluster.shape#2 125 333
-probe.log.trimmed_on_another_node generated 25
+probe.log.seal_timed_out cluster 25
+  cluster.lasting_fault#1 0 500
+probe.log.trimmed_on_another_node generated 8
   cluster.shape#1 40 125
-probe.log.trimmed_on_another_node cluster 19
-  cluster.shape#1 40 125
-  kafka.enabled#0 0 200
-probe.migration.journal_continued generated 4
-  cluster.backups#0 0 333
-  cluster.backups#1 500 1000
-  knob.migration.inline_entries_bytes#0 0 600
-  knob.migration.inline_entries_bytes#1 0 625
-  knobs#0 334 1000
-  migration#0 500 1000
 probe.migration.lanes_merged generated 25
   generator.pause_or_resume#0 40 500
-probe.migration.lanes_merged backup 50
-  flow.workload#0 40 250
+probe.migration.message_delivered backup 50
+  migration#0 500 1000
 probe.migration.message_delivered generated 25
   cluster.backups#0 0 333
   cluster.backups#1 500 1000
+  knob.processor.journal_piece_bytes#0 0 600
+  knobs#0 334 1000
   migration#0 500 1000
-probe.migration.message_delivered backup 50
+probe.migration.message_had_arrived backup 50
   migration#0 500 1000
 probe.migration.message_had_arrived generated 25
   cluster.backups#0 0 333
   cluster.backups#1 500 1000
   migration#0 500 1000
   swarm.code_sites#0 0 500
-probe.migration.message_had_arrived backup 50
-  migration#0 500 1000
-probe.migration.permit_imported generated 20
-  cluster.backups#0 0 333
-  cluster.backups#1 500 1000
-  generator.set_limit#0 0 666
-  migration#0 500 1000
-  swarm.slow_disk#0 0 500
+probe.migration.permit_imported backup 38
+  flow.workload#0 0 250
+probe.node.incarnation_recovered single_node 49
+  node.small_files#0 0 333
 probe.node.log_older_than_directory generated 25
-  generator.produce#0 0 500
   swarm.wipe_disk#0 80 500
+probe.processor.checkpoint_repeated generated 25
+  swarm.io_error#0 0 500
 probe.processor.checkpoint_repeated cluster 25
   swarm.io_error#0 0 500
-probe.processor.checkpoint_repeated contract 50
+probe.processor.checkpoint_repeated backup 50
+  swarm.io_error#0 0 500
+probe.processor.checkpoint_repeated contract 12
+  knob.tables.saved_bytes_max#0 0 600
+  knob.tables.saved_bytes_max#1 0 333
   node.options#4 0 100
 probe.processor.evicted_messages_exhausted generated 25
   node.bounds#0 500 1000
-  node.budgets#6 40 125
-probe.processor.evicted_messages_exhausted cluster 16
-  node.bounds#0 500 1000
-  node.budgets#6 40 125
-probe.processor.held_head_met_a_lock generated 25
-  cluster.old_files#0 500 1000
-  cluster.shape#1 125 1000
-  generator.scopes#0 334 1000
-  generator.set_limit#0 0 666
-  swarm.wipe_disk#0 0 500
-probe.processor.held_head_met_a_lock flow_control 50
-  swarm.bridge#0 0 500
+probe.processor.output_inherited generated 25
+  generator.restart#0 0 500
 probe.processor.permit_request_withdrawn generated 25
   generator.release#0 0 375
   generator.set_limit#0 0 666
@@ -172,10 +148,7 @@ probe.processor.promise_met_an_expired_run generated 25
   generator.service_A#0 667 1000
   generator.service_B#0 750 1000
   generator.services#0 250 1000
-  knob.tables.saved_bytes_max#0 0 600
   knobs#0 334 1000
-probe.processor.removed_request_repeated generated 25
-  swarm.code_sites#0 0 500
 probe.processor.removed_request_repeated single_node 50
   swarm.code_sites#0 40 500
 probe.processor.removed_request_repeated flow_control 50
@@ -183,66 +156,67 @@ probe.processor.removed_request_repeated flow_control 50
 probe.processor.scoped_state_back_filled generated 25
   cluster.old_files#0 0 500
   cluster.old_level#0 600 1000
-  cluster.shape#1 125 1000
+  generator.release#0 0 375
   generator.scopes#0 334 1000
+  generator.step.AWAIT_PROMISE#0 500 1000
   swarm.wipe_disk#0 0 500
-probe.processor.waits_behind_held_head flow_control 50
-  swarm.bridge#0 0 500
-  swarm.frame_loss#0 40 500
+probe.processor.waits_behind_held_head generated 25
+  generator.scopes#0 334 1000
+probe.processor.waits_behind_held_head backup 50
+  flow.workload#0 40 250
+  swarm.swizzle#0 0 500
+probe.query.live_rows_selected contract 32
+  knob.query.dormant_min#0 40 300
+  knobs#0 334 1000
 probe.raft.leader_removed raft_cluster 50
   raft.plan#5 334 1000
   swarm.profile#0 0 400
-probe.raft.leader_removed generated 25
-  cluster.operated#0 0 500
-probe.raft.leader_removed cluster 25
-  cluster.operated#0 0 500
 probe.raft.leaving_member_campaigns generated 25
+  cluster.operated#0 0 500
   generator.services#0 750 1000
-probe.replica.closed_during_checkpoint generated 4
-  cluster.lasting_fault#0 200 333
-probe.replica.epoch_conflict follower_reads 50
-  node.scrub#1 0 333
+  knob.registry.packed_revision_bytes_min#0 0 600
+  knobs#0 334 1000
 probe.replica.offered_snapshot_too_old generated 25
   cluster.backups#0 0 375
-probe.replica.offered_snapshot_too_old cluster 25
-  cluster.backups#0 0 375
+probe.replica.trim_leaves_stalled_archive generated 6
+  cluster.lasting_fault#0 700 875
 probe.replica.trim_overtook_repair generated 25
   cluster.lasting_fault#1 500 1000
   migration#1 500 1000
+  swarm.partition#0 0 500
   swarm.wipe_disk#0 0 500
+probe.replica.trim_overtook_repair cluster 25
+  swarm.partition#0 0 500
+probe.replica.trim_point_from_other_node generated 25
+  swarm.slow_link#0 0 500
+  tables.rots#0 0 500
 probe.reshard.no_space generated 25
+  cluster.backups#1 500 1000
   node.restarts#0 500 1000
   schedule.fault.disk_full#0 500 1000
   swarm.disk_full#0 0 500
   swarm.profile#0 400 1000
-probe.reshard.no_space cluster 25
+probe.reshard.no_space cluster 11
   kafka.enabled#0 0 200
   kafka.new_topic#0 500 1000
   node.restarts#0 500 1000
   schedule.fault.disk_full#0 500 1000
   swarm.disk_full#0 0 500
   swarm.profile#0 400 1000
-probe.reshard.no_space flow_control 50
-  node.restarts#0 500 1000
-  swarm.disk_full#0 0 500
-probe.reshard.no_space traced_calls 50
-  node.scrub#1 0 333
-probe.wal.head_repaired generated 25
-  cluster.empty_starts#0 500 1000
-  swarm.sigterm#0 0 500
+probe.wal.old_frame_corrupt generated 25
+  node.scrub#1 40 333
 probe.wal.old_frame_corrupt log_cluster 50
   log_cluster.shape#1 334 1000
   log_cluster.wipes#0 250 1000
 probe.wal.old_frame_corrupt cluster 25
   cluster.shape#1 125 1000
-  node.scrub#1 0 333
+  node.scrub#1 40 333
   scrub.corruption#0 0 600
   swarm.wipe_disk#0 500 1000
 probe.wal.size_limit_reached log_cluster 50
   log_cluster.tight#0 0 500
   log_cluster.tight#1 0 166
-  swarm.rolling_restart#0 0 500
-probe.wal.survivors_need_the_reserve generated 14
+probe.wal.survivors_need_the_reserve generated 25
   cluster.lasting_fault#0 900 1000
   cluster.lasting_fault#1 40 500
   cluster.lasting_fault#4 0 200
