@@ -4,6 +4,7 @@
 
 #include "engine/io/clock.h"
 #include "engine/metadata/metadata_update.h"
+#include "engine/metadata/parallel_reads.h"
 #include "engine/wire/codec.h"
 
 namespace perdure::metadata {
@@ -27,12 +28,14 @@ Result<log::VersionedChain> chain_of(const Versioned& found) {
 
 Result<std::vector<log::VersionedChain>> MetadataChains::read(
     const std::vector<PartitionId>& partitions) {
-  std::vector<log::VersionedChain> chains;
-  for (const PartitionId partition : partitions) {
-    TRY(found, metadata_.get(chain_key(partition), world_.clock.steady() + chain_patience));
+  std::vector<log::VersionedChain> chains(partitions.size());
+  const auto read_chain = [&](std::size_t i) -> Result<void> {
+    TRY(found, metadata_.get(chain_key(partitions[i]), world_.clock.steady() + chain_patience));
     TRY(chain, chain_of(found));
-    chains.push_back(std::move(chain));
-  }
+    chains[i] = std::move(chain);
+    return {};
+  };
+  TRY_VOID(io::in_parallel(world_.fibers, parallel_reads, partitions.size(), read_chain));
   return chains;
 }
 

@@ -13,7 +13,7 @@ constexpr Duration schema_watch_pause = std::chrono::milliseconds(100);
 
 SchemaView::SchemaView(io::World& world, metadata::Metadata& metadata)
     : world_(world),
-      copy_(metadata,
+      copy_(metadata, world.fibers,
             [this] {
               world_.trace.event(io::Level::debug, "node.schema.seen",
                                  {{"version", copy_.schema().version}});

@@ -1,8 +1,7 @@
 #include "engine/query/parallel.h"
 
-#include <algorithm>
-
 #include "engine/io/fibers.h"
+#include "engine/io/parallel.h"
 
 namespace perdure::query {
 namespace {
@@ -14,29 +13,11 @@ constexpr std::size_t query_fibers_max = 2;
 
 Result<void> in_parallel(const Reading& reading, std::size_t count,
                          const std::function<Result<void>(std::size_t)>& task) {
-  if (count <= 1 || reading.fibers == nullptr) {
+  if (reading.fibers == nullptr) {
     for (std::size_t i = 0; i < count; ++i) TRY_VOID(task(i));
     return {};
   }
-  Result<void> result;
-  std::size_t started = 0, ended = 0;
-  io::Event progress(*reading.fibers);
-  io::Group workers(*reading.fibers);
-  for (std::size_t i = 0; i < std::min(count, query_fibers_max); ++i) {
-    workers.start("query.read", [&] {
-      while (result && started < count) {
-        Result<void> done = task(started++);
-        if (result && !done) result = std::move(done);
-        if (++ended == count || !result) progress.notify_all();
-      }
-    });
-  }
-  while (result && ended < count) {
-    Result<void> waited = progress.wait();
-    if (result && !waited) result = std::move(waited);
-  }
-  workers.stop();
-  return result;
+  return io::in_parallel(*reading.fibers, {"query.read", query_fibers_max}, count, task);
 }
 
 Result<void> yield_query(const Reading& reading) {

@@ -1,8 +1,12 @@
 #include "engine/registry/schema_copy.h"
 
+#include <algorithm>
+#include <iterator>
 #include <string>
+#include <vector>
 
 #include "engine/base/probe.h"
+#include "engine/metadata/parallel_reads.h"
 
 namespace perdure::registry {
 
@@ -57,14 +61,26 @@ Result<void> SchemaCopy::advance(metadata::Versioned head, const Read& read) {
 // Reads the parts in which `root` is ahead of the copy. Returns false if one has changed again.
 Result<bool> SchemaCopy::fetch(const SchemaRoot& root, SchemaDecoder::Parts& fetched,
                                const Read& read) {
+  const auto is_ahead = [this](const SchemaPart& part) {
+    return part.version > root_.version_of(part.number);
+  };
+  std::vector<SchemaPart> ahead;
+  std::ranges::copy_if(root.parts, std::back_inserter(ahead), is_ahead);
   bool fits = true;
-  for (const SchemaPart& part : root.parts) {
-    if (part.version <= root_.version_of(part.number)) continue;
+  const auto fetch_part = [&](std::size_t i) -> Result<void> {
+    const SchemaPart& part = ahead[i];
+    if (!is_ahead(part)) return {};  // Another fiber was faster.
     if (fetched[part.number].version < part.version) {
       TRY(found, read(schema_part_key(part.number), part.version - 1));
       fetched[part.number] = std::move(found);
     }
     fits = fits && fetched[part.number].version == part.version;
+    return {};
+  };
+  if (fibers_ != nullptr) {
+    TRY_VOID(io::in_parallel(*fibers_, metadata::parallel_reads, ahead.size(), fetch_part));
+  } else {
+    for (std::size_t i = 0; i < ahead.size(); ++i) TRY_VOID(fetch_part(i));
   }
   return fits;
 }

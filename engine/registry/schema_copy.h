@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "engine/io/fibers.h"
 #include "engine/metadata/metadata.h"
 #include "engine/registry/schema_parts.h"
 
@@ -17,6 +18,9 @@ class SchemaCopy {
   // `changed` is called in the turn in which there is a newer version. It must not park.
   explicit SchemaCopy(metadata::Metadata& store, std::function<void()> changed = {})
       : store_(store), changed_(std::move(changed)) {}
+  // This one reads several parts at a time.
+  SchemaCopy(metadata::Metadata& store, io::Fibers& fibers, std::function<void()> changed)
+      : store_(store), fibers_(&fibers), changed_(std::move(changed)) {}
 
   // Both are valid until the caller parks.
   const wire::Schema& schema() const { return schema_; }
@@ -37,6 +41,7 @@ class SchemaCopy {
   void take(std::uint64_t version, SchemaRoot root);
 
   metadata::Metadata& store_;
+  io::Fibers* const fibers_ = nullptr;
   const std::function<void()> changed_;
   wire::Schema schema_;
   SchemaRoot root_;

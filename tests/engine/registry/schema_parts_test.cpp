@@ -7,6 +7,7 @@
 #include "engine/registry/schema_copy.h"
 #include "engine/registry/schema_rules.h"
 #include "engine/wire/packed_revisions.h"
+#include "host/manual_loop.h"
 
 namespace perdure::registry::schema_parts_test {
 namespace {
@@ -15,6 +16,7 @@ class SchemaParts : public testing::Test, public metadata::Metadata {
  public:
   Result<metadata::Versioned> get(std::string_view key, Instant /*deadline*/) override {
     if (before_read) std::exchange(before_read, {})(key);
+    if (round_trip) TRY_VOID(round_trip());
     metadata::Versioned found = state.get(key);
     bytes_read += found.value.size();
     return found;
@@ -71,6 +73,7 @@ class SchemaParts : public testing::Test, public metadata::Metadata {
 
   metadata::MetadataState state;
   std::function<void(std::string_view key)> before_read;
+  std::function<Result<void>()> round_trip;
   std::uint64_t proposals = 0;
   std::size_t bytes_read = 0, bytes_written = 0;
   SchemaCopy writer{*this}, reader{*this};
@@ -91,6 +94,27 @@ TEST_F(SchemaParts, AChangeWritesAndReadsLittleOfALargeSchema) {
   bytes_read = 0;
   expect_current(reader);
   EXPECT_LT(bytes_read, 4'000);
+}
+
+TEST_F(SchemaParts, AStartTakesFewRoundTripsAndSurvivesAFailedOne) {
+  for (std::uint64_t n = 1; n <= 200; ++n) ASSERT_TRUE(store(with_rule(std::to_string(n))));
+  ASSERT_GT(writer.root().parts.size(), 64U);
+  constexpr Duration one = std::chrono::milliseconds(200);
+  host::ManualLoop loop;
+  round_trip = [&, reads = 0]() mutable -> Result<void> {
+    if (++reads == 40) return fail(Code::retry_later, "there is no leader");
+    return loop.fibers.sleep_until(loop.in(one));
+  };
+  SchemaCopy copy(*this, loop.fibers, {});
+  ASSERT_TRUE(loop.run([&] {
+    const Result<void> failed = copy.refresh(Instant());
+    ASSERT_FALSE(failed);
+    EXPECT_EQ(failed.error().code, Code::retry_later);
+    EXPECT_EQ(copy.schema().version, 0U);
+    const Instant deadline = loop.in(6 * one);
+    expect_current(copy);
+    EXPECT_LT(loop.fibers.now(), deadline);
+  }));
 }
 
 TEST_F(SchemaParts, EveryListSurvivesAdditionsChangesAndRemovals) {
