@@ -50,6 +50,10 @@ class CrashFile final : public io::File {
   Result<std::uint64_t> size() override { return content_->now.size(); }
   Result<void> truncate(std::uint64_t size) override {
     disk_.pause();
+    if (size < content_->now.size() && disk_.shrinks_to_fail_ > 0) {
+      --disk_.shrinks_to_fail_;
+      return fail(Code::failed, "input/output error");
+    }
     if (size > content_->now.size()) TRY_VOID(disk_.room_for(size - content_->now.size()));
     if (!disk_.effect()) disk_.never_return();
     CrashDisk::Write write{.truncate_to = size};

@@ -50,6 +50,7 @@ class CrashDisk final : public perdure::io::Disk {
   void run_on(perdure::io::Fibers& fibers) { fibers_ = &fibers; }  // of the new process
   void fail_syncs(std::uint32_t count) { syncs_to_fail_ = count; }
   void fail_reads(std::uint32_t count) { reads_to_fail_ = count; }
+  void fail_shrinks(std::uint32_t count) { shrinks_to_fail_ = count; }  // of files
   void limit(std::optional<std::uint64_t> bytes) { limit_ = bytes; }
   void flip(const std::string& path, std::uint64_t at);  // one byte of it rots
   void overwrite(const std::string& path, std::uint64_t at, std::string_view bytes);
@@ -94,7 +95,7 @@ class CrashDisk final : public perdure::io::Disk {
   std::uint64_t effects_ = 0, crash_at_ = UINT64_MAX, syncs_ = 0, files_made_ = 0;
   std::uint64_t bytes_written_ = 0;
   bool crashed_ = false;
-  std::uint32_t syncs_to_fail_ = 0, reads_to_fail_ = 0;
+  std::uint32_t syncs_to_fail_ = 0, reads_to_fail_ = 0, shrinks_to_fail_ = 0;
   std::optional<std::uint64_t> limit_;
 };
 

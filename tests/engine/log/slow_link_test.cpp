@@ -76,5 +76,32 @@ TEST(SlowLink, ARepairWaitsLongerEachTimeForTheOnlyCopy) {
   }));
 }
 
+// Node 1 has the only copy of the last record. Each of the others in turn says at once what it
+// holds, but its disk hangs.
+TEST(SlowLink, ARepairPassesOverANodeWhoseDiskHangs) {
+  using std::chrono::milliseconds;
+  for (const NodeId hung : {NodeId(2), NodeId(3)}) {
+    LogNodes nodes(4);
+    nodes.members.pop_back();
+    nodes.start();
+    ASSERT_TRUE(nodes.run([&] {
+      Log& first = *nodes.must_open(1);
+      nodes.drop = [](NodeId from, NodeId /*to*/, std::string_view /*frame*/) {
+        return from == NodeId(1);
+      };
+      EXPECT_FALSE(nodes.commits(first, "a", milliseconds(20)));
+      nodes.takes = [hung](NodeId to, const Question& question) -> Duration {
+        if (to != hung) return milliseconds(to == NodeId(1) ? 0 : 20);
+        return std::chrono::hours(std::holds_alternative<DigestAsk>(question.what) ? 0 : 1);
+      };
+      Log* const second = nodes.must_open(4);
+      first.stop();
+      ASSERT_NE(second, nullptr);
+      EXPECT_EQ(second->tail(), Lsn(2));
+      second->stop();
+    }));
+  }
+}
+
 }  // namespace
 }  // namespace perdure::log
