@@ -13,9 +13,9 @@ namespace perdure::sim {
 
 inline constexpr std::uint32_t restart_shards_max = 3;
 
-// The setting "limit.restarts_change_settings". If it is on, this attaches reshard_rules.h.
+// The setting "limit.restarts_change_settings".
 bool restarts_change_settings(Experiment& experiment);
-// The same, and if so it starts the checks of resharding.
+// The same. If it is on, this also attaches reshard_rules.h.
 bool draw_restarts_change_settings(Experiment& experiment);
 
 // At each start of `host`, which was added with restart_shards_max shards or more.  Changes the
