@@ -68,6 +68,9 @@ struct Options {
   Duration stall_timeout = std::chrono::seconds(10);  // without a commit: the log ends
   // If set, it replaces `replication`, which an operator may lower while the log waits for nodes.
   std::function<Replication()> current_replication = {};
+  // If set, it is asked before each seal. A writer that has been replaced meanwhile would otherwise
+  // seal the loglet of its successor. Opening then fails with `fenced`.
+  std::function<bool()> is_writer = {};
 };
 
 // How a log reaches other nodes; a log that stands alone has none.

@@ -48,6 +48,8 @@ class Opening {
       if (own &&
           (found.front().chain.loglets.empty() || found.front().chain.loglets.back().id != *own))
         return fail(Code::fenced, "another writer extended the log's chain");
+      if (options_.is_writer && !options_.is_writer())
+        return fail(Code::fenced, "another node is to write the log");
       TRY_VOID(seal_all(found));
       auto swapped = extend_all(found);
       if (!swapped && !worth_another_look(swapped.error())) {

@@ -86,7 +86,8 @@ log::Options Replica::log_options() const {
           .readers = std::move(wished.readers),
           .window_records = knob("log.window_records", log::Options().window_records),
           .window_bytes = knob("log.window_bytes", needs_.options.bounds.append_bytes),
-          .current_replication = [this] { return needs_.state.replication(); }};
+          .current_replication = [this] { return needs_.state.replication(); },
+          .is_writer = [this] { return role() == Role::leader; }};
 }
 
 Result<void> Replica::open_log() {
@@ -107,7 +108,8 @@ Result<void> Replica::lead() {
   }
   leads_since_ = needs_.world.clock.steady();
   TRY(epoch, mint_epoch());
-  TRY_VOID(open_log());
+  if (Result<void> opened = open_log(); !opened)
+    return opened.error().code == Code::fenced && role() != Role::leader ? Result<void>() : opened;
   Result<void> done = partition_->open(*standing_->log);
   const bool too_late = !done && done.error().code == Code::not_found;  // trimmed, maybe unseen
   const bool is_stuck = !done && done.error().code != Code::cancelled && settled_ && !*settled_;
