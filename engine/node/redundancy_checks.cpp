@@ -94,8 +94,12 @@ ops::Reasons why_still_restoring(Shard::Rooms& shard) {
   std::string why = risks ? "" : risks.error().detail;
   if (risks) {
     const auto risk = std::ranges::find(*risks, Risk::Kind::restoring, &Risk::kind);
-    shard.has_restored_copies = risk == risks->end();
-    if (shard.has_restored_copies) return {};
+    if (risk == risks->end()) {
+      // A node that is down hides what its partitions still lack, but only until it returns.
+      shard.has_restored_copies =
+          std::ranges::count(*risks, Risk::Kind::node_down, &Risk::kind) == 0;
+      return {};
+    }
     why = risk->why;
   }
   return {{"restoring", "the node replaces a lost disk, and " + why}};
