@@ -182,7 +182,11 @@ class LivenessClient {
     const std::string& node = fleet_.names()[index];
     const Host& host = *fleet_.hosts()[index];
     const std::uint64_t crashes = host.crashes();
-    for (std::uint64_t round = 0; sleep(request_interval); ++round) {
+    // A disk that the clients fill faster than it is trimmed is full for a part of each second.
+    const auto pause = [&] {
+      return unready_since_.contains(node) ? request_retry_pause : request_interval;
+    };
+    for (std::uint64_t round = 0; sleep(pause()); ++round) {
       if (host.crashes() != crashes && !owed_.may_exit(node))
         report("no-harm", node + " has exited");
       if (const std::string why = why_unready(node); !why.empty()) {
