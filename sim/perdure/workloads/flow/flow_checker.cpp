@@ -158,7 +158,8 @@ void FlowChecker::follow_invocation(const CommittedRecord& committed, const Id& 
     const bool is_decided = committed.record.free_slot && appended != settled_at_append_.end();
     invocations_[id] = {.target = row->target,
                         .counters = limits_.counters_of(row->target),
-                        .oldest_version = is_decided ? appended->second : limits_.settled()};
+                        .oldest_version = limits_.settled(),
+                        .oldest_slot_version = is_decided ? appended->second : limits_.settled()};
   }
   Invocation& invocation = invocations_.at(id);
   Partition& partition = partitions_[committed.partition];

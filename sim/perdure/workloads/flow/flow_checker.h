@@ -32,6 +32,7 @@ class FlowChecker {
     wire::Target target;
     std::vector<FlowCounter> counters;
     std::uint64_t oldest_version = 0;  // of the schema, by which a leader can have decided about it
+    std::uint64_t oldest_slot_version = 0;  // by which it can have been granted a slot
     tables::FlowState flow;
     bool is_paused = false;
     bool has_run = false;

@@ -41,7 +41,7 @@ void HandlerCount::check_at(const FlowCounter& counter, const std::vector<Work>&
   for (const Work& work : overlapping) {
     if (work.from > time || work.until <= time) continue;
     working.insert(work.id);
-    oldest_version = std::min(oldest_version, records_.find(work.id)->oldest_version);
+    oldest_version = std::min(oldest_version, records_.find(work.id)->oldest_slot_version);
   }
   const auto limit = limits_.highest_concurrency(counter, limits_.since(oldest_version));
   if (limit == working.size()) universe_.recorder.count("check.flow.handlers_at_limit", 1);
