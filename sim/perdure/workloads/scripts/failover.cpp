@@ -83,9 +83,11 @@ class FailoverRun {
     shape.segment_bytes = std::max(shape.segment_bytes, 2 * large_call_bytes_);
     has_drill_ = has_drill(experiment);
     // With all disks and checks in memory, a run needs about 80 times as much.
-    copied_bytes_ = experiment.extra("limit.copied_kib",
-                                     dice.below(3) == 0 ? dice.log_between(2 << 10, 8 << 10) : 0)
-                    << 10;
+    copied_bytes_ =
+        experiment.extra("limit.copied_kib",
+                         has_drill_ && dice.below(3) == 0 ? dice.log_between(2 << 10, 8 << 10) : 0)
+        << 10;
+    has_drill_ = has_drill_ || copied_bytes_ > 0;
     return shape;
   }
 
