@@ -23,14 +23,7 @@ Result<void> wait_until_told_to_provision(const IdentityNeeds& r) {
 // A join uses up a node id, and removes a dead node of the same name. So a directory that could not
 // keep its new identity must fail before it.
 Result<void> check_can_keep_identity(io::Disk& disk) {
-  const Result<std::vector<std::string>> streams = disk.list("wal");
-  if (!streams && streams.error().code != Code::not_found) return std::unexpected(streams.error());
-  if (streams && !streams->empty()) {
-    return fail(
-        Code::corrupt,
-        "the data directory has a log but no storage marker: restore the marker, or keep this "
-        "directory and join as a new node with another, empty one");
-  }
+  TRY_VOID(wal::check_has_no_log(disk));
   return membership::keep_known_nodes(disk, {});
 }
 

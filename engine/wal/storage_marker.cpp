@@ -144,6 +144,14 @@ Result<std::optional<StorageMarker>> find_marker(io::Disk& disk) {
   return found;
 }
 
+Result<void> check_has_no_log(io::Disk& disk) {
+  TRY(log_is_there, has_log(disk));
+  if (!log_is_there) return {};
+  return fail(Code::corrupt,
+              "the data directory has a log but no storage marker: restore "
+              "the marker, or keep this directory and start with another, empty one");
+}
+
 Result<OpenedMarker> open_marker(io::Disk& disk, const StorageMarker& ours) {
   TRY(found, find_marker(disk));
   if (found) {
@@ -151,12 +159,7 @@ Result<OpenedMarker> open_marker(io::Disk& disk, const StorageMarker& ours) {
     TRY_VOID(disk.sync_folder(""));  // whoever wrote it may have died before this
     return OpenedMarker{.marker = *found, .fresh = false};
   }
-  TRY(log_is_there, has_log(disk));
-  if (log_is_there) {
-    return fail(Code::corrupt,
-                "the data directory has a log but no storage marker: restore "
-                "the marker, or keep this directory and start with another, empty one");
-  }
+  TRY_VOID(check_has_no_log(disk));
   TRY_VOID(replace_marker(disk, ours));
   return OpenedMarker{.marker = ours, .fresh = true};
 }

@@ -61,6 +61,9 @@ Result<OpenedMarker> open_marker(io::Disk& disk, const StorageMarker& ours);
 // The marker that is there, if one is, whoever's it be.  Parks.  Errors: as above.
 Result<std::optional<StorageMarker>> find_marker(io::Disk& disk);
 
+// For a directory without a marker. Parks. Errors: corrupt, failed.
+Result<void> check_has_no_log(io::Disk& disk);
+
 // Atomically and durably.  Parks.  After an error the directory has either marker, perhaps not
 // durably.
 Result<void> replace_marker(io::Disk& disk, const StorageMarker& marker);
