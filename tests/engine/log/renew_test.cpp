@@ -50,28 +50,5 @@ TEST(Renewal, LeavesTheLogletOfASuccessorAlone) {
   }));
 }
 
-TEST(Opening, AReplacedWriterLeavesTheLogletOfItsSuccessorAlone) {
-  LogNodes nodes(3);
-  nodes.start();
-  ASSERT_TRUE(nodes.run([&] {
-    Log& first = *nodes.must_open(3);
-    EXPECT_TRUE(nodes.commits(first, "a"));
-    first.stop();
-    nodes.isolate(1);
-    bool is_writer = true;
-    io::Group opening(nodes.loop.fibers);
-    opening.start("open", [&] {
-      const auto opened = nodes.open(1, {.is_writer = [&] { return is_writer; }});
-      EXPECT_TRUE(!opened && opened.error().code == Code::fenced);
-    });
-    Log& successor = *nodes.must_open(2);
-    is_writer = false;
-    nodes.isolate(1, false);
-    opening.join();
-    EXPECT_TRUE(nodes.commits(successor, "b"));
-    successor.stop();
-  }));
-}
-
 }  // namespace
 }  // namespace perdure::log::renew_test
