@@ -356,9 +356,10 @@ Result<void> Log::drop_whole_loglets() {
 Result<Scrubbed> Log::scrub(Instant deadline) {
   Scrubbed all;
   const std::vector<Loglet> loglets = chain_.chain.loglets;  // it may change while we park
+  const Lsn tail = committed_.next();  // Later records may be in a loglet that is not among them.
   for (std::size_t i = 0; i < loglets.size(); ++i) {
     const Loglet& loglet = loglets[i];
-    const Lsn end = i + 1 < loglets.size() ? loglets[i + 1].base : committed_.next();
+    const Lsn end = i + 1 < loglets.size() ? loglets[i + 1].base : tail;
     const Lsn begin = std::max(loglet.base, trim_point_.next());
     if (begin >= end) continue;
     TRY(one, scrub_loglet(reach_, trace_, loglet, Offset(1) + (begin - loglet.base),

@@ -50,5 +50,49 @@ TEST(Renewal, LeavesTheLogletOfASuccessorAlone) {
   }));
 }
 
+TEST(Renewal, DoesNotMakeARunningScrubMissRecords) {
+  LogNodes nodes(3);
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& log = *nodes.must_open(1);
+    EXPECT_TRUE(nodes.commits(log, "a"));
+    EXPECT_TRUE(log.renew(options_of_first(2), {}));
+    EXPECT_TRUE(nodes.commits(log, "b"));
+    nodes.isolate(3);  // The scrub waits for this node at the first loglet.
+    io::Group scrubbing(nodes.loop.fibers);
+    scrubbing.start("scrub", [&] {
+      EXPECT_EQ(log.scrub(nodes.loop.in(std::chrono::seconds(20))).value_or(Scrubbed()).records,
+                2U);
+    });
+    EXPECT_TRUE(log.renew(options_of_first(2), {}));
+    EXPECT_TRUE(nodes.commits(log, "c"));
+    scrubbing.join();
+    log.stop();
+  }));
+}
+
+TEST(Opening, AReplacedWriterLeavesTheLogletOfItsSuccessorAlone) {
+  LogNodes nodes(3);
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& first = *nodes.must_open(3);
+    EXPECT_TRUE(nodes.commits(first, "a"));
+    first.stop();
+    nodes.isolate(1);
+    bool is_writer = true;
+    io::Group opening(nodes.loop.fibers);
+    opening.start("open", [&] {
+      const auto opened = nodes.open(1, {.is_writer = [&] { return is_writer; }});
+      EXPECT_TRUE(!opened && opened.error().code == Code::fenced);
+    });
+    Log& successor = *nodes.must_open(2);
+    is_writer = false;
+    nodes.isolate(1, false);
+    opening.join();
+    EXPECT_TRUE(nodes.commits(successor, "b"));
+    successor.stop();
+  }));
+}
+
 }  // namespace
 }  // namespace perdure::log::renew_test
