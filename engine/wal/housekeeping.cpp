@@ -204,9 +204,12 @@ Result<void> Wal::move_survivors() {
     const std::uint32_t wanted = bytes_to_move(oldest);
     const auto fits = [&] { return bytes_left(wanted) >= wanted + held_back(Admission::freeing); };
     // Otherwise a few frames would keep every later file, and the disk would stay full for ever.
-    if (!fits() && !segments_.has_ready() && wanted <= options_.first_segment_bytes / 2) {
+    const std::uint32_t small = options_.first_segment_bytes;
+    const bool are_few = !segments_.has_ready() && wanted <= small / 2;
+    const bool frees_most = loglets_.live().bytes * 4 <= segments_.bytes();
+    if (!fits() && (are_few || frees_most)) {
       PROBE("wal.survivors_need_the_reserve");
-      (void)segments_.prepare_from_reserve(options_.first_segment_bytes);
+      (void)segments_.prepare_from_reserve((wanted + small / 2 + small - 1) / small * small);
     }
     if (!fits()) return no_room();
     moving_ = oldest;

@@ -14,8 +14,8 @@ constexpr std::uint64_t small_disk_bytes = 320 << 10;
 
 // Loglet 2 takes all the space that the log may have. Every segment also has a record of loglet 1.
 // Returns the last offsets of both.
-std::pair<std::uint64_t, std::uint64_t> fill(WalNode& node) {
-  std::uint64_t kept = 0, last = 0;
+std::pair<std::uint64_t, std::uint64_t> fill(WalNode& node, std::uint64_t kept = 0) {
+  std::uint64_t last = 0;
   std::uint32_t segment = 0;
   while (!node.wal->is_full() || node.wal->admit(200, Admission::reserved)) {
     if (segment != segment_of(node.wal->head()) &&
@@ -36,6 +36,24 @@ TEST(Survivors, AFullDiskIsFreedAtOnceAfterATrim) {
   node.wal->share_disk(/*is_tight=*/true, /*left_free=*/4 * node.options.first_segment_bytes);
   ASSERT_TRUE(node.run([&] {
     const auto [kept, last] = fill(node);
+    ASSERT_TRUE(node.wal->trim(LogletId(2), Offset(last)));
+    ASSERT_TRUE(node.loop->fibers.sleep_until(node.loop->in(std::chrono::seconds(3))));
+    EXPECT_LT(node.disk.used(), small_disk_bytes / 2);
+    for (std::uint64_t offset = 1; offset <= kept; ++offset)
+      EXPECT_EQ(node.read(1, offset).size(), 1000U);
+  }));
+}
+
+TEST(Survivors, AnOldestFileThatIsAllLiveDoesNotKeepTheDiskFull) {
+  WalNode node;
+  node.disk.limit(small_disk_bytes);
+  node.start();
+  node.wal->share_disk(/*is_tight=*/true, /*left_free=*/6 * node.options.first_segment_bytes);
+  ASSERT_TRUE(node.run([&] {
+    std::uint64_t first = 0;
+    while (first < 4)
+      ASSERT_TRUE(node.append(1, ++first, std::string(1000, 'k'), Admission::reserved));
+    const auto [kept, last] = fill(node, first);
     ASSERT_TRUE(node.wal->trim(LogletId(2), Offset(last)));
     ASSERT_TRUE(node.loop->fibers.sleep_until(node.loop->in(std::chrono::seconds(3))));
     EXPECT_LT(node.disk.used(), small_disk_bytes / 2);
