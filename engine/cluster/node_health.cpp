@@ -142,6 +142,11 @@ std::vector<NodeId> HealthTracker::flapping_nodes() const {
   return flapping;
 }
 
+Duration HealthTracker::absence_of(NodeId node, Instant now) const {
+  const auto found = nodes_.find(node);
+  return found == nodes_.end() ? Duration() : now - found->second.unusable_since.value_or(now);
+}
+
 void HealthTracker::count_failures(History& history, const HealthFacts& facts, NodeId node,
                                    Instant now) {
   const auto count_failure = [&] {
@@ -306,14 +311,14 @@ void HealthTracker::exclude_sick(const HealthFacts& facts) {
 
 void HealthTracker::update_overdue(History& history, bool is_usable, bool is_short_of_space,
                                    Instant now) const {
-  if (is_usable || replace_after_ == Duration::zero()) {
+  if (is_usable) {
     history.unusable_since.reset();
     history.verdict.is_overdue = false;
     return;
   }
   if (!history.unusable_since) history.unusable_since = now;
   const Duration absence = now - *history.unusable_since;
-  if (history.verdict.is_overdue) return;
+  if (history.verdict.is_overdue || replace_after_ == Duration::zero()) return;
   const bool is_early = is_short_of_space && absence >= overdue_when_short_of_space;
   PROBE_IF(is_early, "cluster.overdue_for_lack_of_space");
   history.verdict.is_overdue = is_early || absence >= replace_after_;

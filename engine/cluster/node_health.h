@@ -95,6 +95,8 @@ class HealthTracker {
   NodeVerdicts observe(const HealthFacts& facts, Instant now);
   // By this tracker's own observations, for its node's report.
   std::vector<NodeId> flapping_nodes() const;
+  // For how long the node has been down or excluded. Zero, if it was usable when last observed.
+  Duration absence_of(NodeId node, Instant now) const;
 
  private:
   using Link = std::pair<NodeId, NodeId>;  // the lower id first

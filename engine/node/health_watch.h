@@ -28,6 +28,7 @@ class HealthWatch {
   void start_disk_probe() { probe_.start(); }  // on shard 0, before start()
   void start();
   const cluster::NodeVerdicts& verdicts() const { return verdicts_; }  // on shard 0
+  const cluster::HealthTracker& tracker() const { return tracker_; }   // on shard 0
 
  private:
   struct ShardHealth {

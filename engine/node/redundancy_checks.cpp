@@ -5,6 +5,7 @@
 
 #include "engine/cluster/copy_survey.h"
 #include "engine/cluster/voting.h"
+#include "engine/node/health_watch.h"
 #include "engine/node/rooms.h"
 
 namespace perdure::node {
@@ -13,6 +14,8 @@ namespace {
 using cluster::Risk;
 
 constexpr Duration voters_timeout = std::chrono::seconds(1);
+// Longer than a restart, and shorter than the time within which a healthy node is ready.
+constexpr Duration brief_absence_max = std::chrono::seconds(8);
 
 Result<cluster::SurveyNeeds> survey_needs(Shard::Rooms& r) {
   if (!r.log_servers) return fail(Code::retry_later, "this node is starting");
@@ -58,6 +61,15 @@ bool replaces_a_lost_disk(const Shard::Rooms& r) {
   return r.layout.incarnation == 1 && std::ranges::any_of(r.state->nodes().nodes, is_predecessor);
 }
 
+bool has_lasting_outage(const Shard::Rooms& r) {
+  const auto stays_away = [&r](const membership::NodeEntry& node) {
+    return node.state != membership::NodeState::gone && !node.is_stateless() &&
+           r.health_watch->tracker().absence_of(node.id, r.world.fibers.now()) > brief_absence_max;
+  };
+  return r.state->has_full_disks() ||
+         (r.health_watch && std::ranges::any_of(r.state->nodes().nodes, stays_away));
+}
+
 }  // namespace
 
 Result<void> check_dispensable(Shard::Rooms& shard, NodeId node) {
@@ -93,12 +105,12 @@ ops::Reasons why_still_restoring(Shard::Rooms& shard) {
   const Result<std::vector<Risk>> risks = find_risks(shard);
   std::string why = risks ? "" : risks.error().detail;
   if (risks) {
-    const auto risk = std::ranges::find(*risks, Risk::Kind::restoring, &Risk::kind);
+    auto risk = std::ranges::find(*risks, Risk::Kind::restoring, &Risk::kind);
     if (risk == risks->end()) {
       // A node that is down hides what its partitions still lack, but only until it returns.
-      shard.has_restored_copies =
-          std::ranges::count(*risks, Risk::Kind::node_down, &Risk::kind) == 0;
-      return {};
+      risk = std::ranges::find(*risks, Risk::Kind::node_down, &Risk::kind);
+      shard.has_restored_copies = risk == risks->end();
+      if (shard.has_restored_copies || has_lasting_outage(shard)) return {};
     }
     why = risk->why;
   }

@@ -25,7 +25,7 @@ bool lacks_only_a_spare(const Answered& response) {
          nlohmann::json::parse(response.body).at("reasons").size() == 1;
 }
 
-// Polls until all nodes in a row respond with status 200. Returns false if it was cancelled.
+// Polls each node in turn until it responds with status 200. Returns false if it was cancelled.
 bool wait_for(io::World& world, RotationProgress& progress, const std::vector<std::string>& nodes,
               const std::string& target) {
   for (auto node = nodes.begin(); node != nodes.end() && !progress.is_cancelled;) {
@@ -38,7 +38,6 @@ bool wait_for(io::World& world, RotationProgress& progress, const std::vector<st
     }
     progress.obstacle = fmt::format("GET {} on {}: {}", target, *node,
                                     response ? response->body : response.error().detail);
-    node = nodes.begin();
     if (!world.fibers.sleep_until(world.fibers.now() + poll_interval)) return false;
   }
   return !progress.is_cancelled;
