@@ -262,6 +262,12 @@ void DiskStore::heal() {
   refused_.reset();
 }
 
+void DiskStore::keep_faults_of(const DiskStore& previous) {
+  slow_ = previous.slow_;
+  stalled_until_ = previous.stalled_until_;
+  refused_ = previous.refused_;
+}
+
 Result<void> DiskStore::check_allowed(Operation operation) const {
   if (!refused_ || refused_->first != operation) return {};
   return fail(refused_->second,

@@ -94,6 +94,8 @@ class DiskStore {
   Result<void> check_allowed(Operation operation) const;
   void set_physical_sector(std::size_t bytes) { physical_sector_ = bytes; }
   void heal();
+  // Takes over a slowdown, a stall and a refusal. They concern the device, whatever it stores.
+  void keep_faults_of(const DiskStore& previous);
   void set_now(Nanos now) { now_ = now; }  // before a write: is it full?
 
   // For checkers: the bytes that a power loss could not take.

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/bytes.h"
 #include "engine/base/check.h"
@@ -237,14 +238,17 @@ void Host::exit_with_turn(Nanos restart_after) {
 void Host::wipe() {
   CHECK(!up());
   ++wipes_;
+  const std::unique_ptr<DiskStore> previous = std::move(disk_);
   disk_ = std::make_unique<DiskStore>(universe_.seed(), std::uint64_t{number_} << 32 | wipes_,
                                       universe_.weather.disk_bytes);
+  disk_->keep_faults_of(*previous);
   tables_ = std::make_unique<TableStore>();
 }
 
 void Host::replace_storage(const DiskStore& disk, const TableStore& tables) {
   wipe();
-  disk_ = std::make_unique<DiskStore>(disk);
+  const auto previous = std::exchange(disk_, std::make_unique<DiskStore>(disk));
+  disk_->keep_faults_of(*previous);
   tables_ = std::make_unique<TableStore>(tables);
 }
 
