@@ -83,6 +83,7 @@ RecoveryDrill::RecoveryDrill(Experiment& experiment, CheckedCluster& cluster)
     copy_after_power_cut(nodes[i]->disk(), host_.disk(), survivors_.back());
   }
   host_.start(on_shard_0([this](io::World& world) {
+    if (is_finished_) return;  // A later blackout has restarted the host.
     io::Group command(world.fibers);
     if (!survivors_.empty())
       command.start("recovery", [&] { check(world, recover(world)); }, io::Stack::large);
