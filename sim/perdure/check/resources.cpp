@@ -36,6 +36,15 @@ std::vector<std::uint32_t> shards_of(const Fleet& fleet) {
   return shards;
 }
 
+// A node whose resharding has failed tries again at its next start.
+std::size_t count_wal_streams(const Fleet& fleet) {
+  std::size_t streams = 0;
+  for (Host* node : fleet.hosts()) {
+    for (const ShardView& shard : shards_on(*node)) streams += shard.wals().size();
+  }
+  return streams;
+}
+
 // A log server keeps state for each open loglet whose nodeset it is in, and more if the leader is
 // another node.
 struct LogletMembers {
@@ -94,6 +103,7 @@ bool Resources::return_to_idle() {
 
   universe.recorder.count("check.resources.restarts", 1);
   const LogletMembers before = open_loglet_members(fleet_);
+  const std::size_t streams = count_wal_streams(fleet_);
   for (Host* node : fleet_.hosts()) node->crash(Death::process_crash);
   for (Host* node : fleet_.hosts()) {
     node->use_shards(node->shards());
@@ -102,7 +112,7 @@ bool Resources::return_to_idle() {
   if (!comes_to_be(experiment_, rest_at_most, "liveness.at-rest",
                    [&] { return fleet_.unformed(); }))
     return false;
-  if (shards_of(fleet_) != shards) return true;
+  if (shards_of(fleet_) != shards || count_wal_streams(fleet_) != streams) return true;
   raise_idle_levels();
   // The first leaders after a restart may choose among fewer nodes. Each member that their loglets
   // lack would hold one more of each type that the log and the WAL keep.
