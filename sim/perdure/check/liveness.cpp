@@ -109,7 +109,8 @@ class LivenessClient {
     // The first request with a key is the one whose body is stored.
     for (std::uint64_t key = 0; key < liveness_keys; ++key)
       require_served(core_node(), send_to(core_node(), key));
-    clients.start("liveness.filler", [this] { fill_disks(); }, io::Stack::large);
+    if (can_trim_logs())
+      clients.start("liveness.filler", [this] { fill_disks(); }, io::Stack::large);
     if (!sleep(filling_time + replacing_time)) return;
     const std::uint64_t changes = leader_changes();
     if (!sleep(quiet_time)) return;
@@ -248,6 +249,13 @@ class LivenessClient {
       free_max = std::max(free_max, free);
     }
     return free_max;
+  }
+
+  // A trim would otherwise leave the data on one disk, so the server refuses work instead.
+  bool can_trim_logs() const {
+    std::set<std::uint32_t> impaired;
+    for (const std::string& node : owed_.impaired) impaired.insert(shape_.index_of(node));
+    return shape_.count(membership::NodeRole::worker, impaired) >= std::min(shape_.copies, 2U);
   }
 
   // Appends more to each log than its disk has space for.
