@@ -179,7 +179,7 @@ void keep_usual_batches(Experiment& experiment) {
   for (const char* knob :
        {"query.result_piece_bytes", "routing.scan_piece_bytes", "routing.keys_of_a_read",
         "routing.attempts_of_a_piece", "processor.pending_records_max", "log.window_records",
-        "log.window_bytes"})
+        "log.window_bytes", "log.read_bytes", "log.served_bytes"})
     CHECK(experiment.choices().force(fmt::format("knob.{}#0", knob), choice_positions - 1));
 }
 
