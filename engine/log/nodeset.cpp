@@ -141,16 +141,20 @@ NodesetFitness fitness_of(const std::vector<Member>& nodeset, Replication replic
     const auto found = candidate_of(member);
     return found != candidates.end() && writable(*found);
   };
-  Nodes written;
+  Nodes written, not_awaited;  // by a seal
   bool changes = replication != wish.replication;
   for (const Member& member : nodeset) {
     const auto found = candidate_of(member);
     if (can_be_written(member)) written.push_back(member.node);
+    if (found == candidates.end() || found->alive || !is_authoritative(found->state))
+      not_awaited.push_back(member.node);
     changes = changes || found == candidates.end() || found->state != StorageState::read_write;
   }
   const auto chosen = choose_nodeset(wish, candidates);
   if (!chosen) return NodesetFitness::well;  // as well as can be
   if (!is_write_quorum(nodeset, replication, written)) return NodesetFitness::cannot_write;
+  // A seal that cannot finish would only stop the writes that still succeed.
+  if (!is_f_majority(nodeset, replication, not_awaited)) return NodesetFitness::well;
   Nodes usable;
   for (const Member& member : *chosen) {
     if (can_be_written(member)) usable.push_back(member.node);

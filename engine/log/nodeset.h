@@ -46,7 +46,7 @@ Result<std::vector<Member>> choose_nodeset(const NodesetWish& wish,
 // which he would choose anew: by another it might never look well, however often he does.
 //
 //     well             as good as one that would be chosen now, or near it; or there is none
-//                      to be chosen
+//                      to be chosen, or too few are alive to seal it
 //     could_be_better  it can be written to, but is of another replication than is wished, has a
 //                      node that is to leave or has left, or has fewer live nodes or writes to
 //                      fewer readers than one chosen now: worth a change, in no hurry.  Never
