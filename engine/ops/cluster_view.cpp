@@ -121,6 +121,7 @@ std::vector<PartitionView> partition_views(const replica::Replicas& replicas) {
                      .leads = partition.leads(),
                      .broken = partition.broken().has_value()});
     PartitionView& view = views.back();
+    view.is_stalled = view.leads && !view.broken && replica->is_stalled();
     if (const std::shared_ptr<log::Log> log = replica->log()) {
       view.committed = log->committed().raw();
       view.trimmed = log->trim_point().raw();

@@ -50,6 +50,7 @@ struct PartitionView {
   std::uint64_t snapshot_lsn = 0, table_bytes = 0;
   std::optional<WallTime> snapshot_at = {};
   std::chrono::milliseconds snapshot_age{0};  // without a time, the age of the replica
+  bool is_stalled = false;
   static constexpr auto fields = wire::list(
       wire::field(1, "id", &PartitionView::id), wire::field(2, "epoch", &PartitionView::epoch),
       wire::field(3, "applied", &PartitionView::applied),
@@ -61,7 +62,8 @@ struct PartitionView {
       wire::field(23, "snapshot_lsn", &PartitionView::snapshot_lsn),
       wire::field(24, "table_bytes", &PartitionView::table_bytes),
       wire::field(25, "snapshot_at", &PartitionView::snapshot_at),
-      wire::field(26, "snapshot_age", &PartitionView::snapshot_age));
+      wire::field(26, "snapshot_age", &PartitionView::snapshot_age),
+      wire::field(27, "is_stalled", &PartitionView::is_stalled));
 };
 struct StreamView {  // of the write-ahead log
   std::uint64_t id = 0, durable = 0, segments = 0;

@@ -105,16 +105,18 @@ std::string gauges_text(const ViewSources& r) {
 
 std::string gauges_text(const NodeFacts& facts) {
   const ShardView node = together(facts);
-  std::uint64_t leaders = 0, broken = 0, dirty_bytes = 0, segments = 0;
+  std::uint64_t leaders = 0, stalled = 0, broken = 0, dirty_bytes = 0, segments = 0;
   for (const PartitionView& partition : node.partitions) {
     broken += partition.broken ? 1 : 0;
     leaders += partition.leads && !partition.broken ? 1 : 0;
+    stalled += partition.is_stalled ? 1 : 0;
     dirty_bytes += partition.dirty_bytes;
   }
   for (const StreamView& stream : node.streams) segments += stream.segments;
   Gauges gauges;
   gauges.begin("partitions", "Replicas on this node, by what they are doing.");
-  gauges.add("mode", "leader", leaders);
+  gauges.add("mode", "leader", leaders - stalled);
+  gauges.add("mode", "stalled", stalled);
   gauges.add("mode", "follower", node.partitions.size() - leaders - broken);
   gauges.add("mode", "broken", broken);
   add_partition_gauges(gauges, node.partitions);

@@ -187,7 +187,10 @@ Result<void> Replica::lead_while_planned() {
           "node.replica.renews_log",
           [this, step, &renewing] {
             const Duration drain = step == LogRenewal::Step::renew ? Duration() : drain_patience;
-            if (!standing_->log->renew(log_options(), drain))
+            renewing_since_ = needs_.world.fibers.now();
+            const Result<void> renewed = standing_->log->renew(log_options(), drain);
+            renewing_since_.reset();
+            if (!renewed)
               (void)needs_.world.fibers.sleep_until(needs_.world.fibers.now() + renewal_pause);
             renewing = false;
             changed_.notify_all();
@@ -206,6 +209,11 @@ Result<void> Replica::lead_while_planned() {
   needs_.world.trace.event(io::Level::info, "node.replica.leads_no_longer",
                            {{"partition", id_.raw()}, {"log_ended", over}});
   return {};
+}
+
+bool Replica::is_stalled() const {
+  constexpr Duration renewal_time_max = std::chrono::seconds(3);
+  return renewing_since_ && needs_.world.fibers.now() - *renewing_since_ > renewal_time_max;
 }
 
 log::NodesetFitness Replica::fitness_of_log() const {

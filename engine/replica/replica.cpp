@@ -98,6 +98,7 @@ void Replica::live() {
     lifecycle_.begin(clock.steady());
     if (lifecycle_.suspects_damage()) unmake();
     Result<void> done = make();
+    IMPLIES(done.has_value(), needs_.checkpointer.last_snapshot(id_) != nullptr);
     if (done) done = role() == Role::leader ? lead() : follow();
     if (done) {
       lifecycle_.succeeded();
@@ -149,11 +150,15 @@ Result<void> Replica::make() {
   }
   CHECK(partition_->laid_down() == partition_->applied());
   needs_.partitions.add(std::shared_ptr<processor::Partition>(standing_, partition_));
+  start_checkpoints();
+  return {};
+}
+
+void Replica::start_checkpoints() {
   needs_.checkpointer.add({.partition = *partition_,
                            .family = *standing_->family,
                            .snapshots = standing_->snapshots,
                            .trim = [this](Lsn last) { return trim(last); }});
-  return {};
 }
 
 void Replica::unmake() {
@@ -197,6 +202,7 @@ Result<void> Replica::replace_stale_tables() {
           restore_unless_replica_returns(needs_, id_, applied, standing_->snapshots);
       if (restored || restored.error().code != Code::not_found) fetched = std::move(restored);
     }
+    if (!fetched) start_checkpoints();  // The log may become readable again.
     if (!fetched && !is_here && fetched.error().code == Code::not_found) {
       return std::unexpected(is_here.error());
     }

@@ -57,6 +57,8 @@ class Replica {
   // Parks until it leads or follows, or could not.  Error: why, of the last try.
   Result<void> wait_settled();
   bool has_lost_tables() const { return has_lost_tables_; }  // That is why its last try failed.
+  // It leads, but has been unable to move its log to a new loglet for seconds.
+  bool is_stalled() const;
 
   PartitionId id() const { return id_; }
   // Absent while it is being made.
@@ -104,6 +106,7 @@ class Replica {
   log::Options log_options() const;
   Result<void> open_log();
   Result<void> read_and_apply();
+  void start_checkpoints();
   Result<void> replace_stale_tables();
   std::vector<NodeId> snapshot_sources() const;
   std::vector<Lsn> checkpoints_of_others();
@@ -126,6 +129,7 @@ class Replica {
   Lifecycle lifecycle_;
   Instant leads_since_;
   bool has_lost_tables_ = false;
+  std::optional<Instant> renewing_since_;
   std::optional<Result<void>> settled_;
   io::Event changed_;
   io::Event settled_event_;
