@@ -55,6 +55,10 @@ class Conduit {
   const io::Request& request() const { return *request_; }
   io::HttpVersion version() const { return version_; }
   std::string peer(Side side) const;
+  bool is_broken(Side side) const {
+    const std::unique_ptr<End>& end = side == Side::opener ? opener_ : acceptor_;
+    return end != nullptr && end->broken;
+  }
   // All that it wrote lies with the other side, read or not.
   bool arrived(Side side) const {
     const std::unique_ptr<End>& end = side == Side::opener ? opener_ : acceptor_;

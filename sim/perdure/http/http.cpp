@@ -15,6 +15,7 @@ namespace perdure::sim {
 namespace {
 
 constexpr std::size_t piece_bytes_max = 64 * 1024;
+constexpr Duration abandoned_for_max = std::chrono::seconds(10);
 
 // A handle on one side of a conduit; nullptr once the process is gone.
 class Handle {
@@ -58,7 +59,9 @@ class SimExchange final : public io::Exchange {
       : handle_(shard, id, Side::acceptor),
         request_(handle_.find()->request()),
         version_(handle_.find()->version()),
-        peer_(handle_.find()->peer(Side::acceptor)) {}
+        peer_(handle_.find()->peer(Side::acceptor)),
+        fiber_(shard.fibers().self()),
+        began_(shard.fibers().now()) {}
   ~SimExchange() override {
     if (!finished_) reset();
   }
@@ -94,6 +97,13 @@ class SimExchange final : public io::Exchange {
     if (Conduit* conduit = handle_.find()) conduit->reset(Side::acceptor);
   }
 
+  // The real server does this at once. Here it is as late as with a client that has lost power.
+  void cancel_if_abandoned(io::Fibers& fibers) const {
+    if (finished_ || fibers.now() - began_ < abandoned_for_max) return;
+    const Conduit* const conduit = handle_.find();
+    if (conduit != nullptr && conduit->is_broken(Side::acceptor)) fibers.cancel(fiber_);
+  }
+
  private:
   bool bodiless() const { return request_.method == "HEAD" || http::has_no_body(status_); }
 
@@ -101,6 +111,8 @@ class SimExchange final : public io::Exchange {
   const io::Request request_;
   const io::HttpVersion version_;
   const std::string peer_;
+  const io::FiberId fiber_;
+  const Instant began_;
   int status_ = 0;
   bool started_ = false, finished_ = false;
 };
@@ -169,6 +181,9 @@ class SimHttpServer final : public io::HttpServer {
         server.one_ended_.notify_all();
       }
     };
+    if (!shard_.host().helper()) {
+      for (const SimExchange* earlier : live_) earlier->cancel_if_abandoned(shard_.fibers());
+    }
     SimExchange exchange(shard_, id);
     live_.push_back(&exchange);
     const Membership membership = {*this, exchange};
@@ -188,7 +203,7 @@ class SimHttpServer final : public io::HttpServer {
   const io::Http::Serve serve_;
   io::Group exchanges_;
   io::Event one_ended_;
-  std::vector<io::Exchange*> live_;  // in the order of their coming
+  std::vector<SimExchange*> live_;  // in the order of their coming
   Network::Listening listening_;
 };
 
