@@ -62,12 +62,31 @@ std::string first_error(const std::string& words) {
   std::istringstream lines(words);
   std::string line;
   while (std::getline(lines, line)) {
-    if (line.find("error") != line.npos || line.find("undefined") != line.npos) return line;
+    if (line.find("error") != line.npos || line.find("undefined ") != line.npos) return line;
   }
   return "the build printed no error message";
 }
 
 bool is_object(const std::string& path) { return path.ends_with(".o"); }
+
+// Such as "libengine_log.a" for "CMakeFiles/engine_log.dir/Unity/1.o".
+std::string library_of(const fs::path& object) {
+  for (const fs::path& part : object) {
+    if (part.extension() == ".dir") return "lib" + part.stem().string() + ".a";
+  }
+  return {};
+}
+
+// Makes a link command use a copy of the library without some objects. The linker would otherwise
+// take one beside its mutant, if it has an inline function that the mutant no longer emits.
+std::string link_without(const std::string& command, const std::string& library,
+                         const std::string& members, const fs::path& folder) {
+  const std::string copy = shell_word((folder / library).string()), word = " " + library + " ";
+  std::string link = command + " ";
+  if (library.empty() || !link.contains(word)) return command;
+  while (link.contains(word)) link.replace(link.find(word) + 1, library.size(), copy);
+  return fmt::format("cp ./{0} {1} && ar ds {1}{2} && {3}&& rm {1}", library, copy, members, link);
+}
 
 // Runs Ninja, and says how far it is.
 Ran run_with_progress(const std::string& ninja, const Workshop::Say& say) {
@@ -250,6 +269,7 @@ Workshop::Product Workshop::link(const fs::path& folder,
   Product program = {.output = (folder / target).string(), .needs = {plain_program_.string()}};
   std::string command = link_command_;
   std::string ours;
+  std::map<std::string, std::string> replaced_members;  // by library
   for (const Product& object : objects) {
     program.needs.push_back(object.output);
     ours += shell_word(object.output) + " ";
@@ -259,6 +279,8 @@ Workshop::Product Workshop::link(const fs::path& folder,
     for (const Unit& unit : units_) {
       const std::string source = fs::path(unit.source).lexically_relative(site_.source).string();
       if (source + ".o" != inside) continue;
+      replaced_members[library_of(unit.object)] +=
+          " " + shell_word(fs::path(unit.object).filename().string());
       if (const std::size_t at = command.find(" " + unit.object); at != command.npos) {
         command.erase(at, unit.object.size() + 1);
       }
@@ -266,6 +288,8 @@ Workshop::Product Workshop::link(const fs::path& folder,
   }
   command.replace(command.find("%OBJECTS%"), 9, ours);
   command.replace(command.find("%OUT%"), 5, shell_word(program.output) + " -Wl,-s");
+  for (const auto& [library, members] : replaced_members)
+    command = link_without(command, library, members, folder);
   program.command = fmt::format("cd {} && {}", shell_word(site_.build.string()), command);
   return program;
 }
