@@ -88,7 +88,6 @@ std::optional<Risk> risk_of_partition(const RedundancyFacts& facts, const Partit
   const auto risk = [&](const std::string& why) {
     Risk::Kind kind = Risk::Kind::restoring;
     if (std::ranges::any_of(placement.replicas, is_down)) kind = Risk::Kind::node_down;
-    if (placement.frozen) kind = Risk::Kind::configuration;
     return Risk{.kind = kind, .why = partition_name(copies) + " " + why};
   };
   const ReplicaProgress* const leader = progress_of_leader(copies);
@@ -98,13 +97,13 @@ std::optional<Risk> risk_of_partition(const RedundancyFacts& facts, const Partit
       copies.replicas, [needed](const auto& each) { return each.second.laid_down >= needed; });
   if (std::cmp_less(complete, facts.replication.copies)) {
     return risk("has " + std::to_string(complete) + " of " +
-                std::to_string(facts.replication.copies) + " complete replicas");
+                std::to_string(facts.replication.copies) + " complete replicas" +
+                (placement.frozen ? ", and gets no other while it is frozen" : ""));
   }
   if (last_loglet_on_removed_node(copies.chain, facts.nodes))
     return risk("still has log records that were stored on a removed node");
   if (last_loglet_with_one_copy(copies.chain))
     return risk("still has log records with only one copy");
-  if (placement.frozen) return risk("is frozen, so it would not fail over");
   return std::nullopt;
 }
 
@@ -211,6 +210,10 @@ std::vector<Risk> risks_of_next_loss(const RedundancyFacts& facts) {
   for (const PartitionCopies& copies : facts.partitions) {
     if (std::optional<Risk> risk = risk_of_partition(facts, copies))
       risks.push_back(*std::move(risk));
+    if (copies.placement.frozen) {
+      risks.push_back({Risk::Kind::configuration,
+                       partition_name(copies) + " is frozen, so it would not fail over"});
+    }
   }
   return risks;
 }

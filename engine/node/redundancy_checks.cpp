@@ -99,7 +99,7 @@ ops::Reasons probe_safety(Shard::Rooms& shard) {
   return reasons;
 }
 
-// A risk that does not end by itself must not keep the node out of a load balancer.
+// Neither the configuration nor a lasting outage may keep the node out of a load balancer.
 ops::Reasons why_still_restoring(Shard::Rooms& shard) {
   if (shard.has_restored_copies || !replaces_a_lost_disk(shard)) return {};
   const Result<std::vector<Risk>> risks = find_risks(shard);
