@@ -241,14 +241,14 @@ void Host::wipe() {
   const std::unique_ptr<DiskStore> previous = std::move(disk_);
   disk_ = std::make_unique<DiskStore>(universe_.seed(), std::uint64_t{number_} << 32 | wipes_,
                                       universe_.weather.disk_bytes);
-  disk_->keep_faults_of(*previous);
+  if (options_.keeps_disk_faults) disk_->keep_faults_of(*previous);
   tables_ = std::make_unique<TableStore>();
 }
 
 void Host::replace_storage(const DiskStore& disk, const TableStore& tables) {
   wipe();
   const auto previous = std::exchange(disk_, std::make_unique<DiskStore>(disk));
-  disk_->keep_faults_of(*previous);
+  if (options_.keeps_disk_faults) disk_->keep_faults_of(*previous);
   tables_ = std::make_unique<TableStore>(tables);
 }
 

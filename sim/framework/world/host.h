@@ -54,7 +54,8 @@ using Factory = std::function<std::unique_ptr<Guest>(std::span<const io::World>)
 struct HostOptions {
   std::string name;  // also what Names resolves
   std::uint32_t shards = 1;
-  bool helper = false;  // a client or a handler: a perfect disk and right clocks
+  bool helper = false;             // a client or a handler: a perfect disk and right clocks
+  bool keeps_disk_faults = false;  // A slowdown, a stall and a refusal outlast a wipe.
 };
 
 class Host {
