@@ -163,6 +163,16 @@ TEST(Nemesis, LosesDataOnlyWithinTheBudget) {
   EXPECT_EQ(three.nemesis->inflicted(), 0U);
 }
 
+TEST(Nemesis, AWipeCuresASlowDiskUnlessTheHostKeepsItsFaults) {
+  for (const bool keeps : {false, true}) {
+    Universe universe{{.seed = 5}};
+    Host& host = universe.add_host({.name = "n1", .keeps_disk_faults = keeps});
+    host.disk().slow(7);
+    host.wipe();
+    EXPECT_EQ(host.disk().slow(), keeps ? 7U : 1U);
+  }
+}
+
 TEST(Nemesis, WaitsForAnEventOrForAMark) {
   Three three;
   three.nemesis = std::make_unique<Nemesis>(

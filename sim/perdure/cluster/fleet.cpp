@@ -49,7 +49,8 @@ Fleet::Fleet(Experiment& experiment, const FleetShape& shape, const node::Option
   for (std::uint32_t i = 0; i < shape.nodes; ++i) {
     const std::uint32_t shards_max =
         std::max(shape.shards[i], shape.restarts_change_settings ? restart_shards_max : 1);
-    hosts_.push_back(&universe.add_host({.name = names_[i], .shards = shards_max}));
+    hosts_.push_back(
+        &universe.add_host({.name = names_[i], .shards = shards_max, .keeps_disk_faults = true}));
     hosts_.back()->use_shards(shape.shards[i]);
   }
   for (std::uint32_t i = 0; i < shape.nodes; ++i) {
