@@ -41,6 +41,8 @@
 
 namespace perdure::replica {
 
+struct TrimFacts;
+
 struct ReplicaNeeds;  // replicas.h
 
 class Replica {
@@ -109,7 +111,7 @@ class Replica {
   void start_checkpoints();
   Result<void> replace_stale_tables();
   std::vector<NodeId> snapshot_sources() const;
-  std::vector<Lsn> checkpoints_of_others();
+  void add_progress_of_others(TrimFacts& facts);  // parks
   void settled(const Result<void>& how);
 
   const ReplicaNeeds& needs_;

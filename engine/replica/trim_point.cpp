@@ -17,14 +17,18 @@ bool waits_for_archive(const TrimFacts& facts) {
 }
 
 Lsn safe_trim_point(const TrimFacts& facts) {
-  const Lsn wanted =
+  Lsn wanted =
       waits_for_archive(facts) ? std::min(facts.unneeded, *facts.archived) : facts.unneeded;
+  const bool has_space = !facts.log_is_full && !facts.is_short_of_space;
+  // A snapshot that takes longer to copy than the time between trims would be outdated each time.
+  if (has_space) wanted = std::min(wanted, facts.applied_by_present.value_or(wanted));
   if (facts.copies <= 1) return wanted;
   // Replicas that are new or slow fetch a snapshot if a full log leaves them behind.
-  const std::size_t staying = facts.log_is_full ? facts.checkpoints.size() + 1 : facts.copies;
+  const std::size_t replicas = facts.checkpoints.size() + 1;
+  const bool is_move_stuck = replicas > facts.copies && replicas < facts.copies + facts.absent;
+  const std::size_t staying = facts.log_is_full || is_move_stuck ? replicas : facts.copies;
   Lsn elsewhere = cluster::laid_down_elsewhere(facts.checkpoints, staying);
-  const bool waits_for_all = !facts.log_is_full && !facts.is_short_of_space &&
-                             facts.log_bytes <= kept_for_all_replicas_bytes;
+  const bool waits_for_all = has_space && facts.log_bytes <= kept_for_all_replicas_bytes;
   if (waits_for_all && !facts.checkpoints.empty()) {
     const Lsn slowest = std::ranges::min(facts.checkpoints);
     PROBE_IF(std::max(slowest, facts.in_bucket) < std::min(wanted, elsewhere),

@@ -6,10 +6,12 @@
 //     trim point <= the LSN that the leader's snapshots make unnecessary
 //     copies > 1  =>  trim point <= the checkpoint of another replica, or a snapshot in the bucket
 //     a short log =>  the same for every other replica, so that no copy is lost by a trim
+//     free space  =>  trim point <= what each replica on a usable node has applied
 //     backups on  =>  trim point <= the archived LSN, unless space is running out
 //
 // While a replica moves there are more replicas than copies, and the second rule must hold
 // whichever of them is removed (cluster/removal.h).  A full log does not wait for the extra ones.
+// Nor does any log while too few replicas are present for a removal.
 //
 // Fixtures: tests/engine/replica/trim_point.
 #pragma once
@@ -39,6 +41,9 @@ struct TrimFacts {
   bool is_short_of_space = false;    // The log threatens to fill the disk of some node.
   bool is_any_disk_full = false;
   Duration archive_delay = {};
+  std::size_t absent = 0;  // of the other replicas: their nodes are down or excluded
+  // The lowest applied LSN of the others that are present; 0 while one fetches a snapshot.
+  std::optional<Lsn> applied_by_present = {};
 };
 
 // A bucket that is down must not fill a disk, which would move leaders or refuse work.

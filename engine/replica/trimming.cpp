@@ -22,7 +22,7 @@ Result<void> Replica::trim(Lsn last) {
   if (!log() || !partition_->leads()) return {};
   CHECK(last <= partition_->applied());
   TrimFacts facts{.unneeded = last};
-  if (needs_.state.replication().copies > 1) facts.checkpoints = checkpoints_of_others();
+  add_progress_of_others(facts);
   // Those requests park, so the rest is read afterwards.
   const std::shared_ptr<log::Log> log = this->log();
   if (!log) return {};
@@ -47,20 +47,24 @@ Result<void> Replica::trim(Lsn last) {
   return log->trim(safe);
 }
 
-std::vector<Lsn> Replica::checkpoints_of_others() {
+void Replica::add_progress_of_others(TrimFacts& facts) {
   const cluster::PlanLine* const line = needs_.state.line_of(id_);
   std::vector<NodeId> others = line == nullptr ? std::vector<NodeId>() : line->replicas;
   std::erase(others, needs_.layout.node);
-  std::vector<Lsn> checkpoints;
   for (const NodeId node : others) {
     const auto to = needs_.state.shard_of(node, id_);
     if (!to) continue;
     const auto there = cluster::ask_progress(needs_.rpc, *to, id_,
                                              needs_.world.clock.steady() + progress_patience);
-    if (there) checkpoints.push_back(there->laid_down);
+    if (there) facts.checkpoints.push_back(there->laid_down);
+    if (needs_.state.is_usable(node)) {
+      const Lsn applied = there ? there->applied : Lsn(0);
+      facts.applied_by_present = std::min(applied, facts.applied_by_present.value_or(applied));
+    } else {
+      ++facts.absent;
+    }
   }
-  checkpoints.resize(others.size());  // A replica that did not answer may be one that stays.
-  return checkpoints;
+  facts.checkpoints.resize(others.size());  // A replica that did not answer may be one that stays.
 }
 
 void Replica::checkpoint_soon() const {

@@ -1,7 +1,8 @@
 // Drives the decisions of trim_point.h from text.
 //
 //   safe unneeded=50 copies=2 [others=40,10] [full] [archived=30] [in_bucket=20] [log_bytes=9]
-//        [short_of_space] [any_full] [late_ms=5000]      prints the trim point
+//        [short_of_space] [any_full] [late_ms=5000]
+//        [absent=2] [applied=30]                         prints the trim point
 //   loglet base=1 nodes=1,2                              appends a loglet to the chain
 //   node n=2 active|draining|gone
 //   needed safe=10 current=5                             whether a trim changes anything
@@ -35,7 +36,11 @@ class Driver {
            .log_bytes = tests::number(c, "log_bytes"),
            .is_short_of_space = tests::has_word(c, "short_of_space"),
            .is_any_disk_full = tests::has_word(c, "any_full"),
-           .archive_delay = std::chrono::milliseconds(tests::number(c, "late_ms"))}));
+           .archive_delay = std::chrono::milliseconds(tests::number(c, "late_ms")),
+           .absent = tests::number(c, "absent"),
+           .applied_by_present = c.fields.contains("applied")
+                                     ? std::optional(Lsn(tests::number(c, "applied")))
+                                     : std::nullopt}));
     }
     if (c.verb == "needed") {
       return tests::yes_or_no(
