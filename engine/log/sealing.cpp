@@ -92,6 +92,7 @@ class Journey {
         if (!copied && copied.error().code == Code::timed_out)
           copied = carry_out(order, order.last);
         TRY_VOID(copied);
+        TRY_VOID(copy_trim_point(order.to));
         scrubbed.copied += (order.last - order.first + 1) * order.to.size();
       }
       first = end.next();
@@ -212,6 +213,8 @@ class Journey {
                            soon());
     });
     Result<RepairPlan> plan = decide(survey, place, range);
+    for (const auto& [node, reply] : survey.answers())
+      trimmed_ = std::max(trimmed_, reply.trim_point);
     survey.stop();
     return plan;
   }
@@ -305,6 +308,15 @@ class Journey {
     return {};
   }
 
+  // A node that had no record of the loglet has ignored its trims. If the others are lost, the
+  // trimmed records would count as missing.
+  Result<void> copy_trim_point(const Nodes& targets) const {
+    if (trimmed_ == Offset(0)) return {};
+    for (const NodeId node : targets)
+      TRY_VOID(reach_.trim(node, {.loglet = loglet_.id, .point = trimmed_}, soon()));
+    return {};
+  }
+
   Result<std::vector<std::string>> read(const CopyOrder& order, Offset first) {
     std::optional<Error> why;
     for (const NodeId from : order.from) {
@@ -329,6 +341,7 @@ class Journey {
   const Loglet& loglet_;
   const Instant deadline_;
   Doubtful doubtful_ = Doubtful::kept;
+  Offset trimmed_;  // by any node that has sent a digest
   TransferTimeout transfer_timeout_;
   std::set<NodeId> failed_targets_;  // of copies
   Instant uses_spares_from_ = io::never;

@@ -434,6 +434,28 @@ TEST(Cluster, AWipedDiskGetsItsCopiesBack) {
   }));
 }
 
+TEST(Cluster, ARestoredCopyKnowsWhatWasTrimmed) {
+  LogNodes nodes(3);
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& old = *nodes.must_open(1);
+    for (int i = 0; i < 5; ++i) ASSERT_TRUE(nodes.commits(old, "r"));
+    ASSERT_TRUE(old.trim(Lsn(2)));
+    ASSERT_TRUE(nodes.loop.fibers.sleep_until(nodes.loop.in(milliseconds(50))));
+    old.stop();
+    const Loglet loglet = old.chain().loglets.back();
+    const std::uint64_t gone = loglet.nodeset.at(1).node.raw();
+    nodes.isolate(gone);
+    nodes.members.at(gone - 1).state = StorageState::gone;
+    nodes.members.at(gone - 1).alive = false;
+    Log& log = *nodes.must_open(1);
+    EXPECT_TRUE(log.scrub(nodes.loop.in(seconds(10))));
+    const wal::Wal& spare = *nodes.nodes.at(loglet.nodeset.at(2).node.raw() - 1)->wal;
+    EXPECT_EQ(spare.find(loglet.id).value().trim_point, Offset(2));
+    log.stop();
+  }));
+}
+
 // Two seconds for each part of a long log are more time than there is.
 TEST(Cluster, ARestorerOfCopiesDoesNotWaitForWhoIsGoneForGood) {
   LogNodes nodes(3);
