@@ -206,6 +206,8 @@ std::string Fleet::unrest() const {
   for (const Seen& server : look()) {
     const cluster::ClusterState& state = *server.first().state();
     if (state.disk().is_full()) return server.host->name() + " counts its disk as full";
+    if (!server.first().flapping_nodes().empty())
+      return server.host->name() + " reports a node as flapping";
     for (const auto& [node, defect] : server.first().defects_of_nodes()) {
       if (defect == name_of(cluster::Defect::flapping))
         return fmt::format("{} counts n{} as flapping", server.host->name(), node.raw());

@@ -47,6 +47,11 @@ std::vector<wire::ConsumerStatus> ShardView::kafka_consumers() const {
 
 processor::Handlers::FlowLoad ShardView::flow_load() const { return shard_->handlers->flow_load(); }
 
+std::vector<NodeId> ShardView::flapping_nodes() const {
+  return shard_->health_watch ? shard_->health_watch->tracker().flapping_nodes()
+                              : std::vector<NodeId>();
+}
+
 std::map<NodeId, std::string> ShardView::defects_of_nodes() const {
   std::map<NodeId, std::string> defects;
   for (const auto& [id, sick] : node::sick_nodes(*shard_)) defects[id] = sick.defect;

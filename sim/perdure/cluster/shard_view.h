@@ -52,6 +52,8 @@ class ShardView {
 
   // Precondition: this is shard 0, and it is serving.
   std::map<NodeId, std::string> defects_of_nodes() const;
+  // By this node's own count. That becomes a defect as soon as half of the live nodes agree.
+  std::vector<NodeId> flapping_nodes() const;
   membership::Opinion gossip() const;
   const std::vector<std::string>& loss_reports() const;
 

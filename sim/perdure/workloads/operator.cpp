@@ -10,6 +10,8 @@
 #include "engine/io/random.h"
 #include "engine/io/trace.h"
 #include "engine/log/quorum.h"
+#include "engine/wal/storage_marker.h"
+#include "sim/framework/disk/disk_store.h"
 #include "sim/framework/world/guests.h"
 #include "sim/perdure/check/removed_copies.h"
 #include "sim/perdure/workloads/requests.h"
@@ -162,7 +164,8 @@ class Operator::Shift {
       rest();
     }
     while (!act(path_to(node, "active"))) {
-      if (is_gone(node)) return all_.replace_disk(node["name"]);
+      if (is_gone(node))
+        return all_.replace_disk(node["name"], NodeId(node["id"].get<std::uint64_t>()));
       if (!pause(look_again)) return;
     }
   }
@@ -213,11 +216,14 @@ bool Operator::may_lose_disk(const std::string& node) {
 }
 
 // Between events: nobody pulls out a disk from inside of a process.
-void Operator::replace_disk(const std::string& node) {
+void Operator::replace_disk(const std::string& node, NodeId removed) {
   Universe& universe = experiment_.universe();
-  universe.loop.after(0, Life(), Kind::nemesis, 0, [&universe, node] {
+  universe.loop.after(0, Life(), Kind::nemesis, 0, [&universe, node, removed] {
     check_removed_copies(universe);
     Host& host = universe.host(node);
+    // After a start with an empty volume, the host may already have joined as a new node.
+    const auto marker = wal::decode_marker(host.disk().bytes(wal::marker_path).value_or(""));
+    if (marker && marker->node > removed) return;
     host.crash(Death::power_loss);
     host.wipe();
     host.restart_after(nanos(milliseconds(100)));

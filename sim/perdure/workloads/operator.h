@@ -41,7 +41,7 @@ class Operator {
  private:
   class Shift;
   bool may_lose_disk(const std::string& node);  // if so, it is counted as lost
-  void replace_disk(const std::string& node);
+  void replace_disk(const std::string& node, NodeId removed);
 
   Experiment& experiment_;
   const OperatorOptions options_;
