@@ -38,6 +38,7 @@ constexpr Duration quiet_time = seconds(35);  // longer than any probation of a 
 constexpr Duration wrap_up_time = seconds(15);
 constexpr Duration request_interval = seconds(1), request_retry_pause = milliseconds(200);
 constexpr Duration status_timeout = seconds(4), resize_interval = milliseconds(100);
+constexpr Duration filler_interval = milliseconds(20);
 constexpr std::size_t filler_bytes = 16 << 10;
 // Repeated keys add records to the logs, but no rows.
 constexpr std::uint64_t liveness_keys = 24;
@@ -103,27 +104,29 @@ class LivenessClient {
 
   void run(Duration settle, bool expects_replacement) {
     if (!sleep(settle)) return;
+    const Instant begun = world_.fibers.now();
+    if (!can_trim_logs()) fill_disks_until_refused();
+    const Duration filled_for = world_.fibers.now() - begun;
     io::Group clients(world_.fibers);
     for (std::size_t node = 0; node < fleet_.hosts().size(); ++node)
       clients.start("liveness.client", [this, node] { keep_asking(node); }, io::Stack::large);
-    // The first request with a key is the one whose body is stored.
-    for (std::uint64_t key = 0; key < liveness_keys; ++key)
-      require_served(core_node(), send_to(core_node(), key));
+    use_every_key();
     if (can_trim_logs())
       clients.start("liveness.filler", [this] { fill_disks(); }, io::Stack::large);
-    if (!sleep(filling_time + replacing_time)) return;
+    if (!sleep(filling_time + replacing_time - filled_for)) return;
     const std::uint64_t changes = leader_changes();
     if (!sleep(quiet_time)) return;
     if (const std::uint64_t more = leader_changes() - changes; more > 0)
       report("liveness.stable", fmt::format("leaders still change, {} times lately", more));
     clients.stop();
-    // So far the requests were only accepted. Their handlers must have run, too.
-    for (std::uint64_t key = 0; key < liveness_keys; ++key) {
-      Asked call = send_to(core_node(), key);
-      call.target = "/Echo/echo";
-      require_served(core_node(), call);
-    }
+    // So far the requests were only accepted. Their handlers must have run, too. The status is
+    // checked before the faults are repaired, also if a distant node makes these calls slow.
+    const Instant status_due =
+        begun + filling_time + replacing_time + quiet_time + wrap_up_time - status_timeout;
+    std::uint64_t key = 0;
+    while (key < liveness_keys && world_.fibers.now() < status_due) require_result(key++);
     check_status(expects_replacement);
+    while (key < liveness_keys) require_result(key++);
     experiment_.universe().recorder.count("check.liveness_finished", 1);
     experiment_.universe().recorder.count(property::its_word, 1);
     if (owed_.named_min > 0) experiment_.universe().recorder.count(property::not_silent, 1);
@@ -177,6 +180,18 @@ class LivenessClient {
     report("liveness.served",
            fmt::format("{} has not served {} {} within {}: {}", node, request.method,
                        request.target, faults::show(served_within), text_of(response)));
+  }
+
+  void require_result(std::uint64_t key) {
+    Asked call = send_to(core_node(), key);
+    call.target = "/Echo/echo";
+    require_served(core_node(), call);
+  }
+
+  // The first request with a key is the one whose body is stored.
+  void use_every_key() {
+    for (std::uint64_t key = 0; key < liveness_keys; ++key)
+      require_served(core_node(), send_to(core_node(), key));
   }
 
   void keep_asking(std::size_t index) {
@@ -278,6 +293,32 @@ class LivenessClient {
     // A disk that has filled up stays so, which the clients must get the time to notice.
     if (!sleep(served_within + 2 * request_interval)) return;
     resizing.stop();
+    enlarge_disks();
+  }
+
+  // The refusal must name its cause. The clients then show that added space ends it.
+  void fill_disks_until_refused() {
+    use_every_key();
+    limit_log_growth();
+    const std::string filler = incompressible_text(experiment_.dice("liveness.filler"));
+    const Instant end = world_.fibers.now() + filling_time;
+    Instant served_at = world_.fibers.now();
+    for (std::uint64_t sent = 0; world_.fibers.now() < end && sleep(filler_interval); ++sent) {
+      const Result<Answered> response =
+          ask(world_, send_to(core_node(), sent, filler), served_at + served_within);
+      if (response && response->status / 100 == 2) served_at = world_.fibers.now();
+      if (response && response->status == 503 && response->body.contains("is full")) {
+        experiment_.universe().recorder.count("check.liveness_filler_refused", 1);
+        break;
+      }
+      if (world_.fibers.now() - served_at >= served_within)
+        return report("liveness.served",
+                      "a send is neither served nor refused for a full disk: " + text_of(response));
+    }
+    enlarge_disks();
+  }
+
+  void enlarge_disks() {
     for (Host* host : fleet_.hosts()) {
       if (!owed_.impaired.contains(host->name())) enlarge_disk(experiment_, *host);
     }
