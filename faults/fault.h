@@ -45,6 +45,7 @@
 #include "faults/network/reset_connections.h"
 #include "faults/network/slow_link.h"
 #include "faults/network/swizzle.h"
+#include "faults/operations/corrupt_tables.h"
 #include "faults/operations/disk_rotation.h"
 #include "faults/operations/empty_volume.h"
 #include "faults/operations/full_cluster.h"
@@ -75,7 +76,7 @@ using Fault =
                  ClockStep, ClockWobble, BucketOutage, Sigterm, RollingRestart, HostDown, Freeze,
                  FlappingHost, SlowResponses, DiskRefusal, DistantHost, WrongClock, BucketHang,
                  SmallDisk, EmptyVolume, OldVolume, SpoiledFile, LatentCorruption, DiskRotation,
-                 FullCluster>;
+                 FullCluster, CorruptTables>;
 
 // A fault that `lasts` this long does not end with the others.
 inline constexpr Duration for_ever = Duration::max();

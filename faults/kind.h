@@ -71,6 +71,7 @@ enum class Kind : std::uint8_t {
   latent_corruption,
   disk_rotation,
   full_cluster,
+  corrupt_tables,
 };
 
 // How bad a run gets; scales the upper end of every range.

@@ -225,22 +225,25 @@ Duration chaos_of_servers(const Experiment& experiment) {
 }
 
 void let_tables_rot(Experiment& experiment, const std::vector<Host*>& nodes, bool may) {
+  experiment.fault_hooks().injectors[faults::Kind::corrupt_tables] =
+      [nodes](const faults::Fault& fault) {
+        const auto node = std::ranges::find(nodes, host_of(fault), &Host::name);
+        if (node == nodes.end()) return;
+        for (const PartitionId id : replicated_on(**node))
+          (*node)->tables().make_unreadable(fmt::format("partition-{}", id.raw()));
+      };
   const bool drawn = experiment.dice("tables.rots").below(2) == 0;
   if (experiment.setting("limit.tables_rot", may && drawn ? 1 : 0) == 0) return;
   Universe& universe = experiment.universe();
-  // The budget counts this as it does any other risk to the data of a node.
   const auto is_allowed = [&experiment](const Host& node) {
-    return experiment.budget().spend(faults::EmptyVolume{.host = node.name()}).has_value();
+    return experiment.budget().spend(faults::CorruptTables{.host = node.name()}).has_value();
   };
   Dice live = experiment.dice("tables.unreadable");
   if (const std::uint64_t at_ms =
-          experiment.extra("limit.corrupt_tables_at_ms", live.below(20'000))) {
-    Host* const node = nodes[live.below(nodes.size())];
-    universe.loop.after(at_ms * millisecond, Life(), Kind::nemesis, 0, [node, is_allowed] {
-      if (!is_allowed(*node)) return;
-      for (const PartitionId id : replicated_on(*node))
-        node->tables().make_unreadable(fmt::format("partition-{}", id.raw()));
-    });
+          experiment.alias("limit.corrupt_tables_at_ms", live.below(20'000))) {
+    experiment.add_fault(
+        {.at = milliseconds(at_ms),
+         .fault = faults::CorruptTables{.host = nodes[live.below(nodes.size())]->name()}});
   }
   for (Host* const node : nodes) {
     node->on_death([&universe, node, is_allowed](Death) {
