@@ -5,7 +5,9 @@
 #include <optional>
 #include <utility>
 
+#include "engine/base/probe.h"
 #include "engine/cluster/joining.h"
+#include "engine/cluster/name_claims.h"
 #include "engine/io/clock.h"
 #include "engine/io/http.h"
 #include "engine/io/peers.h"
@@ -43,6 +45,29 @@ ops::LogSources log_sources(Shard::Rooms& r) {
           .replicas = *r.replicas};
 }
 
+Result<std::string> answer_join(Shard::Rooms& shard, cluster::NameClaims& claims,
+                                std::string_view request) {
+  const bool is_new = shard.layout.fingerprint == 0 && shard.layout.storage_id != 0;
+  if (is_new) return std::unexpected(cluster::no_cluster_at(entry_of(shard).address));
+  // Its disk may still have to say that it is in one.
+  if (shard.layout.partitions == 0) return fail(Code::retry_later, "this node is starting");
+  // Both are called only for the member whose name the request claims.
+  const auto is_dead = [&](NodeId node) {
+    if (!shard.pulse || !shard.state) return false;
+    if (const membership::NodeEntry* const member = shard.state->nodes().find(node))
+      claims.note(*member, shard.world.clock.steady());
+    return shard.pulse->detector().health(node) == membership::Health::dead;
+  };
+  const auto check_dispensable = [&](NodeId node) -> Result<void> {
+    if (claims.is_repeated(node)) return check_replaceable(shard, node);
+    PROBE("cluster.replacement_awaits_repetition");
+    return fail(Code::retry_later,
+                "a dead node has this name, and is replaced when the request is repeated");
+  };
+  return cluster::admit_newcomer(shard.world, *shard.metadata, shard.options, shard.layout, request,
+                                 is_dead, check_dispensable);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<io::HttpServer>> open_port(Shard::Rooms& r, Port port,
@@ -67,18 +92,8 @@ Result<void> open_node_port(Shard::Rooms& r) {
             if (!r.options.admits) return {};
             return r.options.admits(request, body, r.world.clock.wall());
           },
-          .join = [&r](std::string_view question) -> Result<std::string> {
-            const bool is_new = r.layout.fingerprint == 0 && r.layout.storage_id != 0;
-            if (is_new) return std::unexpected(cluster::no_cluster_at(entry_of(r).address));
-            // Its disk may still have to say that it is in one.
-            if (r.layout.partitions == 0) return fail(Code::retry_later, "this node is starting");
-            return cluster::admit_newcomer(
-                r.world, *r.metadata, r.options, r.layout, question,
-                [&r](NodeId node) {
-                  return r.pulse && r.pulse->detector().health(node) == membership::Health::dead;
-                },
-                [&r](NodeId node) { return check_replaceable(r, node); });
-          },
+          .join = [&r, claims = std::make_shared<cluster::NameClaims>()](
+                      std::string_view question) { return answer_join(r, *claims, question); },
           .provision =
               [&r] {
                 r.told_to_provision = true;
