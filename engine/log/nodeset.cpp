@@ -160,8 +160,10 @@ NodesetFitness fitness_of(const std::vector<Member>& nodeset, Replication replic
     if (can_be_written(member)) usable.push_back(member.node);
   }
   const std::size_t alive = usable.size();
+  // A single copy has no spare to try, so an outage could leave it on a distant node for good.
+  const bool is_displaced = wish.replication.copies == 1 && written != usable;
   const bool better =
-      changes || written.size() < alive ||
+      changes || is_displaced || written.size() < alive ||
       readers_in_copyset(nodeset, written, wish) < readers_in_copyset(*chosen, usable, wish);
   if (!better) return NodesetFitness::well;
   const bool fragile = nodeset.size() <= replication.copies && alive > wish.replication.copies;

@@ -49,8 +49,8 @@ Result<std::vector<Member>> choose_nodeset(const NodesetWish& wish,
 //                      to be chosen, or too few are alive to seal it
 //     could_be_better  it can be written to, but is of another replication than is wished, has a
 //                      node that is to leave or has left, or has fewer live nodes or writes to
-//                      fewer readers than one chosen now: worth a change, in no hurry.  Never
-//                      because others would merely be chosen today
+//                      fewer readers than one chosen now: worth a change, in no hurry.  Only a
+//                      single copy moves because another node would merely be chosen today
 //     fragile          it has no node more than copies, as of a cluster that was only beginning:
 //                      when one goes it can neither be written to nor ended, while one chosen now
 //                      could be.  Worth a change at once

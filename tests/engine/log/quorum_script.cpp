@@ -4,7 +4,7 @@
 //     state a=data_loss ...                  others are read_write
 //     quorum a b | f_majority a b | copyset a b
 //     choose partition=3 sequencer=a size=5  among the nodes; `away b c` are not alive
-//     fitness a b c copies=2                 of a loglet on these, of that replication
+//     fitness a b c copies=2 [sequencer=d]   of a loglet on these, of that replication
 //     readers a d                            of the log, for `fitness`
 #include <algorithm>
 #include <sstream>
@@ -115,10 +115,12 @@ class Bench {
     }
     Replication replication = replication_;
     replication.copies = static_cast<std::uint32_t>(number(c, "copies", replication.copies));
+    const auto sequencer = c.fields.find("sequencer");
+    const Nodes writers = sequencer == c.fields.end() ? nodes : nodes_of({sequencer->second});
     switch (fitness_of(open, replication,
                        {.partition = PartitionId(0),
                         .replication = replication_,
-                        .sequencer = nodes.front(),
+                        .sequencer = writers.front(),
                         .readers = readers_},
                        candidates())) {
       case NodesetFitness::well: return "well\n";
