@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/io/fibers.h"
 #include "sim/framework/disk/disk_store.h"
@@ -53,6 +54,14 @@ std::uint64_t gauge_in(std::string_view metrics, std::string_view series) {
   CHECK(at != std::string_view::npos);
   metrics.remove_prefix(at + start.size());
   return number_in(metrics.substr(0, metrics.find('\n'))).value();
+}
+
+// A follower may then get one record for each round trip, which is less than the drill appends.
+bool has_small_log_reads() {
+  constexpr std::size_t usual_bytes = 1 << 20, few_records_bytes = 4 << 10;
+  return std::ranges::any_of(
+      std::array{"log.read_bytes", "log.served_bytes", "log.ahead_bytes"},
+      [&](const char* name) { return knob(name, usual_bytes) < few_records_bytes; });
 }
 
 class Drill {
@@ -260,6 +269,10 @@ class Drill {
     for (int step = 0; step < steps_at_fault; ++step) start_step();
     inject_faults();
     for (const Instant end = now() + parts_.plan.lasts; now() < end || is_copying_;) {
+      if (is_load_paused_) {
+        TRY_VOID(sleep(seconds(1)));
+        continue;
+      }
       TRY_VOID(require_writes("safe", "a cluster that was safe and ready accepts no write"));
       (void)send(new_key_++, now() + accepted_within);  // It gives the deployment work.
       start_step();
@@ -313,11 +326,14 @@ class Drill {
 
   Result<void> expect_copies() {
     const Instant began = now();
-    const auto are_complete = [this]() -> Result<void> {
+    std::uint64_t records = 0;
+    const auto are_complete = [&]() -> Result<void> {
       TRY(cluster, status());
       std::map<std::uint64_t, std::vector<std::uint64_t>> applied;
       for (const nlohmann::json& replica : cluster.at("partitions"))
         applied[replica.at("id")].push_back(replica.value("applied", std::uint64_t{0}));
+      for (const auto& [partition, lsns] : applied)
+        records = std::max(records, std::ranges::max(lsns));
       for (const auto& [partition, lsns] : applied) {
         if (lsns.size() <= parts_.shape.copies ||
             std::ranges::min(lsns) + lag_max < std::ranges::max(lsns))
@@ -325,8 +341,14 @@ class Drill {
       }
       return {};
     };
-    TRY_VOID(require(retry_for(rest_at_most + transfer_time_max(), are_complete), "back-to-normal",
-                     "copy", "a new replica does not catch up"));
+    Result<void> completed = retry_for(rest_at_most + transfer_time_max(), are_complete);
+    if (!completed && parts_.plan.distance && has_small_log_reads()) {
+      is_load_paused_ = true;
+      const Duration round_trip = 2 * parts_.plan.distance->delay;
+      completed =
+          retry_for(rest_at_most + round_trip * static_cast<Duration::rep>(records), are_complete);
+    }
+    TRY_VOID(require(completed, "back-to-normal", "copy", "a new replica does not catch up"));
     if (now() - began >= std::chrono::minutes(1)) count("check.long_copies");
     return {};
   }
@@ -442,7 +464,7 @@ class Drill {
   const Obligations owed_;
   std::vector<std::string> serving_;
   bool has_witness_ = false;  // a node that no fault impairs
-  bool is_copying_ = false;
+  bool is_copying_ = false, is_load_paused_ = false;
   std::size_t new_key_ = drill_keys;
 };
 
