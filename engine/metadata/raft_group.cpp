@@ -1,6 +1,7 @@
 // The operator's acts on the metadata group, as its leader does them.
 #include <algorithm>
 
+#include "engine/base/probe.h"
 #include "engine/membership/nodes.h"
 #include "engine/metadata/raft_metadata.h"
 
@@ -11,6 +12,8 @@ namespace {
 // small, and its vote may be needed (T4.2.1).
 constexpr std::uint64_t lag_entries_max = 8;
 constexpr Duration look_again = std::chrono::milliseconds(50);
+constexpr Duration voter_timeout = std::chrono::seconds(1);
+constexpr Duration voter_poll = std::chrono::milliseconds(5);
 
 }  // namespace
 
@@ -89,7 +92,32 @@ Result<void> RaftMetadata::demote(NodeId node, Instant deadline) {
   }
   std::erase(next.voters, node);
   next.learners.push_back(node);
+  TRY_VOID(confirm_majority(next.voters, deadline));
   return change(std::move(next), deadline);
+}
+
+// A configuration takes effect before it is committed. If most of its voters are down, it ends the
+// quorum, and cannot be undone. The proof that they are up is an entry that changes nothing.
+Result<void> RaftMetadata::confirm_majority(const std::vector<NodeId>& voters, Instant deadline) {
+  const Term term = raft_.term();
+  TRY(index, raft_.change(raft_.configuration()));
+  touch();
+  TRY_VOID(wait_applied(index, term, deadline));
+  const Instant until = std::min(deadline, needs_.fibers.now() + voter_timeout);
+  while (leads() && raft_.term() == term && raft_.configured_at() == index) {
+    std::vector<NodeId> absent = voters;
+    std::erase_if(absent, [&](NodeId voter) { return raft_.match_of(voter) >= index; });
+    if (2 * absent.size() < voters.size()) return {};
+    if (needs_.fibers.now() >= until) {
+      PROBE("metadata.demotion_would_end_quorum");
+      return fail(Code::conflict,
+                  "the metadata group would have no majority without this vote, because node N" +
+                      std::to_string(absent.front().raw()) +
+                      " does not respond; start that node, or remove it first");
+    }
+    TRY_VOID(needs_.fibers.sleep_until(needs_.fibers.now() + voter_poll));
+  }
+  return fail(Code::retry_later, "the metadata group has changed meanwhile");
 }
 
 Result<void> RaftMetadata::transfer(NodeId node, Instant deadline) {

@@ -130,6 +130,7 @@ class RaftMetadata final : public Metadata, private wal::Listener {
   Result<void> remove_the_gone(NodeId newcomer, Instant deadline);
   Result<void> remove(NodeId, Instant deadline);
   Result<void> demote(NodeId, Instant deadline);
+  Result<void> confirm_majority(const std::vector<NodeId>& voters, Instant deadline);
   Result<void> transfer(NodeId, Instant deadline);
   Result<void> change(raft::Configuration, Instant deadline);
 

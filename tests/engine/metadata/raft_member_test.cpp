@@ -215,6 +215,18 @@ TEST_F(MemberTest, WhoIsGoneIsNotAddedAgain) {
   EXPECT_FALSE(member_->raft().configuration().is_member(NodeId(3)));
 }
 
+TEST_F(MemberTest, AVoteStaysIfTheOtherVotersAreNoLiveMajority) {
+  EXPECT_TRUE(node_.run([&] {
+    lead();
+    const auto demoted = member_->act(GroupAct::demote, other, soon());
+    ASSERT_FALSE(demoted);
+    EXPECT_EQ(demoted.error().code, Code::conflict);
+    EXPECT_TRUE(demoted.error().detail.contains("N3 does not respond"));
+    EXPECT_TRUE(member_->compare_and_set(third_is_gone(), soon()));
+  }));
+  EXPECT_TRUE(member_->raft().configuration().is_voter(other));
+}
+
 TEST_F(MemberTest, VotesAreTakenAwayUpToTheLast) {
   EXPECT_TRUE(node_.run([&] {
     lead();
