@@ -30,6 +30,9 @@ class CheckedClock final : public io::Clock {
   // Empty if the host's clock is not checked.
   std::optional<WallTime> agreed_origin() const { return agreed_origin_; }
   void set_agreed_origin(std::optional<WallTime> origin) { agreed_origin_ = origin; }
+  // No second clock has been read yet, so the node must not lead.
+  bool is_provisional() const { return is_provisional_; }
+  void set_provisional(bool is_provisional) { is_provisional_ = is_provisional; }
 
   std::chrono::milliseconds tolerance() const { return tolerance_; }
   std::chrono::milliseconds host_error() const {
@@ -46,6 +49,7 @@ class CheckedClock final : public io::Clock {
   const io::Clock& host_;
   const std::chrono::milliseconds tolerance_;
   std::optional<WallTime> agreed_origin_;
+  bool is_provisional_ = false;
   mutable bool was_host_wrong_ = false;
 };
 

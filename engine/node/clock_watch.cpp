@@ -24,10 +24,12 @@ struct ClockReply {
   bool has_time = false;
   std::optional<WallTime> agreed_origin;
   milliseconds uptime{0};
+  bool is_provisional = false;
   static constexpr auto fields = wire::list(
       wire::field(1, "host", &ClockReply::host), wire::field(2, "has_time", &ClockReply::has_time),
       wire::field(3, "agreed_origin", &ClockReply::agreed_origin),
-      wire::field(4, "uptime", &ClockReply::uptime));
+      wire::field(4, "uptime", &ClockReply::uptime),
+      wire::field(5, "is_provisional", &ClockReply::is_provisional));
 };
 
 // Members of the metadata group come first, because most of them run whenever a node can start.
@@ -71,11 +73,14 @@ ClockWatch::ClockWatch(Shard::Rooms& shard) : r_(shard), clock_(*shard.checked_c
     return wire::encode(ClockReply{.host = clock_.host_origin() + clock_.uptime(),
                                    .has_time = has_time_,
                                    .agreed_origin = clock_.agreed_origin(),
-                                   .uptime = clock_.uptime()});
+                                   .uptime = clock_.uptime(),
+                                   .is_provisional = clock_.is_provisional()});
   });
   r_.rpc.hear(rpc::Verb::agreed_time, [this](const io::Origin& from, std::string_view bytes) {
     const Result<ClockReply> message = wire::decode<ClockReply>(bytes);
-    if (from.connection == 0 && message) clock_.set_agreed_origin(message->agreed_origin);
+    if (from.connection != 0 || !message) return;
+    clock_.set_agreed_origin(message->agreed_origin);
+    clock_.set_provisional(message->is_provisional);
   });
 }
 
@@ -83,8 +88,9 @@ Result<void> ClockWatch::start() {
   if (clock_.tolerance() == milliseconds(0)) return {};
   if (!r_.first()) return fetch_from_first_shard();
   TRY_VOID(agree_on_first_time());
-  has_time_ = true;
-  r_.errands.start("node.clock_watch", [this] { (void)run(); });
+  r_.errands.start("node.clock_watch", [this] {
+    if (!clock_.is_provisional() || agree_on_first_time()) (void)run();
+  });
   return {};
 }
 
@@ -92,7 +98,7 @@ Result<void> ClockWatch::start() {
 ClockWatch::Readings ClockWatch::read_clocks() {
   const std::vector<membership::NodeEntry> nodes = nodes_with_compared_clocks(r_.state->nodes());
   cluster::ClockSurvey survey{.clocks = nodes.size()};
-  std::size_t voters = 0, responding_voters = 0, pending = nodes.size();
+  std::size_t voters = 0, responding_voters = 0, responses = 0, pending = nodes.size();
   io::Event responded(r_.world.fibers);
   io::Group asking(r_.world.fibers);
   for (const membership::NodeEntry& node : nodes) {
@@ -108,6 +114,7 @@ ClockWatch::Readings ClockWatch::read_clocks() {
       if (reply) add_reading(survey, *reply, sent, clock_.uptime());
       if (abstains) --survey.clocks;
       if (reply || abstains) responding_voters += vote;
+      if (reply || abstains) ++responses;
       --pending;
       responded.notify_all();
     });
@@ -117,9 +124,13 @@ ClockWatch::Readings ClockWatch::read_clocks() {
     if (bounds && bounds->width() <= clock_.tolerance() / 4) break;
   }
   asking.stop();
-  return {.survey = std::move(survey), .has_most_voters = 2 * responding_voters > voters};
+  return {.survey = std::move(survey),
+          .has_most_voters = 2 * responding_voters > voters,
+          .responses = responses};
 }
 
+// The only voter of a replicated cluster cannot write before another node has started, so its clock
+// need not decide alone. It starts with a provisional time, and then calls this again.
 Result<void> ClockWatch::agree_on_first_time() {
   const Instant waits_until = clock_.steady() + wait_for_absent_clocks;
   for (Instant next_warning = waits_until; !r_.state->is_alone();) {
@@ -128,7 +139,13 @@ Result<void> ClockWatch::agree_on_first_time() {
     const std::optional<WallTime> origin =
         cluster::first_time(readings.survey, clock_.host_origin(), clock_.tolerance(),
                             has_waited && readings.has_most_voters);
-    if (origin) {
+    const bool is_provisional = readings.responses == 1 && readings.survey.clocks > 1 &&
+                                readings.survey.agreed.empty() &&
+                                r_.state->replication().copies > 1;
+    if (origin && !(is_provisional && clock_.is_provisional())) {
+      PROBE_IF(is_provisional, "node.clock_provisional");
+      has_time_ = !is_provisional;
+      clock_.set_provisional(is_provisional);
       publish(origin);
       return {};
     }
@@ -145,6 +162,8 @@ Result<void> ClockWatch::agree_on_first_time() {
     TRY_VOID(r_.world.fibers.sleep_until(clock_.steady() +
                                          (has_waited ? clock_jump_poll : clock_retry_pause)));
   }
+  has_time_ = true;
+  clock_.set_provisional(false);
   return {};
 }
 
@@ -153,8 +172,9 @@ Result<void> ClockWatch::fetch_from_first_shard() {
     const Result<std::string> bytes = r_.rpc.ask({.node = NodeId(0), .shard = 0}, rpc::Verb::clock,
                                                  {}, clock_.steady() + clock_request_timeout);
     TRY(reply, wire::decode<ClockReply>(bytes.value_or("")));
-    if (reply.has_time) {
+    if (reply.has_time || reply.is_provisional) {
       clock_.set_agreed_origin(reply.agreed_origin);
+      clock_.set_provisional(reply.is_provisional);
       break;
     }
     TRY_VOID(r_.world.fibers.sleep_until(clock_.steady() + clock_retry_pause));
@@ -165,7 +185,8 @@ Result<void> ClockWatch::fetch_from_first_shard() {
 // The next survey makes up for a message that is not sent.
 void ClockWatch::publish(std::optional<WallTime> origin) {
   clock_.set_agreed_origin(origin);
-  const std::string message = wire::encode(ClockReply{.agreed_origin = origin});
+  const std::string message =
+      wire::encode(ClockReply{.agreed_origin = origin, .is_provisional = clock_.is_provisional()});
   for (std::uint32_t shard = 1; shard < r_.world.peers.shards(); ++shard)
     (void)r_.rpc.tell({.node = NodeId(0), .shard = shard}, rpc::Verb::agreed_time, message);
 }

@@ -28,6 +28,7 @@ class ClockWatch {
   struct Readings {
     cluster::ClockSurvey survey;  // of origins
     bool has_most_voters = false;
+    std::size_t responses = 0;
   };
 
   Readings read_clocks();

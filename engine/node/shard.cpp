@@ -183,7 +183,8 @@ Result<void> open_replicas(Shard::Rooms& r) {
                             .handlers = *r.handlers,
                             .checkpointer = *r.checkpointer,
                             .archive = r.archiver.get(),
-                            .prepare_handover = prepare_handover});
+                            .prepare_handover = prepare_handover,
+                            .knows_time = [&r] { return !r.checked_clock->is_provisional(); }});
   cluster::serve_handovers(r.rpc, prepare_handover);
   replica::serve_replicas(r.rpc, r.world, *r.replicas, r.options.snapshot_piece_bytes);
   r.state->on_change([&r] { r.replicas->look(); });

@@ -22,6 +22,7 @@ constexpr Duration metadata_patience = std::chrono::seconds(30);  // with the me
 constexpr Duration drain_patience = std::chrono::seconds(1);
 constexpr Duration copies_pause = std::chrono::seconds(10);  // between two tries to restore them
 constexpr Duration renewal_pause = std::chrono::milliseconds(250);  // after one has failed
+constexpr Duration time_poll_interval = std::chrono::milliseconds(100);
 constexpr Duration handover_poll_interval = std::chrono::milliseconds(250);
 
 // A leader that was frozen or cut off may still see itself in an old placement. If it led again, it
@@ -101,6 +102,10 @@ Result<void> Replica::open_log() {
 Result<void> Replica::lead() {
   CHECK(!partition_->leads());
   CHECK(!standing_->log);
+  while (!needs_.knows_time()) {
+    TRY_VOID(needs_.world.fibers.sleep_until(needs_.world.fibers.now() + time_poll_interval));
+    if (role() != Role::leader) return {};
+  }
   // A sick node's placement may stay old for ever, and each attempt would seal its successor's log.
   if (settled_ && !*settled_) {
     TRY_VOID(catch_up_with_placement(needs_, changed_));

@@ -47,6 +47,7 @@ struct ReplicaNeeds {
   Archive* archive = nullptr;  // null without backups
   // Whether the leader may restart without repeating a step; it polls. Parks briefly.
   std::function<bool(PartitionId)> prepare_handover = [](PartitionId) { return true; };
+  std::function<bool()> knows_time = [] { return true; };  // A replica leads only then; it polls.
 
   log::LogletStore& loglets_of(PartitionId partition) const {
     return *loglets.at(layout.stream_of(partition));

@@ -107,6 +107,28 @@ def restart_without_the_deciding_clock(binary, folder):
         wait_until(lambda: metric(third, "perdure_clock_jumps_total"), PATIENT, "a jump of most clocks is reported")
 
 
+def only_voter_starts_first(binary, folder):
+    with Site(preloading(binary, folder, MOVED_CLOCK, "_GNU_SOURCE"), folder) as site:
+        voter = site.node("--replication", "2")
+        voter.shards = 2
+        voter.start()
+        second, third = (site.node("--join", f"127.0.0.1:{voter.ports['node']}", "--roles", "log,worker,ingress,admin")
+                         for _ in range(2))
+        start_all([second, third])
+        site.register(voter)
+        add_once_and_in_a_week(voter, "before")
+        for node in (voter, second, third):
+            node.kill()
+        set_clock(voter, 60 * DAY)
+        voter.start()
+        second.launch()
+        wait_until(lambda: log_says(second, "node.clock.undecided") or log_says(second, "clock_wrong"),
+                   PATIENT, "the two compare their clocks")
+        third.start()
+        add_once_and_in_a_week(third, "after")
+        yield "nothing runs early or twice", balances(third) == {1}
+
+
 def single_server(binary, folder):
     with Site(preloading(binary, folder, MOVED_CLOCK, "_GNU_SOURCE"), folder) as site:
         node = site.node()
@@ -118,4 +140,4 @@ def single_server(binary, folder):
 
 
 if __name__ == "__main__":
-    sys.exit(run(one_wrong_clock, restart_without_the_deciding_clock, single_server))
+    sys.exit(run(one_wrong_clock, restart_without_the_deciding_clock, only_voter_starts_first, single_server))
