@@ -282,7 +282,20 @@ class Drill {
     parts_.true_time.set_strict(false);
     count(property::no_harm);
     if (!owed_.impaired.empty()) count(property::its_word);
+    if (!parts_.plan.removed_by_mistake.empty()) TRY_VOID(survive_mistaken_removal());
     return expect_named();
+  }
+
+  Result<void> survive_mistaken_removal() {
+    TRY(cluster, status());
+    for (const nlohmann::json& node : cluster.at("nodes")) {
+      if (node.at("name") != parts_.plan.removed_by_mistake || node.at("state") == "gone") continue;
+      const std::string target = fmt::format("/cluster/nodes/{}/lost", node.at("id").dump());
+      if (node_port("POST", target.c_str()))
+        return require(fail(Code::failed, "it was accepted"), "its-word", "removal", target);
+      count("check.mistaken_removals");
+    }
+    return set_replication(parts_.shape.copies);  // A refusal must have left the quorum.
   }
 
   // The kept results are the state. A node with small budgets may refuse some of the calls.

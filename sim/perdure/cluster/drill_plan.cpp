@@ -35,6 +35,26 @@ faults::Fault draw_defect(Dice& dice, const std::string& node, const std::string
   return faults::Cut{.from = node, .to = peer, .both_ways = dice.below(2) == 0, .lasts = lasts};
 }
 
+std::vector<std::string> voters_of(const FleetShape& shape) {
+  std::vector<std::string> voters = shape.names();
+  std::erase_if(voters, [&shape](const std::string& node) {
+    return shape.count(membership::NodeRole::metadata, {shape.index_of(node)}) == shape.voters();
+  });
+  return voters;
+}
+
+// All nodes lose power, and the one with the wrong clock starts long before the others.
+std::vector<faults::Fault> draw_early_start(Dice& dice, const FleetShape& shape,
+                                            const faults::WrongClock& clock) {
+  std::vector<faults::Fault> drawn = {clock};
+  for (const std::string& node : shape.names()) {
+    const Duration delay = draw_span(dice, std::chrono::seconds(4), std::chrono::seconds(10));
+    drawn.emplace_back(
+        faults::PowerLoss{.host = node, .restart_after = node == clock.host ? Duration() : delay});
+  }
+  return drawn;
+}
+
 }  // namespace
 
 std::string describe(const DrillPlan& plan) {
@@ -108,6 +128,16 @@ DrillPlan draw_drill(Dice dice, const FleetShape& shape, const std::string& depl
     if (theme == clock && dice.below(2) == 0) plan.faults.emplace_back(faults::Blackout());
     plan.lasts = std::max(plan.lasts, DrillPlan().lasts);
   }
+  if (plan.faults.empty()) return plan;
+  std::vector<std::string> voters = voters_of(shape);
+  const auto* const wrong = std::get_if<faults::WrongClock>(&plan.faults.front());
+  if (wrong != nullptr && voters.size() == 1 && shape.copies > 1) {
+    plan.faults = draw_early_start(
+        dice, shape, {.host = voters.front(), .by = wrong->by, .lasts = until_drill_ends});
+  }
+  if (theme == loss && voters.size() == 3 && plan.faults.size() == 1 &&
+      std::erase(voters, node) > 0 && dice.below(2) == 0)
+    plan.removed_by_mistake = voters[dice.below(voters.size())];
   return plan;
 }
 

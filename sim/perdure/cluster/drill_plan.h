@@ -24,6 +24,8 @@ struct DrillPlan {
   std::size_t copied_bytes = 0;
   // The operator first adds a copy, and the faults begin as soon as the cluster calls itself safe.
   bool raises_replication = false;
+  // While one of three voters is lost, the operator mistakes this other one for it.
+  std::string removed_by_mistake;
   bool runs_steps = false;  // of Drill/step, which must then be registered
 };
 
