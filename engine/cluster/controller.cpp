@@ -251,7 +251,8 @@ std::vector<PlacedNode> Controller::placed_nodes(const membership::Nodes& nodes)
                       .region = node.region,
                       .use = use,
                       .is_sick = pulse_.is_excluded(node.id),
-                      .avoids_leading = avoiding_lead_.contains(node.id)});
+                      .avoids_leading = avoiding_lead_.contains(node.id),
+                      .cannot_invoke = unable_to_invoke_.contains(node.id)});
     if (const auto disk = disks.find(node.id); disk != disks.end()) {
       placed.back().is_disk_full = disk->second.level >= DiskLevel::full;
       placed.back().replicas_that_fit = fitting.at(node.id);

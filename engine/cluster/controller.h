@@ -42,6 +42,7 @@ class Controller {
   void look() { changed_.notify_all(); }     // something changed
   void set_overdue(std::set<NodeId> nodes);  // see node_health.h
   void set_avoiding_lead(std::set<NodeId> nodes) { avoiding_lead_ = std::move(nodes); }
+  void set_unable_to_invoke(std::set<NodeId> nodes) { unable_to_invoke_ = std::move(nodes); }
 
  private:
   void run();
@@ -62,7 +63,7 @@ class Controller {
   const membership::Pulse& pulse_;
   const Layout& layout_;
   rpc::Rpc& rpc_;
-  std::set<NodeId> overdue_, avoiding_lead_;
+  std::set<NodeId> overdue_, avoiding_lead_, unable_to_invoke_;
   io::Event changed_;
   io::Group group_;
 };

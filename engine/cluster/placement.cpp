@@ -209,11 +209,14 @@ class Placing {
   // --- leaders ---
 
   bool may_lead(const PlanLine& line, NodeId node) const {
-    const auto is_better = [&](NodeId other) {
-      return can_lead(line, other) && !nodes_.at(other).avoids_leading;
+    const auto handicap = [this](NodeId each) {
+      return std::pair(nodes_.at(each).avoids_leading, nodes_.at(each).cannot_invoke);
     };
-    return is_better(node) ||
-           (can_lead(line, node) && std::ranges::none_of(line.replicas, is_better));
+    const auto is_better = [&](NodeId other) {
+      return can_lead(line, other) && handicap(other) < handicap(node);
+    };
+    return can_lead(line, node) &&
+           (!nodes_.at(node).avoids_leading || std::ranges::none_of(line.replicas, is_better));
   }
 
   bool can_lead(const PlanLine& line, NodeId node) const {

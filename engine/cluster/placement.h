@@ -52,6 +52,7 @@ struct PlacedNode {
   // Of a node that is away or overdue: it runs, and so leads where no other replica does.
   bool is_sick = false;
   bool avoids_leading = false;  // Of a usable node: it leads only where no other replica may.
+  bool cannot_invoke = false;   // Of such a node: the others that avoid leading go before it.
 };
 
 // One line of the plan; the object under the key "partitions" is a list of them.

@@ -2,7 +2,8 @@
 //
 //   node n=1 [zone=west] [region=eu] [use=usable|away|draining|gone|overdue]   there is, or has
 //   become
-//        [sick] [avoids_leading] [disk=full] [fits=2]   how many more replicas fit on its disk
+//        [sick] [avoids_leading [cannot_invoke]] [disk=full]
+//        [fits=2]   how many more replicas fit on its disk
 //   wish copies=3 [zones=2] [regions=2] [moves=2]
 //   partitions count=4 │ pin p=0 n=2 │ unpin p=0 │ freeze p=0 │ thaw p=0
 //   heirs p=0 [n=2,3]    whose leader is away: who can go on; without n: it has a leader
@@ -50,6 +51,7 @@ class Bench {
     if (c.fields.contains("region")) found->region = c.fields.at("region");
     found->is_sick = std::ranges::count(c.words, "sick") > 0;
     found->avoids_leading = std::ranges::count(c.words, "avoids_leading") > 0;
+    found->cannot_invoke = std::ranges::count(c.words, "cannot_invoke") > 0;
     found->is_disk_full = c.fields.contains("disk");
     found->replicas_that_fit =
         static_cast<std::int64_t>(number(c, "fits", found->is_disk_full ? 0 : INT64_MAX));
