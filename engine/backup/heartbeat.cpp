@@ -15,6 +15,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds beat_interval_min(1000), beat_interval_max(5000);
+constexpr milliseconds slow_beat_interval_max(15'000);  // if a write takes longer than the interval
 constexpr milliseconds interval_of_earlier_releases(2000);  // They only change their catalog.
 constexpr milliseconds beat_poll_interval(250), beat_delay_max(1000);
 constexpr Duration beat_read_timeout = std::chrono::seconds(60);
@@ -40,7 +41,7 @@ Result<SignsOfLife> read_signs_of_life(Repository& repository,
     std::string& version = signs.versions.emplace_back(body.value_or(""));
     TRY(beat, wire::decode<Heartbeat>(version));
     signs.interval = std::clamp(body ? beat.interval : interval_of_earlier_releases, signs.interval,
-                                beat_interval_max);
+                                slow_beat_interval_max);
     if (body) continue;
     const Result<StoredCatalog> catalog = repository.catalog(cluster, &version);
     if (!catalog && catalog.error().code != Code::corrupt &&
@@ -57,14 +58,17 @@ void keep_beating(io::World& world, io::Objects& bucket, std::uint64_t cluster,
   const milliseconds interval = std::clamp(std::chrono::floor<milliseconds>(archive_interval),
                                            beat_interval_min, beat_interval_max);
   Repository repository(bucket, world.fibers, beat_interval_max);
+  milliseconds write_time{0};
   for (Instant next = world.fibers.now(); world.fibers.sleep_until(next);) {
     const bool beats = owns_backup();
-    next = world.fibers.now() + (beats ? interval : beat_interval_min);
+    const Instant began = world.fibers.now();
+    next = began + (beats ? interval : beat_interval_min);
     if (!beats) continue;
     // The coordinator's other requests report a bucket that fails.
     (void)repository.put(Keys(cluster).heartbeat(),
                          wire::encode(Heartbeat{.nonce = world.random.draw("backup.heartbeat"),
-                                                .interval = interval}));
+                                                .interval = std::max(interval, write_time)}));
+    write_time = std::chrono::ceil<milliseconds>(world.fibers.now() - began);
   }
 }
 

@@ -23,7 +23,8 @@ void stand_in_for_coordinator(io::World& world, io::Objects& bucket, std::uint64
                               Duration archive_interval,
                               const std::function<bool()>& lacks_coordinator);
 
-// Parks for 3 to 11 s if no cluster writes to the bucket.
+// Parks for 3 to 11 s if no cluster writes to the bucket, and up to 31 s if the last write was
+// slow.
 Result<bool> is_being_written(io::Fibers& fibers, io::Objects& bucket);
 
 }  // namespace perdure::backup
