@@ -60,6 +60,17 @@ def raised_replication(binary, folder):
             len(sql(others[0], "select service_key from state where service_key like 'before%'")) == 24
 
 
+def removal_beside_a_dead_voter(binary, folder):
+    with Site(binary, folder) as site:
+        first, dead, _ = three_nodes(site)
+        yield "all nodes vote", site.ask(first, "cluster", "wait-safe", "--timeout", "100s")[0] == 0
+        dead.kill()
+        wait_until(lambda: "no majority without" in site.ask(first, "cluster", "remove", "n3", "--lost")[2],
+                   PATIENT, "the removal of a needed voter is refused")
+        yield "writes go on", len(write(first, "after", 24)) == 24
+        yield "the dead node can be removed", site.ask(first, "cluster", "remove", "n2", "--lost")[0] == 0
+
+
 def new_replica_of_an_unreadable_log(binary, folder):
     with Site(binary, folder) as site:
         first, second, _ = site.cluster(3, "--replication", "1")
@@ -80,24 +91,46 @@ def new_replica_of_an_unreadable_log(binary, folder):
         yield "it starts from a snapshot, and leads only then", not log_says(joining, "processor.broken")
 
 
+def nodesets(node):
+    return [set(log["loglets"][-1]["nodeset"]) for log in insist(node, "node", "GET", "/cluster/logs")["logs"]]
+
+
+def worker_with_three_log_nodes(site):
+    """All partitions stay with the only worker, so a new loglet is the only change."""
+    worker = site.node("--replication", "2", "--drain", "1s")
+    worker.start()
+    for _ in range(3):
+        site.node("--roles", "log", "--join", f"127.0.0.1:{worker.ports['node']}").start()
+    site.register(worker)
+    write(worker, "before", 24)
+    wait_until(lambda: all(len(each) >= 3 for each in nodesets(worker)), PATIENT, "full nodesets")
+    return worker
+
+
 def log_node_stops(binary, folder):
     with Site(binary, folder) as site:
-        # All partitions stay with the only worker, so a new loglet is the only change.
-        worker = site.node("--replication", "2", "--drain", "1s")
-        worker.start()
-        for _ in range(3):
-            site.node("--roles", "log", "--join", f"127.0.0.1:{worker.ports['node']}").start()
-        site.register(worker)
-
-        def open_loglets():
-            return [log["loglets"][-1] for log in insist(worker, "node", "GET", "/cluster/logs")["logs"]]
-
-        write(worker, "before", 24)
-        wait_until(lambda: all(len(each["nodeset"]) >= 3 for each in open_loglets()), PATIENT, "full nodesets")
+        worker = worker_with_three_log_nodes(site)
         with running_steps(worker, site.folder / "steps") as ids:
             site.nodes[1].stop()
-            wait_until(lambda: all({3, 4} <= set(each["nodeset"]) for each in open_loglets()), PATIENT, "new loglets")
+            wait_until(lambda: all({3, 4} <= each for each in nodesets(worker)), PATIENT, "new loglets")
         yield "a new loglet repeats no step", ran_once(worker, site.folder / "steps", ids)
+
+
+def loglet_cannot_be_sealed(binary, folder):
+    with Site(binary, folder) as site:
+        worker = worker_with_three_log_nodes(site)
+
+        def partitions(mode):
+            return metric(worker, f'perdure_partitions{{mode="{mode}"}}')
+
+        members = [site.nodes[member - 1] for member in nodesets(worker)[0] - {1}]
+        for node in members:
+            node.kill()
+        wait_until(lambda: partitions("stalled"), PATIENT, "a metric shows the seal that waits")
+        yield "that partition does not count as led", partitions("leader") < 4
+        start_all(members)
+        yield "writes resume when the nodes return", len(write(worker, "after", 24)) == 24
+        wait_until(lambda: partitions("leader") == 4 and not partitions("stalled"), PATIENT, "the metric recovers")
 
 
 class ErraticHandler(Handler):
@@ -163,6 +196,23 @@ def copy_beside_production(binary, folder):
         yield "it runs at once if told to", not insist(told, "node", "GET", "/cluster/status")["paused"]
 
 
+def copy_beside_a_slow_original(binary, folder):
+    with odd_store() as store, Site(binary, folder, store.environment) as site:
+        [production] = site.cluster(1, "--snapshot-destination", store.url, "--archive-interval", "1s")
+        site.register(production)
+        site.create(production)
+        store.write_seconds = 4
+        heartbeats = set()
+
+        def has_written_slowly():
+            heartbeats.update(body for key, body in list(store.objects.items()) if key.endswith("heartbeat"))
+            return len(heartbeats) > 3
+
+        wait_until(has_written_slowly, PATIENT, "slow heartbeats")
+        [copy] = site.cluster(1, "--restore-from", store.url)
+        yield "the copy is paused", insist(copy, "node", "GET", "/cluster/status")["paused"]
+
+
 def copy_beside_a_cluster_without_quorum(binary, folder):
     with Site(binary, folder) as site:
         bucket = str(site.folder / "bucket")
@@ -218,6 +268,7 @@ def unusable_directory(binary, folder):
 
 
 if __name__ == "__main__":
-    sys.exit(run(no_node_to_spare, raised_replication, new_replica_of_an_unreadable_log, log_node_stops,
-                 erratic_deployment, lost_catalog_with_late_listing, copy_beside_production,
+    sys.exit(run(no_node_to_spare, raised_replication, removal_beside_a_dead_voter, new_replica_of_an_unreadable_log,
+                 log_node_stops, loglet_cannot_be_sealed, erratic_deployment, lost_catalog_with_late_listing,
+                 copy_beside_production, copy_beside_a_slow_original,
                  copy_beside_a_cluster_without_quorum, single_server_without_small_files, unusable_directory))

@@ -6,6 +6,7 @@ import hashlib
 import http.server
 import os
 import threading
+import time
 import urllib.parse
 
 PAGE_KEYS = 1000
@@ -42,6 +43,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def do_PUT(self):
         body = self.rfile.read(int(self.headers["content-length"]))
+        time.sleep(self.server.write_seconds)
         has_checksum = self.headers["content-md5"] == base64.b64encode(hashlib.md5(body).digest()).decode()
         has_changed = "if-match" in self.headers and self.headers["if-match"].strip('"') != self.etag()
         if self.server.has_object_lock and not has_checksum:
@@ -84,7 +86,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 @contextlib.contextmanager
 def odd_store(has_object_lock=False, ignores_if_match=False, lists_backwards=False):
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as store:
-        store.objects, store.unlisted, store.listed_keys = {}, set(), 0
+        store.objects, store.unlisted, store.listed_keys, store.write_seconds = {}, set(), 0, 0
         store.has_object_lock, store.ignores_if_match = has_object_lock, ignores_if_match
         store.lists_backwards = lists_backwards
         store.url = f"s3://bucket?endpoint=http://127.0.0.1:{store.server_port}"

@@ -5,6 +5,7 @@
 import os
 import shutil
 import sys
+import time
 
 from bank import PATIENT, Site, insist, log_says, metric, request, run, wait_until
 from old_copies import keys_of, three_nodes, write
@@ -83,6 +84,23 @@ def three_disks_in_turn(binary, folder):
         yield "every key has survived", keys_of(nodes[0]) == keys
 
 
+def replacement_beside_an_absent_node(binary, folder):
+    with Site(binary, folder) as site:
+        first, _, replaced = three_nodes(site)
+        for _ in range(2):
+            site.node("--join", f"127.0.0.1:{first.ports['node']}", "--roles", "metadata").start()
+        yield "the cluster is safe", wait_safe(site, first)[0] == 0
+        replaced.kill()
+        shutil.rmtree(replaced.folder)
+        absent_since = time.monotonic()
+        site.nodes[-1].kill()
+        replaced.arguments += ["--provision-timeout", "unlimited"]
+        replaced.start(PATIENT)
+        wait_until(lambda: is_ready(replaced), PATIENT, "a lasting outage does not keep the new node unready")
+        yield "it has waited for as long as a restart may take", time.monotonic() - absent_since > 8
+        yield "the cluster is still not safe", wait_safe(site, replaced, "0s")[0] == 1
+
+
 if __name__ == "__main__":
     sys.exit(run(two_of_five_start_empty, node_without_metadata_role_knows_the_voters, only_copy_is_given_up,
-                 three_disks_in_turn))
+                 three_disks_in_turn, replacement_beside_an_absent_node))
