@@ -15,7 +15,7 @@ constexpr Duration watch_timeout = std::chrono::minutes(10);
 constexpr Duration retry_interval = std::chrono::seconds(1);
 constexpr std::size_t actions_in_flight = 64;
 // Each listing reads all unfinished invocations, so one listing serves many pages.
-constexpr std::size_t listing_size = 20'000;
+constexpr std::size_t listing_size_max = 20'000, listing_size_min = 100;
 
 // Pages start small, so that an operator who sees a mistake can stop the job early.
 std::size_t page_size(const StoredJob& stored) {
@@ -98,9 +98,14 @@ Result<void> Runner::run_until_interrupted(StoredJob stored) {
     TRY_VOID(run_stored_page(stored));
   }
   Selection selection(world, parts_.admin.queries, stored.job.action, stored.job.filter);
-  for (;;) {
+  for (std::size_t listing_size = listing_size_max;;) {
     const std::size_t size = world.trace.rarely("jobs.short_listing") ? 3 : listing_size;
     const Result<std::vector<Match>> matches = selection.list(stored.newest, stored.cursor, size);
+    // The limits of a query follow the node's memory.
+    if (!matches && matches.error().code == Code::full && size / 2 >= listing_size_min) {
+      listing_size /= 2;
+      continue;
+    }
     if (!matches && !is_final(matches.error())) return std::unexpected(matches.error());
     if (!matches) return end_job(stored, "the filter failed: " + matches.error().detail);
     TRY_VOID(run_listed(stored, *matches));

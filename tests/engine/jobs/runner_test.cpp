@@ -42,13 +42,20 @@ class OneKey final : public metadata::Metadata {
 };
 
 class OneMatch final : public admin::Queries {
-  Result<std::string> query(std::string_view /*sql*/, bool /*as_json*/,
-                            Instant /*deadline*/) override {
+ public:
+  explicit OneMatch(std::uint64_t rows_max) : rows_max_(rows_max) {}
+
+ private:
+  const std::uint64_t rows_max_;
+
+  Result<std::string> query(std::string_view sql, bool /*as_json*/, Instant /*deadline*/) override {
+    if (std::stoull(std::string(sql.substr(sql.rfind(' ')))) > rows_max_)
+      return fail(Code::full, "the result is too large");
     return R"({"rows":[{"id":")" + invocation.text() + R"(","created":1,"status":"running"}]})";
   }
 };
 
-admin::Job kill_one(tests::AdminBench& bench) {
+admin::Job kill_one(tests::AdminBench& bench, std::uint64_t rows_max = UINT64_MAX) {
   bench.partitions.stages[invocation] = {};
   tests::BareWorld bare({.clock = bench.loop.clock,
                          .fibers = bench.loop.fibers,
@@ -57,7 +64,7 @@ admin::Job kill_one(tests::AdminBench& bench) {
   OneKey metadata(bench.loop.fibers);
   const JobList list{.jobs = {{.job = {.action = admin::Action::kill, .filter = "true"}}}};
   metadata.stored = {.version = 1, .value = wire::encode(list)};
-  OneMatch queries;
+  OneMatch queries(rows_max);
   Runner runner({.world = bare.world,
                  .metadata = metadata,
                  .admin = {.clock = bench.loop.clock,
@@ -81,6 +88,16 @@ TEST(JobRunner, UsesThePartitionsTimeIfItsOwnIsRefused) {
   EXPECT_EQ(job.succeeded, 1U);
   EXPECT_EQ(job.failed, 0U);
   EXPECT_EQ(bench.partitions.records.size(), 2U);
+}
+
+TEST(JobRunner, ListsFewerInvocationsIfTheResultIsTooLarge) {
+  tests::AdminBench bench;
+  EXPECT_EQ(kill_one(bench, /*rows_max=*/1000).succeeded, 1U);
+}
+
+TEST(JobRunner, FailsIfTheFilterItselfNeedsTooMuchMemory) {
+  tests::AdminBench bench;
+  EXPECT_EQ(kill_one(bench, /*rows_max=*/0).state, admin::JobState::failed);
 }
 
 TEST(JobRunner, RepeatsTheSameRequestUntilAPartitionIsAvailable) {
