@@ -4,6 +4,8 @@
 
 #include "engine/base/probe.h"
 #include "engine/io/clock.h"
+#include "engine/processor/sweep_pace.h"
+#include "engine/tables/index.h"
 #include "engine/tables/payloads.h"
 #include "engine/tables/scan.h"
 
@@ -13,6 +15,30 @@ namespace {
 constexpr std::chrono::milliseconds longest_rest = std::chrono::hours(1);
 constexpr Duration expiry_pause = std::chrono::milliseconds(50);
 constexpr std::chrono::milliseconds full_disk_poll = std::chrono::seconds(5);
+
+// Removes the first rows from `range`. No scan stays open, because it would keep old layers and
+// files for as long as a sweep takes.
+Result<tables::Scan::Rows> take_rows(tables::Store& store, tables::KeyRange& range,
+                                     std::size_t bytes_max) {
+  TRY(scan, store.scan(range.from, range.to));
+  TRY(rows, scan->next(bytes_max));
+  if (!rows.empty()) range.from = rows.back().first + '\0';
+  return std::move(rows);
+}
+
+Result<std::vector<wire::InvocationId>> take_ids(tables::Store& store, tables::KeyRange& range,
+                                                 std::size_t bytes_max) {
+  TRY(rows, take_rows(store, range, bytes_max));
+  std::vector<wire::InvocationId> ids;
+  for (const auto& [key, row] : rows) ids.push_back(tables::in_bucket(key).id);
+  return ids;
+}
+
+std::uint64_t invocations_in(const tables::Summary& summary) {
+  std::uint64_t count = 0;
+  for (const tables::GroupSummary& group : summary.groups) count += group.count;
+  return count;
+}
 
 }  // namespace
 
@@ -53,36 +79,61 @@ Result<void> Expiry::purge(wire::Purge purge) {
   }
 }
 
-Result<bool> Expiry::has_expired(const wire::InvocationId& id, bool journal_only) {
-  TRY(bytes, store_.read(tables::ended_key(id)));
-  if (!bytes) return false;
-  TRY(ended, wire::decode<tables::EndedRow>(*bytes));
-  return (journal_only ? ended.journal_until.value_or(WallTime::max()) : ended.kept_until) <=
-         world_.clock.wall();
+Result<std::uint64_t> Expiry::estimate_rows(tables::Bucket bucket) {
+  std::uint64_t count = 0;
+  for (const tables::Kind kind : {tables::section_summary_kind, tables::Kind::long_kept}) {
+    tables::KeyRange unread = tables::bucket_range(kind, bucket);
+    while (true) {
+      TRY(rows, take_rows(store_, unread, bounds_.scan_bytes));
+      if (rows.empty()) break;
+      for (const auto& [key, row] : rows)
+        count += kind == tables::Kind::long_kept ? 1 : invocations_in(tables::decode_summary(row));
+    }
+  }
+  return count;
 }
 
-Result<void> Expiry::purge_all(tables::Kind kind, tables::Bucket bucket, bool journal_only,
-                               bool is_early) {
-  const tables::KeyRange range = tables::bucket_range(kind, bucket);
-  TRY(scan, store_.scan(range.from, range.to));
-  wire::Purge next{.journal_only = journal_only};
-  while (true) {
-    auto rows = scan->next(bounds_.scan_bytes);
-    if (!rows) return std::unexpected(rows.error());
-    for (const auto& [key, row] : *rows) {
-      if (is_early) {
-        TRY(expired, has_expired(tables::in_bucket(key).id, journal_only));
-        if (!expired) continue;
-        PROBE("processor.purged_early");
-      }
-      next.ids.push_back(tables::in_bucket(key).id);
-      if (next.ids.size() < bounds_.purged) continue;
-      TRY_VOID(purge(std::exchange(next, {.journal_only = journal_only})));
-    }
-    if (rows->empty()) break;
+// The rows stay pinned until the record is applied, so the records behind it wait for no read.
+// Returns how many of the invocations had expired.
+Result<std::size_t> Expiry::purge_expired(std::span<const wire::InvocationId> ids,
+                                          bool journal_only) {
+  tables::Reads reads;
+  for (const wire::InvocationId& id : ids) reads.keys.push_back(tables::ended_key(id).str());
+  tables::Pins pins(store_);
+  TRY_VOID(store_.prepare(reads, pins));
+  wire::Purge expired{.journal_only = journal_only};
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    const std::string* const bytes = store_.get(reads.keys[i]);
+    if (bytes == nullptr) continue;
+    TRY(ended, wire::decode<tables::EndedRow>(*bytes));
+    const WallTime until =
+        journal_only ? ended.journal_until.value_or(WallTime::max()) : ended.kept_until;
+    if (until <= world_.clock.wall()) expired.ids.push_back(ids[i]);
   }
-  if (next.ids.empty()) return {};
-  return purge(std::move(next));
+  const std::size_t count = expired.ids.size();
+  if (count > 0) TRY_VOID(purge(std::move(expired)));
+  return count;
+}
+
+Result<void> Expiry::purge_all(tables::Kind kind, tables::Bucket bucket, SweepPace* pace) {
+  tables::KeyRange unread = tables::bucket_range(kind, bucket);
+  while (true) {
+    TRY(ids, take_ids(store_, unread, bounds_.scan_bytes));
+    if (ids.empty()) return {};
+    for (std::span rest(ids); !rest.empty();) {
+      const bool is_paced = pace != nullptr && !proposer_.is_disk_full();
+      const std::size_t size =
+          std::min({rest.size(), bounds_.purged, is_paced ? pace->batch_rows() : SIZE_MAX});
+      const Instant began = world_.fibers.now();
+      TRY(purged, purge_expired(rest.first(size), kind != tables::Kind::completed));
+      rest = rest.subspan(size);
+      PROBE_IF(pace == nullptr && purged > 0, "processor.purged_early");
+      if (is_paced) TRY_VOID(world_.fibers.sleep_until(began + pace->after_batch(size, purged)));
+      // The hour would otherwise be dropped with rows that were skipped, or added since.
+      if (pace != nullptr && world_.clock.wall() < tables::end_of(bucket))
+        return fail(Code::retry_later, "the clock went back during a sweep");
+    }
+  }
 }
 
 // Where all invocations have the same retention, an hour's payloads are a few long intervals.
@@ -108,8 +159,10 @@ Result<void> Expiry::purge_payloads(tables::Bucket bucket) {
 }
 
 Result<void> Expiry::sweep(tables::Bucket bucket) {
-  TRY_VOID(purge_all(tables::Kind::completed, bucket, false));
-  TRY_VOID(purge_all(tables::Kind::long_kept, bucket, true));
+  TRY(rows, estimate_rows(bucket));
+  SweepPace pace(rows);
+  TRY_VOID(purge_all(tables::Kind::completed, bucket, &pace));
+  TRY_VOID(purge_all(tables::Kind::long_kept, bucket, &pace));
   TRY_VOID(purge({.hours_through = bucket}));
   return purge_payloads(bucket);
 }
@@ -117,9 +170,8 @@ Result<void> Expiry::sweep(tables::Bucket bucket) {
 // It reads all that expires in this hour, so it takes at most a tenth of the time.
 Result<void> Expiry::sweep_early(tables::Bucket bucket) {
   const Instant began = world_.fibers.now();
-  TRY_VOID(purge_all(tables::Kind::completed, bucket, false, /*is_early=*/true));
-  TRY_VOID(purge_all(tables::Kind::kept, bucket, true, /*is_early=*/true));
-  TRY_VOID(purge_all(tables::Kind::long_kept, bucket, true, /*is_early=*/true));
+  for (const auto kind : {tables::Kind::completed, tables::Kind::kept, tables::Kind::long_kept})
+    TRY_VOID(purge_all(kind, bucket, /*pace=*/nullptr));
   next_early_sweep_ = began + 10 * (world_.fibers.now() - began);
   return {};
 }
