@@ -18,6 +18,7 @@ constexpr std::size_t compared_clocks_max = 7;
 constexpr milliseconds clock_survey_interval(5000), clock_survey_interval_if_wrong(1000);
 constexpr milliseconds clock_jump_poll(250), clock_retry_pause(20), clock_request_timeout(1000);
 constexpr milliseconds wait_for_absent_clocks(3000), clock_warning_interval(30'000);
+constexpr milliseconds request_hold_max(5000);
 
 struct ClockReply {
   WallTime host;
@@ -233,6 +234,23 @@ Result<void> ClockWatch::report_jumps_while_alone() {
   }
   if (!clock_.agreed_origin()) publish(clock_.host_origin());
   return {};
+}
+
+io::Http::Serve awaiting_time(Shard::Rooms& shard, bool (*may_write)(const io::Request&),
+                              io::Http::Serve serve) {
+  return [&shard, may_write, serve = std::move(serve)](io::Exchange& exchange) {
+    const CheckedClock& clock = *shard.checked_clock;
+    if (!clock.is_provisional() || !may_write(exchange.request())) return serve(exchange);
+    const Instant deadline = clock.steady() + request_hold_max;
+    while (clock.steady() < deadline &&
+           shard.world.fibers.sleep_until(clock.steady() + clock_retry_pause)) {
+      if (!clock.is_provisional()) return serve(exchange);
+    }
+    exchange.respond(
+        {.status = 503, .headers = {{"content-type", "application/json"}}},
+        R"({"code":503,"message":"this node has not compared its clock with another one yet; )"
+        R"(start the other nodes, and retry"})");
+  };
 }
 
 }  // namespace perdure::node

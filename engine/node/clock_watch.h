@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "engine/cluster/clock_agreement.h"
+#include "engine/io/http.h"
 #include "engine/node/checked_clock.h"
 #include "engine/node/shard.h"
 
@@ -43,5 +44,10 @@ class ClockWatch {
   bool has_time_ = false;
   std::chrono::milliseconds confirmed_error_{0};
 };
+
+// A request gets its times from the node that receives it. While the shard's time is provisional,
+// this holds back the requests for which `may_write` is true, and refuses them after a while.
+io::Http::Serve awaiting_time(Shard::Rooms& shard, bool (*may_write)(const io::Request&),
+                              io::Http::Serve serve);
 
 }  // namespace perdure::node

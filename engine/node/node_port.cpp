@@ -12,6 +12,7 @@
 #include "engine/io/http.h"
 #include "engine/io/peers.h"
 #include "engine/node/backups.h"
+#include "engine/node/clock_watch.h"
 #include "engine/node/departure.h"
 #include "engine/node/health_watch.h"
 #include "engine/node/monitoring.h"
@@ -45,6 +46,9 @@ ops::LogSources log_sources(Shard::Rooms& r) {
           .replicas = *r.replicas};
 }
 
+bool is_no_health_check(const io::Request& request) { return request.target != "/restate/health"; }
+bool is_no_get(const io::Request& request) { return request.method != "GET"; }
+
 Result<std::string> answer_join(Shard::Rooms& shard, cluster::NameClaims& claims,
                                 std::string_view request) {
   const bool is_new = shard.layout.fingerprint == 0 && shard.layout.storage_id != 0;
@@ -72,6 +76,8 @@ Result<std::string> answer_join(Shard::Rooms& shard, cluster::NameClaims& claims
 
 Result<std::unique_ptr<io::HttpServer>> open_port(Shard::Rooms& r, Port port,
                                                   std::string_view address, io::Http::Serve serve) {
+  if (port == Port::ingress) serve = awaiting_time(r, is_no_health_check, std::move(serve));
+  if (port == Port::admin) serve = awaiting_time(r, is_no_get, std::move(serve));
   if (port != Port::node) serve = closing_after_announcement(r, std::move(serve));
   if (r.options.open_port) return r.options.open_port(r.world, port, address, std::move(serve));
   if (port == Port::node) return r.world.peers.listen(address, io::HttpLimits(), std::move(serve));

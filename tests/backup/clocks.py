@@ -5,7 +5,7 @@
 import pathlib
 import sys
 
-from bank import PATIENT, Site, insist, log_says, metric, run, sql, wait_until
+from bank import PATIENT, Site, insist, log_says, metric, request, run, sql, wait_until
 from host_limits import preloading
 from processes import start_all
 
@@ -121,6 +121,8 @@ def only_voter_starts_first(binary, folder):
             node.kill()
         set_clock(voter, 60 * DAY)
         voter.start()
+        status, body = request(voter, "ingress", "POST", "/Account/k0/add/send?delay=1s", 1)
+        yield "it stamps no request", status == 503 and "its clock" in str(body)
         second.launch()
         wait_until(lambda: log_says(second, "node.clock.undecided") or log_says(second, "clock_wrong"),
                    PATIENT, "the two compare their clocks")
