@@ -168,7 +168,10 @@ std::uint64_t Experiment::alias(std::string_view name, std::uint64_t drawn) {
 
 void Experiment::add_fault(faults::Misfortune fault) {
   CHECK(nemesis_ == nullptr);
-  if (explores() && forbidden_.contains(kind_of(fault.fault))) return;
+  // A given schedule replaces the drawn faults, but not those around which a scenario has phases.
+  const bool is_replaced =
+      config_.schedule && fault.on_mark != faults::at_rest && !lasts_for_ever(fault.fault);
+  if (explores() && (is_replaced || forbidden_.contains(kind_of(fault.fault)))) return;
   added_.push_back(std::move(fault));
 }
 
