@@ -225,13 +225,13 @@ Duration chaos_of_servers(const Experiment& experiment) {
 }
 
 void let_tables_rot(Experiment& experiment, const std::vector<Host*>& nodes, bool may) {
-  experiment.fault_hooks().injectors[faults::Kind::corrupt_tables] =
-      [nodes](const faults::Fault& fault) {
-        const auto node = std::ranges::find(nodes, host_of(fault), &Host::name);
-        if (node == nodes.end()) return;
-        for (const PartitionId id : replicated_on(**node))
-          (*node)->tables().make_unreadable(fmt::format("partition-{}", id.raw()));
-      };
+  const auto corrupt = [nodes](const faults::Fault& fault) {
+    const auto node = std::ranges::find(nodes, host_of(fault), &Host::name);
+    if (node == nodes.end()) return;
+    for (const PartitionId id : replicated_on(**node))
+      (*node)->tables().make_unreadable(fmt::format("partition-{}", id.raw()));
+  };
+  experiment.fault_hooks().injectors[faults::Kind::corrupt_tables] = corrupt;
   const bool drawn = experiment.dice("tables.rots").below(2) == 0;
   if (experiment.setting("limit.tables_rot", may && drawn ? 1 : 0) == 0) return;
   Universe& universe = experiment.universe();
@@ -239,11 +239,15 @@ void let_tables_rot(Experiment& experiment, const std::vector<Host*>& nodes, boo
     return experiment.budget().spend(faults::CorruptTables{.host = node.name()}).has_value();
   };
   Dice live = experiment.dice("tables.unreadable");
-  if (const std::uint64_t at_ms =
-          experiment.alias("limit.corrupt_tables_at_ms", live.below(20'000))) {
-    experiment.add_fault(
-        {.at = milliseconds(at_ms),
-         .fault = faults::CorruptTables{.host = nodes[live.below(nodes.size())]->name()}});
+  constexpr std::string_view time_limit = "limit.corrupt_tables_at_ms";
+  const std::uint64_t at_ms = experiment.extra(time_limit, live.below(20'000));
+  const faults::CorruptTables fault{.host = nodes[live.below(nodes.size())]->name()};
+  if (milliseconds(at_ms) > experiment.setting_ms("time.chaos_ms", chaos_of_servers(experiment))) {
+    // The limit also applies after the heal, where the schedule ends.
+    universe.loop.after(at_ms * millisecond, Life(), Kind::nemesis, 0,
+                        [corrupt, fault] { corrupt(fault); });
+  } else if (experiment.alias(time_limit, at_ms) != 0) {
+    experiment.add_fault({.at = milliseconds(at_ms), .fault = fault});
   }
   for (Host* const node : nodes) {
     node->on_death([&universe, node, is_allowed](Death) {
