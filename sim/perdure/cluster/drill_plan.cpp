@@ -35,6 +35,12 @@ faults::Fault draw_defect(Dice& dice, const std::string& node, const std::string
   return faults::Cut{.from = node, .to = peer, .both_ways = dice.below(2) == 0, .lasts = lasts};
 }
 
+faults::Fault draw_wrong_clock(Dice& dice, const std::string& node) {
+  const Duration size = draw_span(dice, std::chrono::milliseconds(1), std::chrono::years(3));
+  return faults::WrongClock{
+      .host = node, .by = dice.below(2) == 0 ? size : -size, .lasts = until_drill_ends};
+}
+
 std::vector<std::string> voters_of(const FleetShape& shape) {
   std::vector<std::string> voters = shape.names();
   std::erase_if(voters, [&shape](const std::string& node) {
@@ -45,12 +51,12 @@ std::vector<std::string> voters_of(const FleetShape& shape) {
 
 // All nodes lose power, and the one with the wrong clock starts long before the others.
 std::vector<faults::Fault> draw_early_start(Dice& dice, const FleetShape& shape,
-                                            const faults::WrongClock& clock) {
-  std::vector<faults::Fault> drawn = {clock};
+                                            const std::string& first) {
+  std::vector<faults::Fault> drawn = {draw_wrong_clock(dice, first)};
   for (const std::string& node : shape.names()) {
     const Duration delay = draw_span(dice, std::chrono::seconds(4), std::chrono::seconds(10));
     drawn.emplace_back(
-        faults::PowerLoss{.host = node, .restart_after = node == clock.host ? Duration() : delay});
+        faults::PowerLoss{.host = node, .restart_after = node == first ? Duration() : delay});
   }
   return drawn;
 }
@@ -89,6 +95,11 @@ DrillPlan draw_drill(Dice dice, const FleetShape& shape, const std::string& depl
                      .delay = draw_span(dice, 5ms, 80ms),
                      .lasts = until_drill_ends};
   }
+  std::vector<std::string> voters = voters_of(shape);
+  if (voters.size() == 1 && shape.nodes > 2 && shape.copies > 1 && dice.below(2) == 0) {
+    plan.faults = draw_early_start(dice, shape, voters.front());
+    return plan;
+  }
   FleetShape raised = shape;
   ++raised.copies;
   if (dice.below(shape.copies == 1 ? 2 : 10) == 0 && raised.copies <= shape.copies_max() &&
@@ -110,9 +121,7 @@ DrillPlan draw_drill(Dice dice, const FleetShape& shape, const std::string& depl
     plan.faults = {faults::SlowResponses{
         .host = deployment, .up_to = draw_span(dice, 3s, 20s), .lasts = plan.lasts}};
   } else if (theme == clock && shape.nodes > 2) {
-    const Duration size = draw_span(dice, 1ms, std::chrono::years(3));
-    plan.faults = {faults::WrongClock{
-        .host = node, .by = dice.below(2) == 0 ? size : -size, .lasts = until_drill_ends}};
+    plan.faults = {draw_wrong_clock(dice, node)};
     if (dice.below(2) == 0)
       plan.faults.emplace_back(
           faults::PowerLoss{.host = node, .restart_after = draw_span(dice, 1ms, 3s)});
@@ -129,12 +138,6 @@ DrillPlan draw_drill(Dice dice, const FleetShape& shape, const std::string& depl
     plan.lasts = std::max(plan.lasts, DrillPlan().lasts);
   }
   if (plan.faults.empty()) return plan;
-  std::vector<std::string> voters = voters_of(shape);
-  const auto* const wrong = std::get_if<faults::WrongClock>(&plan.faults.front());
-  if (wrong != nullptr && voters.size() == 1 && shape.copies > 1) {
-    plan.faults = draw_early_start(
-        dice, shape, {.host = voters.front(), .by = wrong->by, .lasts = until_drill_ends});
-  }
   if (theme == loss && voters.size() == 3 && plan.faults.size() == 1 &&
       std::erase(voters, node) > 0 && dice.below(2) == 0)
     plan.removed_by_mistake = voters[dice.below(voters.size())];

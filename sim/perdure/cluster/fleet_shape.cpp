@@ -13,6 +13,7 @@ namespace {
 
 // Such a node would store no data. The scenario `stateful_set` has those.
 constexpr std::uint64_t all_data_roles = 7;
+constexpr std::uint64_t metadata_role = std::to_underlying(membership::NodeRole::metadata);
 
 // Most users upgrade from the last release.
 std::uint32_t draw_upgraded_from(Experiment& experiment) {
@@ -34,9 +35,10 @@ std::uint32_t draw_upgraded_from(Experiment& experiment) {
 void draw_missing_roles(Experiment& experiment, bool is_unusual, FleetShape& shape) {
   Dice dice = experiment.dice("cluster.missing_roles");
   const bool has_some = is_unusual && dice.below(3) != 0;
+  const bool has_one_voter = experiment.dice("cluster.one_voter").below(4) == 0;
   std::uint64_t digits = 0;
   for (std::uint32_t i = 1; has_some && i < shape.nodes; ++i)
-    digits = 10 * digits + dice.below(all_data_roles);
+    digits = 10 * digits + (has_one_voter ? metadata_role : dice.below(all_data_roles));
   digits = experiment.setting("limit.missing_roles", digits);
   if (digits == 0) return;
   shape.missing_roles.resize(shape.nodes);
