@@ -309,7 +309,7 @@ class Journey {
   }
 
   // A node that had no record of the loglet has ignored its trims. If the others are lost, the
-  // trimmed records would count as missing.
+  // trimmed records would count as missing. If this fails, the node's Sweeper makes up for it.
   Result<void> copy_trim_point(const Nodes& targets) const {
     if (trimmed_ == Offset(0)) return {};
     for (const NodeId node : targets)
