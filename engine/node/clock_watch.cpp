@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "engine/base/probe.h"
+#include "engine/ingress/reply.h"
 #include "engine/node/rooms.h"
 #include "engine/wire/time_text.h"
 
@@ -65,6 +66,11 @@ void report_jump(io::Trace& trace, milliseconds jump, milliseconds tolerance,
   trace.event(io::Level::warn, "node.clock.jumped",
               {{jump.count() > 0 ? "forward" : "back", wire::duration_text(std::chrono::abs(jump))},
                {"why", why}});
+}
+
+bool may_write(Port port, const io::Request& request) {
+  if (request.method == "OPTIONS") return false;
+  return port == Port::ingress ? request.target != "/restate/health" : request.method != "GET";
 }
 
 }  // namespace
@@ -236,18 +242,19 @@ Result<void> ClockWatch::report_jumps_while_alone() {
   return {};
 }
 
-io::Http::Serve awaiting_time(Shard::Rooms& shard, bool (*may_write)(const io::Request&),
-                              io::Http::Serve serve) {
-  return [&shard, may_write, serve = std::move(serve)](io::Exchange& exchange) {
+io::Http::Serve awaiting_time(Shard::Rooms& shard, Port port, io::Http::Serve serve) {
+  return [&shard, port, serve = std::move(serve)](io::Exchange& exchange) {
     const CheckedClock& clock = *shard.checked_clock;
-    if (!clock.is_provisional() || !may_write(exchange.request())) return serve(exchange);
+    if (!clock.is_provisional() || !may_write(port, exchange.request())) return serve(exchange);
     const Instant deadline = clock.steady() + request_hold_max;
     while (clock.steady() < deadline &&
            shard.world.fibers.sleep_until(clock.steady() + clock_retry_pause)) {
       if (!clock.is_provisional()) return serve(exchange);
     }
+    io::Response refusal{.status = 503, .headers = {{"content-type", "application/json"}}};
+    if (port == Port::ingress) ingress::add_cors(exchange.request(), refusal);
     exchange.respond(
-        {.status = 503, .headers = {{"content-type", "application/json"}}},
+        std::move(refusal),
         R"({"code":503,"message":"this node has not compared its clock with another one yet; )"
         R"(start the other nodes, and retry"})");
   };

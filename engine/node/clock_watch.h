@@ -46,8 +46,8 @@ class ClockWatch {
 };
 
 // A request gets its times from the node that receives it. While the shard's time is provisional,
-// this holds back the requests for which `may_write` is true, and refuses them after a while.
-io::Http::Serve awaiting_time(Shard::Rooms& shard, bool (*may_write)(const io::Request&),
-                              io::Http::Serve serve);
+// this holds back the requests to the ingress or admin port that may write, and refuses them
+// after a while.
+io::Http::Serve awaiting_time(Shard::Rooms& shard, Port port, io::Http::Serve serve);
 
 }  // namespace perdure::node

@@ -46,9 +46,6 @@ ops::LogSources log_sources(Shard::Rooms& r) {
           .replicas = *r.replicas};
 }
 
-bool is_no_health_check(const io::Request& request) { return request.target != "/restate/health"; }
-bool is_no_get(const io::Request& request) { return request.method != "GET"; }
-
 Result<std::string> answer_join(Shard::Rooms& shard, cluster::NameClaims& claims,
                                 std::string_view request) {
   const bool is_new = shard.layout.fingerprint == 0 && shard.layout.storage_id != 0;
@@ -76,8 +73,8 @@ Result<std::string> answer_join(Shard::Rooms& shard, cluster::NameClaims& claims
 
 Result<std::unique_ptr<io::HttpServer>> open_port(Shard::Rooms& r, Port port,
                                                   std::string_view address, io::Http::Serve serve) {
-  if (port == Port::ingress) serve = awaiting_time(r, is_no_health_check, std::move(serve));
-  if (port == Port::admin) serve = awaiting_time(r, is_no_get, std::move(serve));
+  if (port == Port::ingress || port == Port::admin)
+    serve = awaiting_time(r, port, std::move(serve));
   if (port != Port::node) serve = closing_after_announcement(r, std::move(serve));
   if (r.options.open_port) return r.options.open_port(r.world, port, address, std::move(serve));
   if (port == Port::node) return r.world.peers.listen(address, io::HttpLimits(), std::move(serve));

@@ -2,6 +2,8 @@
 
     clocks.py SERVER HANDLERS
 """
+import contextlib
+import http.client
 import pathlib
 import sys
 
@@ -29,6 +31,7 @@ int clock_gettime(clockid_t clock, struct timespec *now) {
 """
 DAY = 86400
 KEYS = range(24)
+ORIGIN = "https://shop.example"
 
 
 def set_clock(node, seconds_ahead):
@@ -51,6 +54,13 @@ def add_once_and_in_a_week(node, name):
 
 def balances(node):
     return {insist(node, "ingress", "POST", f"/Account/k{key}/balance") for key in KEYS}
+
+
+def from_browser(node, method):
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.ports["ingress"], timeout=PATIENT)) as link:
+        link.request(method, "/Account/k0/add/send", headers={"origin": ORIGIN})
+        response = link.getresponse()
+        return response.status, response.getheader("access-control-allow-origin")
 
 
 def one_wrong_clock(binary, folder):
@@ -123,6 +133,8 @@ def only_voter_starts_first(binary, folder):
         voter.start()
         status, body = request(voter, "ingress", "POST", "/Account/k0/add/send?delay=1s", 1)
         yield "it stamps no request", status == 503 and "its clock" in str(body)
+        yield "a browser may send the request", from_browser(voter, "OPTIONS") == (200, ORIGIN)
+        yield "and read the refusal", from_browser(voter, "POST") == (503, ORIGIN)
         second.launch()
         wait_until(lambda: log_says(second, "node.clock.undecided") or log_says(second, "clock_wrong"),
                    PATIENT, "the two compare their clocks")
