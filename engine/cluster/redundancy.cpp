@@ -128,6 +128,19 @@ void add_risks_of_nodes(const RedundancyFacts& facts, std::vector<Risk>& risks) 
   }
 }
 
+// A node with data that is down is a risk of its own, so it still counts here.
+void add_risk_of_ingress(const RedundancyFacts& facts, std::vector<Risk>& risks) {
+  std::vector<std::string> names;
+  for (const NodeEntry& node : facts.nodes.nodes) {
+    if (node.state == NodeState::gone || !node.has(NodeRole::ingress)) continue;
+    if (!node.is_stateless() || facts.usable.contains(node.id)) names.push_back(node.name);
+  }
+  if (names.size() != 1) return;
+  risks.push_back(
+      {Risk::Kind::no_spare,
+       "only node " + names.front() + " accepts calls; start another with the ingress role"});
+}
+
 }  // namespace
 
 Lsn trim_point_of(const PartitionCopies& copies) {
@@ -199,6 +212,7 @@ std::vector<Risk> risks_of_next_loss(const RedundancyFacts& facts) {
   add_risks_of_nodes(facts, risks);
   if (std::string why = why_no_spare(facts.nodes, facts.replication); !why.empty())
     risks.push_back({Risk::Kind::no_spare, std::move(why)});
+  add_risk_of_ingress(facts, risks);
   if (facts.has_full_disks) risks.push_back({Risk::Kind::node_down, "a node's disk is full"});
   for (const NodeId node : facts.unresponsive) {
     CHECK(facts.usable.contains(node));

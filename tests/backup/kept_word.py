@@ -2,6 +2,7 @@
 
     kept_word.py SERVER HANDLERS
 """
+import json
 import pathlib
 import random
 import shutil
@@ -9,7 +10,7 @@ import sys
 import threading
 import time
 
-from bank import PATIENT, Site, insist, log_says, metric, run, sql, wait_until
+from bank import PATIENT, Site, insist, log_says, metric, request, run, sql, wait_until
 from damaged_backups import restores
 from odd_store import odd_store
 from old_copies import is_refused, three_nodes, write
@@ -44,6 +45,25 @@ def no_node_to_spare(binary, folder):
         holder = insist(first, "node", "GET", "/cluster/partitions")["partitions"][0]["replicas"][0]
         insist(first, "node", "POST", f"/cluster/nodes/{holder}/draining")
         wait_until(lambda: "is frozen" in site.ask(first, "cluster", "status")[1], PATIENT, "a stuck drain is named")
+
+
+def one_node_accepts_calls(binary, folder):
+    with Site(binary, folder) as site:
+        first = site.node("--replication", "2")
+        first.start()
+        join = ("--join", f"127.0.0.1:{first.ports['node']}")
+        start_all([site.node(*join, "--roles", "metadata,log,worker") for _ in range(2)])
+
+        def is_only_risk():
+            reasons = json.loads(request(first, "node", "GET", "/cluster/safe")[1]).get("reasons", [])
+            return len(reasons) == 1 and "ingress role" in str(reasons)
+
+        wait_until(is_only_risk, PATIENT, "the only ingress is not safe to lose")
+        stateless = site.node(*join, "--roles", "ingress")
+        stateless.start()
+        yield "a second one makes it safe", site.ask(first, "cluster", "wait-safe", "--timeout", "100s")[0] == 0
+        stateless.kill()
+        wait_until(is_only_risk, PATIENT, "a dead one does not count")
 
 
 def raised_replication(binary, folder):
@@ -268,7 +288,7 @@ def unusable_directory(binary, folder):
 
 
 if __name__ == "__main__":
-    sys.exit(run(no_node_to_spare, raised_replication, removal_beside_a_dead_voter, new_replica_of_an_unreadable_log,
-                 log_node_stops, loglet_cannot_be_sealed, erratic_deployment, lost_catalog_with_late_listing,
-                 copy_beside_production, copy_beside_a_slow_original,
+    sys.exit(run(no_node_to_spare, one_node_accepts_calls, raised_replication, removal_beside_a_dead_voter,
+                 new_replica_of_an_unreadable_log, log_node_stops, loglet_cannot_be_sealed, erratic_deployment,
+                 lost_catalog_with_late_listing, copy_beside_production, copy_beside_a_slow_original,
                  copy_beside_a_cluster_without_quorum, single_server_without_small_files, unusable_directory))
