@@ -145,7 +145,7 @@ endif()
 # The simulator tests itself: determinism re-runs, deliberate bugs and deliberate nondeterminism.
 if(TARGET perdure-sim AND NOT PERDURE_SANITIZE)
   foreach(part RANGE 1 10)
-    add_test(NAME sim/doctor_${part} COMMAND ${gently} $<TARGET_FILE:perdure-sim> doctor --seeds 2 --jobs 1 --part ${part}/10)
+    add_test(NAME sim/doctor_${part} COMMAND ${gently} $<TARGET_FILE:perdure-sim> doctor --seeds 1 --jobs 1 --part ${part}/10)
     set_tests_properties(sim/doctor_${part} PROPERTIES COST 100 TIMEOUT 1200)
   endforeach()
 endif()

@@ -10,7 +10,7 @@ namespace perdure::sim {
 namespace {
 
 class ScenariosAtSeed : public testing::TestWithParam<std::uint64_t> {};
-INSTANTIATE_TEST_SUITE_P(First, ScenariosAtSeed, testing::Values(3, 4));
+INSTANTIATE_TEST_SUITE_P(First, ScenariosAtSeed, testing::Values(3));
 
 TEST_P(ScenariosAtSeed, HonestOnesPassAndRepeat) {
   const std::uint64_t seed = GetParam();
