@@ -1,6 +1,9 @@
 #include "engine/node/admin_registry.h"
 
+#include <algorithm>
+
 #include "engine/base/bytes.h"
+#include "engine/base/probe.h"
 #include "engine/io/clock.h"
 #include "engine/io/peers.h"
 
@@ -9,6 +12,18 @@ namespace {
 
 constexpr Duration spread_within = std::chrono::seconds(2);
 constexpr Duration show_again = std::chrono::milliseconds(50);
+constexpr Duration watch_delay_max = std::chrono::milliseconds(250);
+
+// A view follows its node's metadata replica, which lags if its disk is slow. A read does not.
+Result<void> reach_version(io::World& world, SchemaView& view, std::uint64_t version,
+                           Instant deadline) {
+  Result<void> seen =
+      view.reached(version, std::min(deadline, world.clock.steady() + watch_delay_max));
+  if (seen || seen.error().code != Code::timed_out) return seen;
+  PROBE("node.schema_read_past_watch");
+  (void)view.catch_up(deadline);  // The watch may still succeed.
+  return view.reached(version, deadline);
+}
 
 }  // namespace
 
@@ -98,7 +113,7 @@ void AdminRegistry::spread(std::uint64_t version) {
                    [this, to, deadline, &request] { show(to, request, deadline); });
     }
   }
-  (void)view_.reached(version, deadline);
+  (void)reach_version(world_, view_, version, deadline);
   asking.join();
 }
 
@@ -116,15 +131,16 @@ void AdminRegistry::show(io::ShardAddress to, const std::string& version, Instan
 }
 
 void serve_schema_seen(io::World& world, rpc::Rpc& rpc, SchemaView& view) {
-  rpc.serve(
-      rpc::Verb::schema_seen, [&world, &view](std::string_view request) -> Result<std::string> {
-        if (request.size() != 8) return fail(Code::invalid, "a schema version must have 8 bytes");
-        TRY_VOID(
-            view.reached(get_be<std::uint64_t>(request), world.clock.steady() + spread_within));
-        std::string seen;
-        put_be(seen, view.current().version);
-        return seen;
-      });
+  rpc.serve(rpc::Verb::schema_seen,
+            [&world, &view](std::string_view request) -> Result<std::string> {
+              if (request.size() != 8)
+                return fail(Code::invalid, "a schema version must have 8 bytes");
+              TRY_VOID(reach_version(world, view, get_be<std::uint64_t>(request),
+                                     world.clock.steady() + spread_within));
+              std::string seen;
+              put_be(seen, view.current().version);
+              return seen;
+            });
 }
 
 }  // namespace perdure::node
