@@ -124,7 +124,7 @@ room(net/tools         ON engine/base engine/io engine/wire engine/rpc engine/wa
 room(net/migration     ON engine/base engine/io engine/wire engine/tables engine/processor engine/query engine/kafka engine/s3
                           engine/registry engine/migration USES crypto json fmt)
 room(net               ON build_info host net/tools engine/node engine/backup engine/console engine/query engine/http engine/rocks engine/s3 engine/wire engine/io engine/base
-                          engine/serverless engine/telemetry engine/schedule engine/migration net/migration
+                          engine/serverless engine/telemetry engine/schedule engine/migration engine/tables net/migration
                           net/loop net/disk net/sockets net/random host/input
                        USES fmt spdlog cli11 tomlplusplus json ssl)
 room(net/allocator     ON net)

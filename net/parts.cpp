@@ -9,6 +9,7 @@
 #include "engine/http/http_over_streams.h"
 #include "engine/io/trace.h"
 #include "engine/node/ballast.h"
+#include "engine/tables/state_prefix.h"
 #include "engine/wire/features.h"
 
 namespace perdure::net {
@@ -69,6 +70,7 @@ Result<std::unique_ptr<io::Http>> Parts::http(const ShardParts& shard) {
 Result<std::unique_ptr<io::Tables>> Parts::tables(const ShardParts& shard) {
   if (database_ == nullptr) {
     table_options_.may_partition_indexes = [this] { return partitions_indexes_.load(); };
+    table_options_.scanned_prefix = {tables::state_prefix_first_byte, tables::state_prefix_bytes};
     table_options_.data_folder = shard.data_dir;
     table_options_.open_files_max = table_files_max(table_options_.open_files_max);
     const auto open = [this, &shard] {

@@ -68,6 +68,7 @@ rocksdb::CompressionType compression(bool wanted) {
 rocksdb::ColumnFamilyOptions family_options_of(const Options& options) {
   rocksdb::ColumnFamilyOptions family;
   family.table_factory = table_factory_of(options);
+  family.prefix_extractor = prefix_extractor_of(options.scanned_prefix);
   family.compression = compression(options.compress);
   // No memtable is written. Files at level 0 of up to 1.5 times this size have their filters
   // pinned.

@@ -41,6 +41,7 @@ class Core {
 
   using Handle = rocksdb::ColumnFamilyHandle*;
   rocksdb::DB& db() { return *db_; }
+  ScannedPrefix scanned_prefix() const { return options_.scanned_prefix; }
 
   Handle find_family(std::string_view name);  // null: there is none.  Does not block
   Result<Handle> open_family(std::string_view name);

@@ -9,21 +9,45 @@
 namespace perdure::rocks {
 namespace {
 
+using Rows = std::vector<std::pair<std::string, std::string>>;
+
+// These bound the time on the event loop, and what one scan adds to the block cache.
+constexpr std::size_t few_rows_bytes = 16 << 10;
+constexpr std::uint64_t few_rows_skipped = 256;
+
+// Of the files that it reads.
+std::uint64_t version_of(rocksdb::Iterator& rows) {
+  std::string number;
+  rows.GetProperty("rocksdb.iterator.super-version-number", &number).PermitUncheckedError();
+  return number_in(number).value_or(0);
+}
+
+class BufferedCursor : public io::Cursor {
+ public:
+  explicit BufferedCursor(Rows rows) : rows_(std::move(rows)) {}
+
+  Result<Rows> next(std::size_t bytes_max) override {
+    Rows batch;
+    for (std::size_t bytes = 0; next_ < rows_.size() && (batch.empty() || bytes < bytes_max);) {
+      const auto& [key, value] = batch.emplace_back(std::move(rows_[next_++]));
+      bytes += key.size() + value.size();
+    }
+    return batch;
+  }
+
+ private:
+  Rows rows_;
+  std::size_t next_ = 0;
+};
+
 class RocksCursor : public io::Cursor {
  public:
-  using Rows = std::vector<std::pair<std::string, std::string>>;
-
   RocksCursor(Offload& offload, Core& core, Core::Handle family, std::string_view to)
       : offload_(offload), core_(core), family_(family), to_(to), to_slice_(to_) {
     rows_ = iterator(/*heeds_tombstones=*/false);
   }
 
-  // Of the files that it reads.
-  std::uint64_t version() const {
-    std::string number;
-    rows_->GetProperty("rocksdb.iterator.super-version-number", &number).PermitUncheckedError();
-    return number_in(number).value_or(0);
-  }
+  std::uint64_t version() const { return version_of(*rows_); }
   void heed_tombstones() { beside_ = std::exchange(rows_, iterator(/*heeds_tombstones=*/true)); }
   void seek(std::string_view from) {
     rows_->Seek(slice_of(from));
@@ -41,6 +65,7 @@ class RocksCursor : public io::Cursor {
     rocksdb::ReadOptions options;
     options.fill_cache = false;  // a long look must not push out what peeks live on
     options.iterate_upper_bound = &to_slice_;
+    options.total_order_seek = true;
     options.ignore_range_deletions = !heeds_tombstones;
     return std::unique_ptr<rocksdb::Iterator>(core_.db().NewIterator(options, family_));
   }
@@ -72,10 +97,48 @@ class RocksCursor : public io::Cursor {
 
 std::unique_ptr<io::Cursor> Cursors::open(Core::Handle family, std::string_view from,
                                           std::string_view to) {
+  if (auto few = read_few(family, from, to, /*may_block=*/true)) return few;
   auto cursor = std::make_unique<RocksCursor>(offload_, core_, family, to);
   if (may_have_tombstones(family, cursor->version())) cursor->heed_tombstones();
   cursor->seek(from);
   return cursor;
+}
+
+std::unique_ptr<io::Cursor> Cursors::open_cached(Core::Handle family, std::string_view from,
+                                                 std::string_view to) {
+  return read_few(family, from, to, /*may_block=*/false);
+}
+
+// Also returns null after an error, which the ordinary cursor then meets and reports.
+std::unique_ptr<io::Cursor> Cursors::read_few(Core::Handle family, std::string_view from,
+                                              std::string_view to, bool may_block) {
+  const ScannedPrefix prefix = core_.scanned_prefix();
+  if (!prefix.covers(from) || !to.starts_with(from.substr(0, prefix.bytes))) return nullptr;
+  const rocksdb::Slice end = slice_of(to);
+  rocksdb::ReadOptions options;
+  options.iterate_upper_bound = &end;
+  options.prefix_same_as_start = true;
+  options.ignore_range_deletions = true;
+  options.max_skippable_internal_keys = few_rows_skipped;
+  if (!may_block) options.read_tier = rocksdb::kBlockCacheTier;
+  const std::unique_ptr<rocksdb::Iterator> rows(core_.db().NewIterator(options, family));
+  const std::uint64_t version = version_of(*rows);
+  if (may_block ? may_have_tombstones(family, version) : !is_without_tombstones(version))
+    return nullptr;
+  Rows found;
+  std::size_t bytes = 0;
+  for (rows->Seek(slice_of(from)); rows->Valid(); rows->Next()) {
+    bytes += rows->key().size() + rows->value().size();
+    if (bytes > few_rows_bytes) return nullptr;
+    found.emplace_back(rows->key().ToString(), rows->value().ToString());
+  }
+  if (!rows->status().ok()) return nullptr;
+  return std::make_unique<BufferedCursor>(std::move(found));
+}
+
+bool Cursors::is_without_tombstones(std::uint64_t version) {
+  const std::lock_guard guard(lock_);
+  return version != 0 && version == without_;
 }
 
 // Only the current version can be looked at: what is seen counts if that is still the one asked

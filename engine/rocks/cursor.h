@@ -8,6 +8,9 @@
 //
 //     no tombstones   as nearly always, for each export compacts them away: that one gives the rows
 //     some            the other gives the rows, and that one walks beside it for its errors
+//
+// A few rows within a ScannedPrefix are read like a single row: through the filters and the block
+// cache, and at once. That needs a family without range tombstones.
 #pragma once
 
 #include <cstdint>
@@ -25,8 +28,14 @@ class Cursors {
 
   // Blocks; the cursor's next() parks.
   std::unique_ptr<io::Cursor> open(Core::Handle family, std::string_view from, std::string_view to);
+  // Does not block. Null unless the cache has a few rows within a prefix, or shows there are none.
+  std::unique_ptr<io::Cursor> open_cached(Core::Handle family, std::string_view from,
+                                          std::string_view to);
 
  private:
+  std::unique_ptr<io::Cursor> read_few(Core::Handle family, std::string_view from,
+                                       std::string_view to, bool may_block);
+  bool is_without_tombstones(std::uint64_t version);
   bool may_have_tombstones(Core::Handle family, std::uint64_t version);
 
   Offload& offload_;

@@ -70,6 +70,7 @@ class RocksFamily : public io::Family {
   Result<std::unique_ptr<io::Cursor>> scan(std::string_view from, std::string_view to) override {
     const Core::Handle handle = this->handle();
     if (handle == nullptr) return std::make_unique<EmptyCursor>();
+    if (auto cached = cursors_.open_cached(handle, from, to)) return cached;
     return away(offload_, [&]() -> Result<std::unique_ptr<io::Cursor>> {
       return cursors_.open(handle, from, to);
     });

@@ -28,6 +28,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "engine/base/result.h"
 #include "engine/io/tables.h"
@@ -47,6 +48,17 @@ class Offload {
   virtual void run(std::move_only_function<void()> job) = 0;
 };
 
+// Keys with this first byte are mostly scanned within their first `bytes` bytes. The filters
+// include that prefix, so such a scan reads no file that lacks it.
+struct ScannedPrefix {
+  char first_byte = 0;
+  std::size_t bytes = 0;  // 0: there is none
+
+  bool covers(std::string_view key) const {
+    return bytes > 0 && key.size() >= bytes && key.front() == first_byte;
+  }
+};
+
 struct Options {
   std::string data_folder;                                // folders of exports are relative to it
   std::string folder = "tables";                          // in it, all that is the database's
@@ -58,6 +70,7 @@ struct Options {
   // Asked on any thread before a file is written; empty means no. A release before feature 5 takes
   // an index partition that is not cached for an empty row, so it must never get such a file.
   std::function<bool()> may_partition_indexes = {};
+  ScannedPrefix scanned_prefix = {};
 };
 
 class Core;

@@ -75,6 +75,7 @@ bool RunWriter::is_empty(std::string_view from, std::string_view to) const {
   rocksdb::ReadOptions options;
   options.iterate_upper_bound = &end;
   options.fill_cache = false;
+  options.total_order_seek = true;
   const std::unique_ptr<rocksdb::Iterator> rows(db_.NewIterator(options, family_));
   rows->Seek(slice_of(from));
   return !rows->Valid() && rows->status().ok();

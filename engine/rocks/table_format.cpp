@@ -2,9 +2,11 @@
 
 #include <rocksdb/cache.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
 
+#include <string>
 #include <utility>
 
 namespace perdure::rocks {
@@ -80,7 +82,32 @@ class SwitchingTableFactory final : public rocksdb::TableFactory {
   const std::function<bool()> may_partition_;
 };
 
+// A file records the name. RocksDB searches one with another name, or none, without its filter.
+class PrefixExtractor final : public rocksdb::SliceTransform {
+ public:
+  explicit PrefixExtractor(ScannedPrefix prefix)
+      : prefix_(prefix),
+        name_("perdure.Prefix." + std::to_string(static_cast<unsigned char>(prefix.first_byte)) +
+              "." + std::to_string(prefix.bytes)) {}
+
+  const char* Name() const override { return name_.c_str(); }
+  bool InDomain(const rocksdb::Slice& key) const override {
+    return prefix_.covers({key.data(), key.size()});
+  }
+  rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
+    return {key.data(), prefix_.bytes};
+  }
+
+ private:
+  const ScannedPrefix prefix_;
+  const std::string name_;
+};
+
 }  // namespace
+
+std::shared_ptr<const rocksdb::SliceTransform> prefix_extractor_of(ScannedPrefix prefix) {
+  return prefix.bytes == 0 ? nullptr : std::make_shared<PrefixExtractor>(prefix);
+}
 
 std::shared_ptr<rocksdb::TableFactory> table_factory_of(const Options& options) {
   return std::make_shared<SwitchingTableFactory>(whole_table_options(options),

@@ -10,12 +10,16 @@
 #include "engine/rocks/database.h"
 
 namespace rocksdb {
+class SliceTransform;
 class TableFactory;
-}
+}  // namespace rocksdb
 
 namespace perdure::rocks {
 
 // Each result has a block cache of its own.
 std::shared_ptr<rocksdb::TableFactory> table_factory_of(const Options& options);
+
+// Null if there is no prefix. With one, an iterator that may leave it needs `total_order_seek`.
+std::shared_ptr<const rocksdb::SliceTransform> prefix_extractor_of(ScannedPrefix prefix);
 
 }  // namespace perdure::rocks

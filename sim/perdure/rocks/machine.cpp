@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <vector>
 
 #include "engine/base/bytes.h"
 #include "engine/rocks/database.h"
+#include "engine/tables/state_prefix.h"
 #include "faults/weather.h"
 #include "sim/framework/disk/disk_store.h"
 #include "sim/framework/world/host.h"
@@ -22,6 +24,7 @@ class RocksMachine::Offload final : public rocks::Offload {
   Offload(RocksMachine& machine, Shard& shard) : machine_(machine), shard_(shard) {}
 
   void run(std::move_only_function<void()> job) override {
+    leave();
     const auto entered = [this, &job] {
       const DiskEnv::Entered here(*machine_.env_);
       job();
@@ -31,6 +34,9 @@ class RocksMachine::Offload final : public rocks::Offload {
   }
   // Of the next call, which is an ingest or an export.
   void expect_long() { long_ = true; }
+  // For a call that asks the caches before it runs a job. No fiber may park while it has entered.
+  void enter_until_job() { entered_.emplace(*machine_.env_); }
+  void leave() { entered_.reset(); }
 
  private:
   Nanos latency() {
@@ -47,6 +53,7 @@ class RocksMachine::Offload final : public rocks::Offload {
   RocksMachine& machine_;
   Shard& shard_;
   bool long_ = false;
+  std::optional<DiskEnv::Entered> entered_;
 };
 
 // The family, whose peeks find less in memory than there is.
@@ -71,8 +78,11 @@ class RocksMachine::TimedFamily final : public io::Family {
     return family_->get_all(keys);
   }
   Result<std::unique_ptr<io::Cursor>> scan(std::string_view from, std::string_view to) override {
-    TRY(cursor, family_->scan(from, to));
-    return std::make_unique<EnteredCursor>(*machine_.env_, std::move(cursor));
+    offload_.enter_until_job();
+    Result<std::unique_ptr<io::Cursor>> cursor = family_->scan(from, to);
+    offload_.leave();
+    if (!cursor) return cursor;
+    return std::make_unique<EnteredCursor>(*machine_.env_, std::move(*cursor));
   }
   Result<void> ingest(io::Run run) override {
     offload_.expect_long();
@@ -195,7 +205,8 @@ Result<void> RocksMachine::open_now() {
                    .open_files_max = 64,
                    .file_bytes = 64 << 10,
                    .compress = false,
-                   .may_partition_indexes = [] { return true; }},
+                   .may_partition_indexes = [] { return true; },
+                   .scanned_prefix = {tables::state_prefix_first_byte, tables::state_prefix_bytes}},
                   [](const Error&) {}, env_->env()));
   database_ = std::move(opened);
   return {};
