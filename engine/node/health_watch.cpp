@@ -162,7 +162,7 @@ void HealthWatch::judge() {
   r_.controller->set_unable_to_invoke(std::move(unable_to_invoke));
 }
 
-void HealthWatch::log_changes(const cluster::NodeVerdicts& verdicts) const {
+void HealthWatch::log_changes(const cluster::NodeVerdicts& verdicts) {
   io::Trace& trace = r_.world.trace;
   for (const auto& [id, verdict] : verdicts) {
     const auto found = verdicts_.find(id);
@@ -179,10 +179,17 @@ void HealthWatch::log_changes(const cluster::NodeVerdicts& verdicts) const {
                    {"why", cluster::describe(verdict)},
                    {"excluded", verdict.is_excluded}});
     }
-    // Gossip logs the return of another node, but not the end of this one's isolation.
-    const bool is_present = id == r_.layout.node || r_.pulse->detector().is_usable(id);
-    if (before.defect && !verdict.defect && is_present)
+    // Gossip logs the return of another node that it has missed. It logs neither a quick restart,
+    // nor the end of this node's isolation.
+    const membership::FailureDetector& detector = r_.pulse->detector();
+    const bool is_self = id == r_.layout.node;
+    if (verdict.defect) {
+      logged_as_sick_.insert(id);
+    } else if (!is_self && detector.health(id) != membership::Health::alive) {
+      logged_as_sick_.erase(id);
+    } else if ((is_self || detector.is_usable(id)) && logged_as_sick_.erase(id) > 0) {
       trace.event(io::Level::info, "node.recovered", {{"node", id.raw()}, {"name", node->name}});
+    }
     if (verdict.is_overdue && !before.is_overdue && node->has(membership::NodeRole::worker))
       trace.event(io::Level::warn, "node.overdue", {{"node", id.raw()}, {"name", node->name}});
   }

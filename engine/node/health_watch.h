@@ -52,7 +52,7 @@ class HealthWatch {
   void receive(std::uint32_t shard, ShardHealth health);
   membership::HealthReport own_report() const;
   void judge();
-  void log_changes(const cluster::NodeVerdicts& verdicts) const;
+  void log_changes(const cluster::NodeVerdicts& verdicts);
 
   Shard::Rooms& r_;
   std::set<io::ShardAddress> broken_links_;
@@ -65,6 +65,7 @@ class HealthWatch {
   DeploymentProbe deployments_;
   cluster::HealthTracker tracker_;
   cluster::NodeVerdicts verdicts_;
+  std::set<NodeId> logged_as_sick_;
 };
 
 // For status, metrics and probes, on shard 0.
