@@ -13,6 +13,8 @@
 #include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/io/fibers.h"
+#include "engine/log/log.h"
+#include "engine/processor/partition.h"
 #include "sim/framework/disk/disk_store.h"
 #include "sim/framework/network/network.h"
 #include "sim/framework/world/guests.h"
@@ -62,6 +64,15 @@ bool has_small_log_reads() {
   return std::ranges::any_of(
       std::array{"log.read_bytes", "log.served_bytes", "log.ahead_bytes"},
       [&](const char* name) { return knob(name, usual_bytes) < few_records_bytes; });
+}
+
+// The drill's writes then collide, and the order of their retries decides each one's latency.
+bool admits_few_writes_at_once() {
+  constexpr std::size_t record_bytes_max = 256;
+  return knob("processor.pending_records_max", processor::Options().pending_records_max) <
+             drill_keys ||
+         knob("log.window_records", log::Options().window_records) < drill_keys ||
+         knob("log.window_bytes", log::Options().window_bytes) < drill_keys * record_bytes_max;
 }
 
 class Drill {
@@ -194,6 +205,16 @@ class Drill {
       writing.start("drill.write", write, io::Stack::large);
     }
     writing.join();
+    return latencies;
+  }
+
+  Result<Latencies> write_in_turn() {
+    Latencies latencies;
+    for (std::size_t key = 0; key < drill_keys; ++key) {
+      const Instant began = now();
+      TRY_VOID(send(key, began + accepted_within));
+      latencies.at(key) = now() - began;
+    }
     return latencies;
   }
 
@@ -459,8 +480,9 @@ class Drill {
 
   Result<void> expect_latencies(const Latencies& normal) {
     count(property::back_to_normal);
+    bool takes_turns = false;
     const auto is_normal = [&]() -> Result<void> {
-      TRY(latencies, write_all(accepted_within));
+      TRY(latencies, takes_turns ? write_in_turn() : write_all(accepted_within));
       for (std::size_t key = 0; key < drill_keys; ++key) {
         if (latencies.at(key) <= 2 * normal.at(key) + milliseconds(20)) continue;
         return fail(Code::failed, fmt::format("{} instead of {}", faults::show(latencies.at(key)),
@@ -468,8 +490,10 @@ class Drill {
       }
       return {};
     };
-    return require(retry_for(normal_within, is_normal), "back-to-normal", "latency",
-                   "a write stays slow after the fault");
+    Result<void> outcome = retry_for(normal_within, is_normal);
+    takes_turns = !outcome && admits_few_writes_at_once();
+    if (takes_turns) outcome = retry_for(seconds(2), is_normal);
+    return require(outcome, "back-to-normal", "latency", "a write stays slow after the fault");
   }
 
   io::World& world_;

@@ -109,8 +109,10 @@ TEST_P(PrefixScans, FindWhatAMapFinds) {
     for (int i = 0; i < 2'000; ++i) {
       const bool is_crowded = i % 4 == 0;
       const std::size_t number = random() % (is_crowded ? 3 : objects);
-      auto& value = changes[object(number) + "/" + std::to_string(random() % (is_crowded ? 900 : 3))];
-      if (random() % 3 != 0) value = std::string(random() % 60, static_cast<char>('a' + round % 26));
+      auto& value =
+          changes[object(number) + "/" + std::to_string(random() % (is_crowded ? 900 : 3))];
+      if (random() % 3 != 0)
+        value = std::string(random() % 60, static_cast<char>('a' + round % 26));
     }
     const std::string from = object(random() % objects), to = from + "0";
     ingest(changes, round % 4 == 3 ? std::vector<io::EraseRange>{{from, to}}
