@@ -96,6 +96,21 @@ void wait_for_invocations(Universe& universe, const std::vector<Host*>& nodes) {
   }
 }
 
+// A log is not trimmed beyond a snapshot while that is uploaded and read back, at its shard's part
+// of the bandwidth.
+Nanos longest_snapshot_upload(const std::vector<Host*>& nodes) {
+  Nanos longest = 0;
+  for (Host* node : nodes) {
+    for (const ShardView& shard : shards_on(*node)) {
+      const std::uint64_t limit = shard.options().backup.snapshot_bytes_per_second;
+      if (limit == 0 || !shard.state()) continue;
+      const std::uint64_t bytes = shard.state()->disk().report.largest_replica_kib << 10;
+      longest = std::max(longest, 2 * bytes * shard.layout().shards / limit * second);
+    }
+  }
+  return longest;
+}
+
 }  // namespace
 
 void check_idle_cluster(Experiment& experiment, const std::vector<Host*>& nodes,
@@ -117,7 +132,8 @@ void check_idle_cluster(Experiment& experiment, const std::vector<Host*>& nodes,
   IdleCluster cluster(nodes, helps);
   // Unless they are asked for, two snapshots take two intervals.
   const Duration interval = shards_on(*nodes.front()).front().options().checkpoint_every;
-  const auto rounds_max = trim_rounds_max + (helps ? 0 : 2 * nanos(interval) / trim_round);
+  const Nanos extra = (helps ? 0 : 2 * nanos(interval)) + longest_snapshot_upload(nodes);
+  const auto rounds_max = trim_rounds_max + extra / trim_round;
   for (std::uint64_t round = 0; !universe.loop.stopped(); ++round) {
     std::optional<Finding> wrong = cluster.poll();
     if (!wrong) return;
