@@ -140,6 +140,17 @@ Result<void> survey_dispensable(const SurveyNeeds& needs, NodeId node,
   return check_vote_dispensable(node, voters, present);
 }
 
+Result<bool> survey_is_listed(const SurveyNeeds& needs, NodeId node) {
+  TRY(partitions, CopySurvey(needs).run([](PartitionCopies&) {}));
+  const auto is_in_nodeset = [node](const log::Loglet& loglet) {
+    return std::ranges::count(loglet.nodeset, node, &log::Member::node) > 0;
+  };
+  return std::ranges::any_of(partitions, [&](const PartitionCopies& copies) {
+    return std::ranges::count(copies.placement.replicas, node) > 0 ||
+           std::ranges::any_of(copies.chain.loglets, is_in_nodeset);
+  });
+}
+
 Result<std::vector<Risk>> survey_risks(const SurveyNeeds& needs,
                                        std::optional<std::vector<NodeId>> voters) {
   CopySurvey survey(needs);

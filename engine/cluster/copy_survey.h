@@ -1,6 +1,6 @@
 // Asks the replicas and the log servers what they hold, for the decisions of redundancy.h.
 //
-// Both functions park, and ask for the checkpoints and trims that a better result needs. A caller
+// The functions park, and ask for the checkpoints and trims that a better result needs. A caller
 // that polls therefore waits for seconds, and not for the periodic ones. Errors: the store's.
 #pragma once
 
@@ -26,6 +26,9 @@ struct SurveyNeeds {
 // `voters` of the metadata group, its vote counts too.
 Result<void> survey_dispensable(const SurveyNeeds& needs, NodeId node,
                                 const std::vector<NodeId>& voters);
+
+// Whether a placement or a log still lists the node. It asks for nothing.
+Result<bool> survey_is_listed(const SurveyNeeds& needs, NodeId node);
 
 Result<std::vector<Risk>> survey_risks(const SurveyNeeds& needs,
                                        std::optional<std::vector<NodeId>> voters);

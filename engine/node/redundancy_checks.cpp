@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/probe.h"
 #include "engine/cluster/copy_survey.h"
 #include "engine/cluster/voting.h"
 #include "engine/node/health_watch.h"
@@ -53,12 +54,26 @@ std::string_view reason_code(Risk::Kind kind) {
   UNREACHABLE();
 }
 
-bool replaces_a_lost_disk(const Shard::Rooms& r) {
-  const auto is_predecessor = [&r](const membership::NodeEntry& node) {
-    return node.state == membership::NodeState::gone && node.name == r.options.node_name &&
-           !node.is_stateless();
-  };
-  return r.layout.incarnation == 1 && std::ranges::any_of(r.state->nodes().nodes, is_predecessor);
+// The latest removed node with this name, if it had data.
+std::optional<NodeId> predecessor_of(const Shard::Rooms& r) {
+  std::optional<NodeId> latest;
+  for (const membership::NodeEntry& node : r.state->nodes().nodes) {
+    if (node.state == membership::NodeState::gone && node.name == r.options.node_name &&
+        !node.is_stateless())
+      latest = std::max(latest.value_or(node.id), node.id);
+  }
+  return latest;
+}
+
+// A later process may have replaced that disk long ago, and must not wait for unrelated copies.
+Result<std::vector<Risk>> find_risks_after_loss(Shard::Rooms& r, NodeId predecessor) {
+  if (r.layout.incarnation > 1) {
+    TRY(needs, survey_needs(r));
+    TRY(is_listed, cluster::survey_is_listed(needs, predecessor));
+    if (!is_listed) return std::vector<Risk>();
+    PROBE("node.replacement_restarted_early");
+  }
+  return find_risks(r);
 }
 
 bool has_lasting_outage(const Shard::Rooms& r) {
@@ -101,8 +116,9 @@ ops::Reasons probe_safety(Shard::Rooms& shard) {
 
 // Neither the configuration nor a lasting outage may keep the node out of a load balancer.
 ops::Reasons why_still_restoring(Shard::Rooms& shard) {
-  if (shard.has_restored_copies || !replaces_a_lost_disk(shard)) return {};
-  const Result<std::vector<Risk>> risks = find_risks(shard);
+  const std::optional<NodeId> predecessor = predecessor_of(shard);
+  if (shard.has_restored_copies || !predecessor) return {};
+  const Result<std::vector<Risk>> risks = find_risks_after_loss(shard, *predecessor);
   std::string why = risks ? "" : risks.error().detail;
   if (risks) {
     auto risk = std::ranges::find(*risks, Risk::Kind::restoring, &Risk::kind);

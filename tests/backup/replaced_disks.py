@@ -101,6 +101,31 @@ def replacement_beside_an_absent_node(binary, folder):
         yield "the cluster is still not safe", wait_safe(site, replaced, "0s")[0] == 1
 
 
+def replacement_restarts(binary, folder):
+    with Site(binary, folder) as site:
+        first, _, replaced = three_nodes(site)
+        yield "the cluster is safe", wait_safe(site, first)[0] == 0
+        members = insist(first, "node", "GET", "/cluster/status")["nodes"]
+        lost = next(node["id"] for node in members if node["name"] == "n3")
+        lines = insist(first, "node", "GET", "/cluster/partitions")["partitions"]
+        frozen = next(line["id"] for line in lines if lost in line["replicas"] and line["leader"] != lost)
+        insist(first, "node", "POST", f"/cluster/partitions/{frozen}/freeze")
+        replaced.kill()
+        shutil.rmtree(replaced.folder)
+        replaced.arguments += ["--provision-timeout", "unlimited"]
+
+        def readiness():
+            return request(replaced, "node", "GET", "/health/ready")
+
+        for process in ("first", "second"):
+            replaced.kill()
+            replaced.start(PATIENT)
+            wait_until(lambda: is_ready(replaced) or "frozen" in readiness()[1], PATIENT, "it has caught up")
+            yield f"its {process} process waits for the missing replica", not is_ready(replaced)
+        insist(first, "node", "POST", f"/cluster/partitions/{frozen}/unfreeze")
+        wait_until(lambda: is_ready(replaced), PATIENT, "it is ready once the copies are restored")
+
+
 if __name__ == "__main__":
     sys.exit(run(two_of_five_start_empty, node_without_metadata_role_knows_the_voters, only_copy_is_given_up,
-                 three_disks_in_turn, replacement_beside_an_absent_node))
+                 three_disks_in_turn, replacement_beside_an_absent_node, replacement_restarts))
