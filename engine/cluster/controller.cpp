@@ -181,7 +181,13 @@ Heirs Controller::heirs_in(const Plan& plan, const std::vector<PlacedNode>& node
 }
 
 bool Controller::has_caught_up(PartitionId partition, NodeId candidate, NodeId leader) {
-  const bool is_alive = pulse_.detector().health(leader) == membership::Health::alive;
+  const membership::Health health = pulse_.detector().health(leader);
+  // This node has just started, and the leader's gossip may still be on its way.
+  if (health == membership::Health::unknown && is_leading(progress_of(partition, leader))) {
+    PROBE("cluster.unheard_leader_kept");
+    return false;
+  }
+  const bool is_alive = health == membership::Health::alive;
   const auto ahead = is_alive ? progress_of(partition, leader) : std::nullopt;
   const auto behind = is_leading(ahead) ? progress_of(partition, candidate) : std::nullopt;
   return may_take_over(ahead, behind);
