@@ -18,7 +18,7 @@
 //             ─ drain() ─► serves other shards only ─ stop() ─► gone.
 // Destroying it without stop() is a crash, as far as anybody can see.
 //
-// Read next: docs/life_of_an_invocation.md, shard.cpp, partitions.h.
+// Read next: docs/architecture.md, shard.cpp, partitions.h.
 #pragma once
 
 #include <memory>

@@ -8,7 +8,7 @@
 //
 // Without an explicit choice only transitions are shown: faults, processes up and down,
 // roles, what the engine said, what clients asked and were told, and the verdict.  The
-// signs stand in docs/user/trace.md.
+// signs stand in docs/user/simulator.md.
 #pragma once
 
 #include <cstdint>
