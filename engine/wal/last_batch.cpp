@@ -4,6 +4,7 @@
 #include <span>
 
 #include "engine/base/bytes.h"
+#include "engine/base/probe.h"
 
 namespace perdure::wal {
 namespace {
@@ -40,8 +41,11 @@ Result<void> LastBatch::keep(std::uint32_t segment, std::uint32_t at, std::strin
     return disk_.sync_folder(folder_);
   };
   const Result<void> replaced = replace();
-  if (!replaced && replaced.error().code == Code::full) return {};
-  return replaced;
+  if (replaced || replaced.error().code != Code::full) return replaced;
+  PROBE("wal.no_space_for_last_batch");
+  return fail(Code::full, "recovery needs " + std::to_string(copy.size()) +
+                              " bytes of free space for a copy of the last batch: " +
+                              replaced.error().detail);
 }
 
 Result<void> LastBatch::put_back(Segments& segments) {

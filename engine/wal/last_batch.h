@@ -27,7 +27,7 @@ class LastBatch {
   LastBatch(io::Disk& disk, std::string folder, std::uint64_t stream_id)
       : disk_(disk), folder_(std::move(folder)), stream_id_(stream_id) {}
 
-  // Parks until the copy is durable.  On a full disk there may be none, and that is no error.
+  // Parks until the copy is durable. After an error, such as `full`, the batch must not be written.
   Result<void> keep(std::uint32_t segment, std::uint32_t at, std::string_view batch);
   // Where it does not stand in its segment, it is written there again.
   Result<void> put_back(Segments&);

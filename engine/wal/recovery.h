@@ -39,7 +39,7 @@ struct Recovered {
 };
 
 // `segments` is loaded and holds one at least; which are in use is set here.  Parks.
-// Errors: corrupt, naming the place; invalid, a newer program wrote it; failed.
+// Errors: corrupt, naming the place; invalid, a newer program wrote it; full; failed.
 // If the stream `must_be_whole`, the loss of its oldest segments is corruption too.
 Result<Recovered> recover(Segments& segments, LastBatch& copy, Loglets& loglets,
                           std::uint64_t stream_id, bool must_be_whole = false);

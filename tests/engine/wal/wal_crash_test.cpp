@@ -292,6 +292,39 @@ TEST(WalRecovery, MayBeInterruptedTwice) {
   }
 }
 
+TEST(WalRecovery, LosesNothingToAPowerCutOnAFullDisk) {
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+    WalNode node(seed);
+    node.start();
+    node.loop->run_for(std::chrono::seconds(1));
+    ASSERT_TRUE(node.run([&] { ASSERT_TRUE(node.write(1, 1, std::string(5000, 'x'))); }));
+    node.kill();
+
+    node.disk.limit(node.disk.used());
+    node.disk.crash_at(1 + seed % 10);
+    (void)node.try_start();
+    node.lose_power();
+    node.disk.limit(std::nullopt);
+    node.start();
+    ASSERT_TRUE(node.wal->find(LogletId(1)).has_value()) << seed;
+    ASSERT_EQ(node.wal->find(LogletId(1))->last, Offset(1)) << seed;
+  }
+}
+
+TEST(WalRecovery, SaysHowMuchSpaceItNeeds) {
+  WalNode node;
+  node.start();
+  ASSERT_TRUE(node.run([&] { ASSERT_TRUE(node.write(1, 1, "acknowledged")); }));
+  node.kill();
+  node.disk.limit(node.disk.used());
+  ASSERT_FALSE(node.try_start());
+  const std::string prefix = "full: " + node.options.folder + ": recovery needs ";
+  ASSERT_TRUE(node.error.starts_with(prefix)) << node.error;
+  node.disk.limit(node.disk.used() + std::stoull(node.error.substr(prefix.size())));
+  node.start();
+  ASSERT_TRUE(node.run([&] { EXPECT_EQ(node.read(1, 1), "acknowledged"); }));
+}
+
 // The kernel writes whole pages, and power may go while it writes any sector of one.
 TEST(WalRecovery, PutsBackWhatSharesAPageWithTheLastBatch) {
   WalNode node;
