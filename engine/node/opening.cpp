@@ -93,10 +93,16 @@ Result<void> give_each_shard_a_stream(Rooms& r) {
                          number < marker->first_stream + marker->streams;
     return options;
   };
+  // The operator can put the right files back only while the old streams exist.
+  const auto check_source = [&r, &marker](std::uint32_t number, const wal::Wal& stream) {
+    return check_stream_is_whole(r.world.disk, r.layout, marker->first_stream,
+                                 number - marker->first_stream, stream);
+  };
   TRY(streams, reshard::change_streams({.disk = r.world.disk,
                                         .fibers = r.world.fibers,
                                         .trace = r.world.trace,
-                                        .options_of = options_of},
+                                        .options_of = options_of,
+                                        .check_source = check_source},
                                        {.wanted = r.layout.shards,
                                         .reserve_bytes = r.options.segment_bytes,
                                         .features_of_build = r.options.features,

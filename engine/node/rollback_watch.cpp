@@ -62,6 +62,14 @@ ShardMarks marks_of_shard(const Shard::Rooms& r) {
   return marks;
 }
 
+Result<void> compare_with_file(const cluster::StreamMarks& held, const WriteMarks& in_file) {
+  const std::optional<cluster::WriteMark> missing = cluster::missing_mark(held, in_file);
+  if (!missing) return {};
+  PROBE("node.log_older_than_directory");
+  return fail(Code::corrupt, describe(*missing, held) +
+                                 ": one of its files is old, missing, cut short or damaged");
+}
+
 Result<void> refuse_if_outdated(Shard::Rooms& r, const cluster::StreamMarks& held,
                                 const WriteMarks& known) {
   const std::optional<cluster::WriteMark> missing = cluster::missing_mark(held, known);
@@ -241,13 +249,17 @@ Result<std::unique_ptr<wal::Wal>> open_whole_stream(const io::World& world,
   wal::Options existing = options;
   existing.must_exist |= known.count_of(first_stream + stream) > 0;
   TRY(wal, wal::Wal::open(world.disk, world.fibers, world.trace, std::move(existing)));
-  const cluster::StreamMarks held = marks_in(layout, first_stream, stream, *wal);
-  const std::optional<cluster::WriteMark> missing = cluster::missing_mark(held, known);
-  if (!missing) return std::move(wal);
+  const Result<void> whole = compare_with_file(marks_in(layout, first_stream, stream, *wal), known);
+  if (whole) return std::move(wal);
   wal->stop();
-  PROBE("node.log_older_than_directory");
-  return fail(Code::corrupt, describe(*missing, held) +
-                                 ": one of its files is old, missing, cut short or damaged");
+  return std::unexpected(whole.error());
+}
+
+Result<void> check_stream_is_whole(io::Disk& disk, const cluster::Layout& layout,
+                                   std::uint32_t first_stream, std::uint32_t stream,
+                                   const wal::Wal& wal) {
+  TRY(known, cluster::read_write_marks(disk, layout.storage_id));
+  return compare_with_file(marks_in(layout, first_stream, stream, wal), known);
 }
 
 std::string MarksAtStart::report_of(const Shard::Rooms& r) {

@@ -24,6 +24,11 @@ Result<std::unique_ptr<wal::Wal>> open_whole_stream(const io::World& world,
                                                     std::uint32_t stream,
                                                     const wal::Options& options);
 
+// The same check for a stream that is open.
+Result<void> check_stream_is_whole(io::Disk& disk, const cluster::Layout& layout,
+                                   std::uint32_t first_stream, std::uint32_t stream,
+                                   const wal::Wal& wal);
+
 // The write marks of all streams of a starting node, which its shards report to shard 0. The node
 // registers only after they have passed, so that a refused start leaves the cluster as it was.
 class MarksAtStart {

@@ -91,8 +91,10 @@ class DiskOrder {
 Result<StreamSet> StreamSet::open(const Parts& parts, Streams streams) {
   StreamSet set(streams);
   while (set.wals_.size() < streams.count) {
+    const auto number = static_cast<std::uint32_t>(streams.first + set.wals_.size());
     TRY(stream, set.open_next(parts));
     TRY_VOID(stop_and_sync(*stream));
+    if (parts.check_source) TRY_VOID(parts.check_source(number, *stream));
   }
   return set;
 }

@@ -20,6 +20,8 @@ struct Parts {
   io::Trace& trace;
   // The options of the stream with this number.
   std::function<wal::Options(std::uint32_t number)> options_of;
+  // If set, its error for an old stream prevents the change, which would delete that stream.
+  std::function<Result<void>(std::uint32_t number, const wal::Wal& stream)> check_source = {};
 };
 
 // All functions that return a Result park.

@@ -43,9 +43,9 @@ Result<void> LastBatch::keep(std::uint32_t segment, std::uint32_t at, std::strin
   const Result<void> replaced = replace();
   if (replaced || replaced.error().code != Code::full) return replaced;
   PROBE("wal.no_space_for_last_batch");
-  return fail(Code::full, "recovery needs " + std::to_string(copy.size()) +
-                              " bytes of free space for a copy of the last batch: " +
-                              replaced.error().detail);
+  return fail(Code::full,
+              "recovery needs " + std::to_string(copy.size()) +
+                  " bytes of free space for a copy of the last batch: " + replaced.error().detail);
 }
 
 Result<void> LastBatch::put_back(Segments& segments) {

@@ -176,6 +176,26 @@ def missing_log_of_second_shard(binary, folder):
             yield f"a start with {node.shards} shards names the missing log", is_refused(node, "wal/1 has no segment")
 
 
+def old_log_and_fewer_shards(binary, folder):
+    with Site(binary, folder) as site:
+        node = site.node()
+        node.shards = node.partitions = 2
+        node.start()
+        site.register(node)
+        keys = write_past_marks(node, node, "first")
+        node.stop()
+        old = snapshot(node)
+        node.start()
+        keys |= write_past_marks(node, node, "second")
+        node.stop()
+        current = snapshot(node, "current")
+        copy_folder(old / "wal/1", pathlib.Path(node.folder, "wal/1"))
+        node.shards = 1
+        yield "the start names the old stream", is_refused(node, "the log in wal/1 ends")
+        copy_folder(current / "wal/1", pathlib.Path(node.folder, "wal/1"))
+        yield f"with its files put back, nothing is lost\n{node.log_end(3)}", starts(node) and keys_of(node) == keys
+
+
 def copy_from_before_others_joined(binary, folder):
     with Site(binary, folder) as site:
         a = site.node("--replication", "2")
@@ -352,5 +372,6 @@ def one_partition_without_tables(binary, folder):
 
 if __name__ == "__main__":
     sys.exit(run(single_server_with_backup, copy_of_stopped_node, copy_of_running_node, old_log_of_second_shard,
-                 missing_log_of_second_shard, copy_from_before_others_joined, loss_that_only_an_absent_node_knows,
-                 copy_of_only_metadata_node, snapshots_of_all_nodes, single_files, one_partition_without_tables))
+                 missing_log_of_second_shard, old_log_and_fewer_shards, copy_from_before_others_joined,
+                 loss_that_only_an_absent_node_knows, copy_of_only_metadata_node, snapshots_of_all_nodes, single_files,
+                 one_partition_without_tables))
