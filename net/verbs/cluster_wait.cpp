@@ -49,9 +49,9 @@ void add_cluster_wait(CLI::App* cluster, const ToldHere& told, const Chosen& cho
   CLI::App* const command =
       cluster_verb(cluster, "wait-safe", "Wait until it is safe to lose any one node.", told);
   set_help(command,
-           "It is safe when all nodes are up, and the loss of one disk would neither lose data nor "
-           "stop the metadata group. Run it between the replacements of two disks, against a node "
-           "with the metadata role. The exit code is 1 after the timeout.",
+           "It is safe when all nodes are up, and the loss of any one would neither lose data nor "
+           "stop writes. Run it between the replacements of two disks, against a node with the "
+           "metadata role. The exit code is 1 after the timeout.",
            {"perdure cluster wait-safe --timeout 30m"});
   const auto timeout = std::make_shared<std::string>("10m");
   command->add_option("--timeout", *timeout, "How long to wait; 0s checks once. Default: 10m.")
