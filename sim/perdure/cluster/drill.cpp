@@ -279,8 +279,9 @@ class Drill {
       }
       return changes() == before ? Result<void>() : fail(Code::failed, "it keeps changing");
     };
-    return require(retry_for(rest_at_most, is_at_rest), "back-to-normal", "cluster",
-                   "the cluster does not come to rest");
+    // A return to the lower replication may move a replica, which copies its state again.
+    return require(retry_for(rest_at_most + transfer_time_max(), is_at_rest), "back-to-normal",
+                   "cluster", "the cluster does not come to rest");
   }
 
   Result<void> serve_through_faults() {
@@ -348,6 +349,7 @@ class Drill {
   // Each piece takes a round trip, so a distant node may need minutes.
   Duration transfer_time_max() const {
     const std::size_t bytes = 4 * parts_.plan.copied_bytes;
+    if (bytes == 0) return {};
     std::size_t piece_bytes = bytes;
     for (Host* node : parts_.fleet.hosts()) {
       for (const ShardView& shard : shards_on(*node))
