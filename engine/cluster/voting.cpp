@@ -33,9 +33,9 @@ void ask_to_be_a_member(const VoterNeeds& r) {
   while (!r.is_voter()) {
     const Instant now = r.world.clock.steady();
     const Result<void> added = client.act(metadata::GroupAct::add, r.self, now + act_patience);
-    const bool is_over =
-        !added && (added.error().code == Code::cancelled || added.error().code == Code::fenced);
-    if (is_over) return;
+    const bool is_removed = !added && added.error().code == Code::fenced;
+    if (is_removed && r.removed) r.removed();
+    if (is_removed || (!added && added.error().code == Code::cancelled)) return;
     if (!r.world.fibers.sleep_until(r.world.clock.steady() + act_pause)) return;
   }
 }

@@ -23,6 +23,7 @@ struct VoterNeeds {
   metadata::Members& members;
   NodeId self;
   std::function<const membership::Nodes&()> nodes;  // the latest node list
+  std::function<void()> removed = {};  // called if the group refuses the node as a removed one
 
   bool is_voter() const { return store.raft().configuration().is_voter(self); }
 };

@@ -144,12 +144,23 @@ void identify(Rooms& r) {
 
 const membership::Nodes& nodes_now(const Rooms& r) { return known_nodes(r.state.get(), &r.known); }
 
+// A member that knows no voter cannot read the node list, from which others learn of their removal.
+void stop_if_outside_the_group(Rooms& r) {
+  if (!r.store_of_metadata->raft().configuration().voters.empty()) return;
+  r.removed = true;
+  r.failure_watch.failed(
+      {Code::invalid, "node N" + std::to_string(r.layout.node.raw()) +
+                          " is no longer a member of this cluster; start with another, empty data "
+                          "directory to join as a new node"});
+}
+
 cluster::VoterNeeds voter_needs(Rooms& r) {
   return {.world = r.world,
           .store = *r.store_of_metadata,
           .members = r.group_members,
           .self = r.layout.node,
-          .nodes = [&r]() -> const membership::Nodes& { return nodes_now(r); }};
+          .nodes = [&r]() -> const membership::Nodes& { return nodes_now(r); },
+          .removed = [&r] { stop_if_outside_the_group(r); }};
 }
 
 bool is_member_of_the_group(const Rooms& r) {

@@ -224,6 +224,25 @@ def raft_term(node):
     return insist(node, "node", "GET", "/cluster/status")["metadata"]["term"]
 
 
+def removed_before_its_first_vote(binary, folder):
+    with Site(binary, folder) as site:
+        a, _, _ = three_nodes(site)
+        earlier = snapshot(a)
+        late = site.node("--join", f"127.0.0.1:{a.ports['node']}")
+        late.start()
+        late.kill()
+        wait_until(lambda: site.ask(a, "cluster", "remove", "n4", "--lost")[0] == 0, PATIENT, "the node is removed")
+        joined = snapshot(late)
+        # What a node has if it stops right after it was admitted.
+        shutil.rmtree(late.folder)
+        os.mkdir(late.folder, 0o700)
+        for path in (joined / "storage-marker", *earlier.glob("nodes*")):
+            shutil.copy(path, late.folder)
+        late.launch()
+        wait_until(lambda: late.process.poll() is not None, PATIENT, "the removed node exits")
+        yield "it says why", late.process.returncode == 65 and "no longer a member" in late.log_end(3)
+
+
 def loss_that_only_an_absent_node_knows(binary, folder):
     """Both histories give their new loglets the same ids, so b's records would extend those of a and c."""
     with Site(binary, folder) as site:
@@ -373,5 +392,5 @@ def one_partition_without_tables(binary, folder):
 if __name__ == "__main__":
     sys.exit(run(single_server_with_backup, copy_of_stopped_node, copy_of_running_node, old_log_of_second_shard,
                  missing_log_of_second_shard, old_log_and_fewer_shards, copy_from_before_others_joined,
-                 loss_that_only_an_absent_node_knows, copy_of_only_metadata_node, snapshots_of_all_nodes, single_files,
-                 one_partition_without_tables))
+                 removed_before_its_first_vote, loss_that_only_an_absent_node_knows, copy_of_only_metadata_node,
+                 snapshots_of_all_nodes, single_files, one_partition_without_tables))
