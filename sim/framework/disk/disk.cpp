@@ -146,17 +146,17 @@ class SimFile final : public io::File {
 
 Result<std::unique_ptr<io::File>> SimDisk::open(std::string_view path, io::Open mode) {
   Calls calls(shard_);
-  auto inode = calls.perform<DiskStore::Inode>(
+  // The handle has its owner at once, because the process may die before this fiber runs again.
+  return calls.perform<std::unique_ptr<io::File>>(
       "open", path, hash64(path), calls.takes(calls.weather().disk_write),
-      [&]() -> Result<DiskStore::Inode> {
+      [&]() -> Result<std::unique_ptr<io::File>> {
         const Result<void> may_create = calls.store().check_allowed(Operation::create);
-        if (may_create || mode == io::Open::existing) return calls.store().open(path, mode);
-        if (mode == io::Open::create && calls.store().bytes(path))
-          return calls.store().open(path, mode);
-        return std::unexpected(may_create.error());
+        const bool is_allowed = may_create || mode == io::Open::existing ||
+                                (mode == io::Open::create && calls.store().bytes(path));
+        if (!is_allowed) return std::unexpected(may_create.error());
+        TRY(inode, calls.store().open(path, mode));
+        return std::make_unique<SimFile>(shard_, inode, path);
       });
-  if (!inode) return std::unexpected(inode.error());
-  return std::make_unique<SimFile>(shard_, *inode, path);
 }
 
 Result<void> SimDisk::rename(std::string_view from, std::string_view to) {
