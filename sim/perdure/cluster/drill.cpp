@@ -75,6 +75,21 @@ bool admits_few_writes_at_once() {
          knob("log.window_bytes", log::Options().window_bytes) < drill_keys * record_bytes_max;
 }
 
+std::size_t snapshot_bytes_of_leaders(const Fleet& fleet) {
+  std::size_t bytes = 0;
+  for (Host* node : fleet.hosts()) {
+    for (const ShardView& shard : shards_on(*node)) {
+      if (!shard.replicas()) continue;
+      for (const auto& [partition, replica] : shard.replicas()->all()) {
+        if (!replica->log() || replica->snapshots()->kept().empty()) continue;
+        for (const tables::SnapshotFile& file : replica->snapshots()->kept().back().files)
+          bytes += file.size;
+      }
+    }
+  }
+  return bytes;
+}
+
 class Drill {
  public:
   struct Parts {
@@ -348,7 +363,7 @@ class Drill {
   // Each call is stored with its result, in the log and in a snapshot, and one link may carry all.
   // Each piece takes a round trip, so a distant node may need minutes.
   Duration transfer_time_max() const {
-    const std::size_t bytes = 4 * parts_.plan.copied_bytes;
+    const std::size_t bytes = 4 * parts_.plan.copied_bytes + stored_bytes_;
     if (bytes == 0) return {};
     std::size_t piece_bytes = bytes;
     for (Host* node : parts_.fleet.hosts()) {
@@ -405,13 +420,14 @@ class Drill {
   }
 
   Result<void> serve_after_raise() {
+    stored_bytes_ = snapshot_bytes_of_leaders(parts_.fleet);
     TRY_VOID(set_replication(parts_.shape.copies + 1));
     const auto is_safe = [this]() -> Result<void> {
       TRY_VOID(node_port("GET", "/cluster/safe"));
       return {};
     };
-    TRY_VOID(require(retry_for(rest_at_most, is_safe), "back-to-normal", "cluster",
-                     "it does not become safe"));
+    TRY_VOID(require(retry_for(rest_at_most + transfer_time_max(), is_safe), "back-to-normal",
+                     "cluster", "it does not become safe"));
     inject_faults();
     TRY_VOID(sleep(seconds(1)));
     TRY_VOID(require_writes("safe", "a cluster that was safe accepts no write"));
@@ -505,6 +521,7 @@ class Drill {
   bool has_witness_ = false;  // a node that no fault impairs
   bool is_copying_ = false, is_load_paused_ = false;
   std::size_t new_key_ = drill_keys;
+  std::size_t stored_bytes_ = 0;  // of the workload, if a raise of the replication copies it
 };
 
 }  // namespace
