@@ -43,7 +43,7 @@ bool is_held_back(const Transition& transition) {
       transition.before.stage == Stage::paused &&
       (transition.after.waits_for_slot || transition.after.waits_for_lock());
   return (has_left_pause || has_command<wire::Enqueue>(transition)) &&
-         transition.after.commands <= 1;
+         transition.after.commands <= transition.first_commands;
 }
 
 std::string change_without_cause(const Transition& transition) {

@@ -37,6 +37,14 @@ std::set<wire::InvocationId> touched_by(const CommittedRecord& committed) {
   return ids;
 }
 
+// Of the latest generation.
+std::uint32_t first_commands_of(const std::vector<InvocationState>& states) {
+  const auto first = std::ranges::find_if(states, [&](const InvocationState& state) {
+    return state.generation == states.back().generation && state.commands > 0;
+  });
+  return first == states.end() ? 1 : first->commands;
+}
+
 Stage stage_of(const tables::InvocationRow& row, bool waits_for_lock) {
   if (std::holds_alternative<tables::Scheduled>(row.status)) return Stage::scheduled;
   if (std::holds_alternative<tables::Suspended>(row.status)) return Stage::suspended;
@@ -82,11 +90,13 @@ void Timeline::follow(const CommittedRecord& committed) {
   follow_changes(committed);
   for (const auto& [id, state] : before) follow_rows(committed, id);
   for (const auto& [id, state] : before) {
-    const InvocationState& after = invocations_[id].states.back();
+    const std::vector<InvocationState>& states = invocations_[id].states;
+    const InvocationState& after = states.back();
     const std::string broken = broken_lifecycle_rule({.id = id,
                                                       .before = state,
                                                       .after = after,
                                                       .committed = committed,
+                                                      .first_commands = first_commands_of(states),
                                                       .latest = partition.latest});
     if (!broken.empty()) return fail("invocation-lifecycle", committed, id.text() + " " + broken);
     const bool left_queue =
