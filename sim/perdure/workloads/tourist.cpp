@@ -172,7 +172,13 @@ Asked Tour::Tourist::call_of(std::string target, std::string body, const std::st
 }
 
 Result<Answered> Tour::Tourist::call(std::string target, std::string body, const std::string& key) {
-  return until_answered(call_of(std::move(target), std::move(body), key));
+  const Asked asked = call_of(std::move(target), std::move(body), key);
+  while (true) {
+    TRY(answer, until_answered(asked));
+    const bool schema_lags = answer.status == 404 && answer.body.contains("make sure to register");
+    if (!schema_lags) return answer;
+    TRY_VOID(world_.fibers.sleep_until(in(milliseconds(200))));
+  }
 }
 
 Result<Answered> Tour::Tourist::get(std::string target) {
