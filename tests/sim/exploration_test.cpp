@@ -28,6 +28,19 @@ struct FakeCommit {
   }
 };
 
+TEST(LifecycleRules, ALimitHoldsBackOnlyAnInvocationWithoutAStepOfItsOwn) {
+  FakeCommit commit;
+  commit.record.commands.push_back({.body = wire::Enqueue()});
+  const InvocationState running = {.stage = Stage::running, .commands = 3};
+  const InvocationState queued = {.stage = Stage::queued, .commands = 3};
+  const auto rule_broken_after_copying = [&](std::uint32_t commands) {
+    return broken_lifecycle_rule(
+        {wire::InvocationId(), running, queued, commit.in(0), commit.record.at, commands});
+  };
+  EXPECT_EQ(rule_broken_after_copying(3), "");
+  EXPECT_EQ(rule_broken_after_copying(2), "had begun, and is waiting to begin again");
+}
+
 TEST(LifecycleRules, ACommandMustHaveItsEffectAndAChangeItsCause) {
   FakeCommit commit;
   commit.record.commands.push_back({.body = wire::Pause()});

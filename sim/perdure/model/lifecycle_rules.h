@@ -52,8 +52,8 @@ struct Transition {
   const InvocationState& before;
   const InvocationState& after;
   const CommittedRecord& committed;
-  std::uint32_t first_commands = 1;  // at its creation: the input, and what a restart has copied
   WallTime latest;                   // of all records of the partition so far; clocks may step back
+  std::uint32_t first_commands = 1;  // at its creation: the input, and what a restart has copied
 };
 
 // The rest of a sentence that begins with the invocation's id; empty if no rule is broken.

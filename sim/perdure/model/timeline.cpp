@@ -96,8 +96,8 @@ void Timeline::follow(const CommittedRecord& committed) {
                                                       .before = state,
                                                       .after = after,
                                                       .committed = committed,
-                                                      .first_commands = first_commands_of(states),
-                                                      .latest = partition.latest});
+                                                      .latest = partition.latest,
+                                                      .first_commands = first_commands_of(states)});
     if (!broken.empty()) return fail("invocation-lifecycle", committed, id.text() + " " + broken);
     const bool left_queue =
         state.waits_for_lock() && (after.stage == Stage::running || after.waits_for_slot);
