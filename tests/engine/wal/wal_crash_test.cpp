@@ -314,6 +314,7 @@ TEST(WalRecovery, LosesNothingToAPowerCutOnAFullDisk) {
 TEST(WalRecovery, SaysHowMuchSpaceItNeeds) {
   WalNode node;
   node.start();
+  node.loop->run_for(std::chrono::seconds(1));  // A start would delete a half-made segment.
   ASSERT_TRUE(node.run([&] { ASSERT_TRUE(node.write(1, 1, "acknowledged")); }));
   node.kill();
   node.disk.limit(node.disk.used());
