@@ -67,6 +67,8 @@ add_test(NAME gate/templates COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_SOU
 add_test(NAME nightly/driver COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/nightly/nightly_test.py)
 add_test(NAME focus/learn COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/focus/learn_test.py)
 add_test(NAME gate/plants COMMAND perdure-sim mutate --check --source ${CMAKE_SOURCE_DIR})
+add_test(NAME gate/held_out_mutants COMMAND perdure-sim mutate --check --source ${CMAKE_SOURCE_DIR}
+         --mutants ${CMAKE_SOURCE_DIR}/tests/plants/held_out)
 add_test(NAME exam/small_tree
          COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/plants/small_tree.py $<TARGET_FILE:perdure-sim>)
 set_tests_properties(exam/small_tree PROPERTIES LABELS slow TIMEOUT 300)
