@@ -90,8 +90,14 @@ std::optional<Risk> risk_of_partition(const RedundancyFacts& facts, const Partit
     if (std::ranges::any_of(placement.replicas, is_down)) kind = Risk::Kind::node_down;
     return Risk{.kind = kind, .why = partition_name(copies) + " " + why};
   };
+  // A removed replica holds back trims, or stays the leader, for as long as the placement lists it.
+  const auto was_removed = [&facts](NodeId node) { return facts.nodes.was_removed(node); };
+  const std::string unless_unfrozen =
+      placement.frozen && std::ranges::any_of(placement.replicas, was_removed)
+          ? ", and lists a removed node while it is frozen"
+          : "";
   const ReplicaProgress* const leader = progress_of_leader(copies);
-  if (leader == nullptr) return risk("has no leader");
+  if (leader == nullptr) return risk("has no leader" + unless_unfrozen);
   const Lsn needed = checkpoint_needed(*leader, reports_of(copies), {});
   const auto complete = std::ranges::count_if(
       copies.replicas, [needed](const auto& each) { return each.second.laid_down >= needed; });
@@ -101,9 +107,9 @@ std::optional<Risk> risk_of_partition(const RedundancyFacts& facts, const Partit
                 (placement.frozen ? ", and gets no other while it is frozen" : ""));
   }
   if (last_loglet_on_removed_node(copies.chain, facts.nodes))
-    return risk("still has log records that were stored on a removed node");
+    return risk("still has log records that were stored on a removed node" + unless_unfrozen);
   if (last_loglet_with_one_copy(copies.chain))
-    return risk("still has log records with only one copy");
+    return risk("still has log records with only one copy" + unless_unfrozen);
   return std::nullopt;
 }
 

@@ -101,15 +101,27 @@ def replacement_beside_an_absent_node(binary, folder):
         yield "the cluster is still not safe", wait_safe(site, replaced, "0s")[0] == 1
 
 
+def freeze_a_partition_on(node, member):
+    """Returns the partition. Replicas may still be moving, so the placement is read again after the freeze."""
+    def on_member():
+        lines = insist(node, "node", "GET", "/cluster/partitions")["partitions"]
+        return [line["id"] for line in lines if member in line["replicas"]]
+
+    while True:
+        partition = on_member()[0]
+        insist(node, "node", "POST", f"/cluster/partitions/{partition}/freeze")
+        if partition in on_member():
+            return partition
+        insist(node, "node", "POST", f"/cluster/partitions/{partition}/unfreeze")
+
+
 def replacement_restarts(binary, folder):
     with Site(binary, folder) as site:
         first, _, replaced = three_nodes(site)
         yield "the cluster is safe", wait_safe(site, first)[0] == 0
         members = insist(first, "node", "GET", "/cluster/status")["nodes"]
         lost = next(node["id"] for node in members if node["name"] == "n3")
-        lines = insist(first, "node", "GET", "/cluster/partitions")["partitions"]
-        frozen = next(line["id"] for line in lines if lost in line["replicas"] and line["leader"] != lost)
-        insist(first, "node", "POST", f"/cluster/partitions/{frozen}/freeze")
+        frozen = freeze_a_partition_on(first, lost)
         replaced.kill()
         shutil.rmtree(replaced.folder)
         replaced.arguments += ["--provision-timeout", "unlimited"]
