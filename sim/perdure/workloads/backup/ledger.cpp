@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "engine/base/bytes.h"
 #include "engine/tables/rows.h"
 
@@ -60,9 +62,11 @@ void Ledger::add(PartitionId id, Lsn lsn, const wire::Record& record,
   partition.entries.push_back(std::move(entry));
   for (const wire::Command& command : record.commands) {
     const auto* invoke = std::get_if<wire::Invoke>(&command.body);
-    if (invoke != nullptr && invoke->idempotency_key) {
+    if (invoke == nullptr || !invoke->idempotency_key) continue;
+    // Apply refuses a submission that is too old, and the ingress need not succeed with another.
+    const std::string row = tables::live_key(invoke->id).str();
+    if (std::ranges::any_of(written.rows, [&row](const auto& each) { return each.first == row; }))
       places_.emplace(*invoke->idempotency_key, Place{.partition = id, .lsn = lsn});
-    }
   }
 }
 

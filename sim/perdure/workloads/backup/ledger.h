@@ -34,7 +34,7 @@ class Ledger {
   processor::Witness& witness(Host& host, processor::Witness& next);
 
   const Entry* at(PartitionId, Lsn) const;  // null for LSN 0, and beyond the last record
-  // Where the invocation with this idempotency key first entered a log.
+  // The record that created the invocation with this idempotency key.
   std::optional<Place> place_of(const std::string& idempotency_key) const;
   // Empty if the partitions at these LSNs agree about their messages; otherwise a disagreement.
   std::string inconsistency(const std::vector<Lsn>& cut) const;
