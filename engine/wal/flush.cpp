@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "engine/base/check.h"
+#include "engine/base/probe.h"
 #include "engine/wal/wal.h"
 
 namespace perdure::wal {
@@ -16,6 +17,11 @@ constexpr std::uint32_t unzeroed_batch_bytes = 16 << 10;
 // One write of zeros serves at least this many batches, and the next batch waits for it.
 constexpr std::uint32_t batches_per_zeroing = 32;
 constexpr std::uint32_t zeroed_bytes_min = 64 << 10;
+// From here on, a sync takes much longer than a handler needs for its next step.
+constexpr Duration slow_sync = std::chrono::milliseconds(4);
+constexpr std::uint32_t zeroed_bytes_min_if_slow = 1 << 20;
+// The time of a larger batch depends on its size, and pausing before one would waste bandwidth.
+constexpr std::uint32_t small_batch_bytes = 256 << 10;
 
 }  // namespace
 
@@ -25,10 +31,32 @@ void Wal::flush_forever() {
       if (stopping_) return;
       if (!work_.wait() && !stopping_) return;
     }
+    if (fastest_sync_ >= slow_sync) await_follow_ups();
     // What this turn still appends goes along.
     if (!trace_.rarely("wal.flush_early")) fibers_.turn_end();
     if (auto flushed = flush_one(); !flushed) return fail_safe(flushed.error());
   }
+}
+
+// Most records are followed by another within a millisecond of their commit: the handler's next
+// step, or the client's next request. That would just miss the next batch, and so wait for two
+// syncs. The batch therefore stays open while records keep coming, until each record of the last
+// one has had its follow-up, and for at most a quarter of a sync.
+void Wal::await_follow_ups() {
+  const Instant end = synced_at_ + fastest_sync_ / 4;
+  while (!stopping_ && records_appended_ < records_expected_ && batches_.size() == 1 &&
+         unsynced_bytes_ < small_batch_bytes && fibers_.now() < end) {
+    PROBE("wal.batch_awaits_follow_ups");
+    if (!work_.wait(std::min(end, fibers_.now() + fastest_sync_ / 8))) return;
+  }
+}
+
+// The estimate falls at once and rises slowly, so that a few slow syncs do not count.
+void Wal::note_sync(Duration took, std::uint32_t bytes, std::uint64_t records) {
+  synced_at_ = fibers_.now();
+  records_expected_ = records_appended_ + records;
+  if (bytes < small_batch_bytes)
+    fastest_sync_ = std::min(took, fastest_sync_ + fastest_sync_ / 8 + slow_sync / 32);
 }
 
 Result<void> Wal::flush_one() {
@@ -40,9 +68,10 @@ Result<void> Wal::flush_one() {
   const std::uint32_t size = round_up(batches_.front().end + padding, sector_bytes) - from;
   std::byte* const bytes = memory_.find(begin, size);
   CHECK(bytes != nullptr);
-  std::uint64_t frames = 0;
+  std::uint64_t frames = 0, records = 0;
   for (std::uint32_t at = 0; at < used; at += frame_bytes(length_of(bytes + at)), ++frames) {
     put_checks(bytes + at, seed_at(options_.stream_id, begin + at));
+    if (kind_of(bytes + at) == Kind::record) ++records;
   }
   if (padding > 0) put_checks(bytes + used, seed_at(options_.stream_id, begin + used));
 
@@ -52,6 +81,7 @@ Result<void> Wal::flush_one() {
   const Instant begun = fibers_.now();
   TRY_VOID(write(*segment, from, std::span(bytes, size)));
   trace_.took("wal.sync", fibers_.now() - begun);
+  note_sync(fibers_.now() - begun, size, records);
 
   const bool crossed = segment_of(durable_) != segment_of(begin);
   durable_ = begin + size;
@@ -94,7 +124,9 @@ Result<void> Wal::zero_ahead(std::uint32_t batch_bytes) {
   const std::uint32_t limit = segment.capacity - end_room_bytes();  // It spares the head's copy.
   if (from >= limit) return {};
   CHECK(from >= byte_of(durable_));
-  const std::uint32_t wanted = std::max(batches_per_zeroing * batch_bytes, zeroed_bytes_min);
+  const std::uint32_t wanted =
+      std::max(batches_per_zeroing * batch_bytes,
+               fastest_sync_ >= slow_sync ? zeroed_bytes_min_if_slow : zeroed_bytes_min);
   const std::uint32_t length = std::min(wanted, limit - from);
   const std::vector<Sector> zeros(round_up(length, sector_bytes) / sector_bytes);
   TRY_VOID(write(segment, from, std::as_bytes(std::span(zeros)).first(length)));

@@ -13,8 +13,8 @@
 //     read() returns what append() took, durable or not: bound yourself by durable()
 //     what append() took has a place on disk that stands ready: it cannot meet "full"
 //
-// There is no timer: a batch waits for the batch before it and for the end of the turn,
-// never longer, so one append alone costs one sync, and a thousand cost one sync more.
+// A batch waits for the batch before it and for the end of the turn, so one append alone costs one
+// sync, and a thousand cost one sync more. Only on a slow disk does it wait longer (flush.cpp).
 //
 // Admission.  Bytes are held back: the last for what lets a file go, those before it for
 // what ends work (seals, metadata, announcements), those before these for repairs, and
@@ -271,6 +271,8 @@ class Wal {
 
   // --- flushing (flush.cpp) ---
   void flush_forever();
+  void await_follow_ups();
+  void note_sync(Duration took, std::uint32_t bytes, std::uint64_t records);
   Result<void> flush_one();
   Result<void> write(Segment& segment, std::uint32_t at, std::span<const std::byte> bytes);
   Result<void> zero_ahead(std::uint32_t batch_bytes);
@@ -356,6 +358,9 @@ class Wal {
   Duration prepare_pause_{};      // before that is tried again
   Instant segment_begun_;
   std::optional<Instant> write_begun_;
+  Duration fastest_sync_ = {};  // of recent small batches
+  Instant synced_at_;
+  std::uint64_t records_expected_ = 0;  // as `records_appended_`, after that batch's follow-ups
   // admit() changes nothing that is stored, but a record that it sees may call for a whole segment.
   mutable Instant whole_until_;
   mutable Instant large_record_until_;

@@ -272,7 +272,7 @@ void CrashDisk::never_return() {
 void CrashDisk::pause() {
   if (crashed_) never_return();
   const perdure::Duration latency(static_cast<std::int64_t>(below(200'000)));
-  const perdure::Instant until = fibers_->now() + latency;
+  const perdure::Instant until = fibers_->now() + latency + slowness_;
   while (fibers_->now() < until) (void)fibers_->park(until, io::Heed::deadline_only);
   if (crashed_) never_return();
 }

@@ -51,6 +51,7 @@ class CrashDisk final : public perdure::io::Disk {
   void fail_syncs(std::uint32_t count) { syncs_to_fail_ = count; }
   void fail_reads(std::uint32_t count) { reads_to_fail_ = count; }
   void fail_shrinks(std::uint32_t count) { shrinks_to_fail_ = count; }  // of files
+  void slow_down(perdure::Duration by) { slowness_ = by; }              // every call that parks
   void limit(std::optional<std::uint64_t> bytes) { limit_ = bytes; }
   void flip(const std::string& path, std::uint64_t at);  // one byte of it rots
   void overwrite(const std::string& path, std::uint64_t at, std::string_view bytes);
@@ -67,6 +68,7 @@ class CrashDisk final : public perdure::io::Disk {
 
  private:
   friend class CrashFile;
+  perdure::Duration slowness_ = {};
   struct Write {
     std::uint64_t at = 0;
     std::string bytes;
