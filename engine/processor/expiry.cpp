@@ -34,6 +34,38 @@ Result<std::vector<wire::InvocationId>> take_ids(tables::Store& store, tables::K
   return ids;
 }
 
+// When a sweep's next batch is due. Hours end by the wall clock, so a sweep keeps to that one too.
+// After a step of that clock it neither waits for long, nor makes up for more than a minute.
+class SweepSchedule {
+ public:
+  explicit SweepSchedule(io::World& world) : world_(world), seen_(world.clock.wall()) {}
+
+  Duration arrears() {
+    const WallTime now = world_.clock.wall();
+    const std::chrono::milliseconds passed = now - std::exchange(seen_, now);
+    arrears_ = std::min<Duration>(arrears_ + std::clamp(passed, {}, arrears_max), arrears_max);
+    return std::max(arrears_, Duration());
+  }
+
+  // Parks until the time of a batch has passed.
+  Result<void> advance(Duration batch_time) {
+    arrears_ -= batch_time;
+    if (arrears() > Duration()) return {};
+    const Duration pause = std::min<Duration>(-arrears_, pause_max);
+    TRY_VOID(world_.fibers.sleep_until(world_.fibers.now() + pause));
+    if (arrears() == Duration()) arrears_ = {};
+    return {};
+  }
+
+ private:
+  static constexpr std::chrono::milliseconds arrears_max = std::chrono::minutes(1);
+  static constexpr Duration pause_max = std::chrono::milliseconds(250);
+
+  io::World& world_;
+  WallTime seen_;
+  Duration arrears_ = {};  // negative while the sweep is ahead
+};
+
 std::uint64_t invocations_in(const tables::Summary& summary) {
   std::uint64_t count = 0;
   for (const tables::GroupSummary& group : summary.groups) count += group.count;
@@ -117,18 +149,19 @@ Result<std::size_t> Expiry::purge_expired(std::span<const wire::InvocationId> id
 
 Result<void> Expiry::purge_all(tables::Kind kind, tables::Bucket bucket, SweepPace* pace) {
   tables::KeyRange unread = tables::bucket_range(kind, bucket);
+  SweepSchedule schedule(world_);
   while (true) {
     TRY(ids, take_ids(store_, unread, bounds_.scan_bytes));
     if (ids.empty()) return {};
     for (std::span rest(ids); !rest.empty();) {
       const bool is_paced = pace != nullptr && !proposer_.is_disk_full();
+      const Duration arrears = schedule.arrears();
       const std::size_t size =
-          std::min({rest.size(), bounds_.purged, is_paced ? pace->batch_rows() : SIZE_MAX});
-      const Instant began = world_.fibers.now();
+          std::min({rest.size(), bounds_.purged, is_paced ? pace->batch_rows(arrears) : SIZE_MAX});
       TRY(purged, purge_expired(rest.first(size), kind != tables::Kind::completed));
       rest = rest.subspan(size);
       PROBE_IF(pace == nullptr && purged > 0, "processor.purged_early");
-      if (is_paced) TRY_VOID(world_.fibers.sleep_until(began + pace->after_batch(size, purged)));
+      if (is_paced) TRY_VOID(schedule.advance(pace->after_batch(size, purged)));
       // The hour would otherwise be dropped with rows that were skipped, or added since.
       if (pace != nullptr && world_.clock.wall() < tables::end_of(bucket))
         return fail(Code::retry_later, "the clock went back during a sweep");

@@ -19,6 +19,8 @@ using std::chrono::milliseconds;
 constexpr milliseconds sweep_rest_min = std::chrono::seconds(1);
 // The wall clock may step while the sweeper rests.
 constexpr milliseconds sweep_rest_max = std::chrono::minutes(1);
+// Of a backlog of objects, in one partition.
+constexpr Duration object_interval = milliseconds(2);
 constexpr Duration sweep_retry_pause = milliseconds(200);
 constexpr Duration confirm_schema_within = std::chrono::seconds(5);
 // Of the objects in one record, whose keys may be long.
@@ -47,9 +49,11 @@ Result<void> StateSweeper::run() {
     const Result<Duration> rest = step();
     const Instant now = world_.fibers.now();
     if (!rest && rest.error().code != Code::retry_later) return std::unexpected(rest.error());
-    if (!rest || *rest == Duration::zero()) {
+    if (!rest || *rest < sweep_rest_min) {
       // A backlog takes at most half of the time, and less when the partition is slow.
-      TRY_VOID(world_.fibers.sleep_until(now + (rest ? now - start : sweep_retry_pause)));
+      const Duration pause = proposer_.is_disk_full() ? Duration() : rest.value_or(Duration());
+      TRY_VOID(world_.fibers.sleep_until(
+          now + (rest ? std::max(now - start, pause) : sweep_retry_pause)));
       continue;
     }
     const Result<void> changed =
@@ -75,7 +79,7 @@ Result<Duration> StateSweeper::step() {
   for (const auto& [service, row] : std::map(settings_)) {
     if (!row.search_at.empty()) {
       TRY_VOID(track_older_objects(service, row));
-      rest = Duration::zero();
+      rest = std::min<Duration>(rest, object_interval * bounds_.purged);
     }
     TRY(until_due, expire_due(service, row));
     rest = std::min(rest, until_due);
@@ -159,6 +163,7 @@ Result<Duration> StateSweeper::expire_due(const std::string& service,
   const tables::KeyRange range = tables::due_range(service);
   TRY(scan, store_.scan(std::max(range.from, queue_fronts_[service]), range.to));
   std::string last_key;
+  WallTime first_queued, last_queued;
   std::optional<milliseconds> until_next;
   std::size_t record_bytes = 0;
   while (!until_next) {
@@ -175,6 +180,8 @@ Result<Duration> StateSweeper::expire_due(const std::string& service,
         until_next = milliseconds(0);
       }
       if (until_next) break;
+      if (command.objects.empty()) first_queued = due.queued_at;
+      last_queued = due.queued_at;
       record_bytes += command.objects.emplace_back(due.object).size();
       last_key = key;
     }
@@ -182,6 +189,10 @@ Result<Duration> StateSweeper::expire_due(const std::string& service,
   scan.reset();
   if (command.objects.empty()) return std::clamp(*until_next, sweep_rest_min, sweep_rest_max);
 
+  // Objects go at least twice as fast as they came. Those that the search has found came together.
+  Duration pause = object_interval * command.objects.size();
+  if (first_queued != row.enabled_at)
+    pause = std::min<Duration>(pause, (last_queued - first_queued) / 2);
   TRY_VOID(confirm_schema());
   if (wanted_for(service) != row.ttl) return Duration::zero();
   TRY_VOID(propose_for(service, {.body = std::move(command)}));
@@ -190,7 +201,7 @@ Result<Duration> StateSweeper::expire_due(const std::string& service,
     world_.trace.count("processor.state_expired", after->second.expired - row.expired);
   }
   // An object that was queued again may be the next one that is due.
-  return until_next->count() == 0 ? Duration::zero() : Duration(sweep_rest_min);
+  return until_next->count() == 0 ? pause : Duration(sweep_rest_min);
 }
 
 Result<void> StateSweeper::propose_for(const std::string& service, wire::Command command) {

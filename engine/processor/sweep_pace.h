@@ -25,6 +25,11 @@ class SweepPace {
     return static_cast<std::size_t>(batch_interval / row_interval());
   }
 
+  // A sweep that is behind its schedule by this much catches up with larger batches.
+  std::size_t batch_rows(Duration arrears) const {
+    return std::max(batch_rows(), static_cast<std::size_t>(arrears / row_interval()));
+  }
+
   // Returns the time from the start of that batch to the start of the next. A new leader passes
   // quickly over the rows that its predecessor has purged.
   Duration after_batch(std::size_t rows, std::size_t purged) {

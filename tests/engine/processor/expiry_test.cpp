@@ -79,6 +79,12 @@ TEST_F(ExpiredHour, IsSweptInSmallSteps) {
   EXPECT_EQ(rows_after(0s, tables::Kind::completed), 0U);
 }
 
+TEST_F(ExpiredHour, KeepsToTheWallClock) {
+  EXPECT_GT(rows_after(1s, tables::Kind::ended), 500U);
+  node.clock.value().ahead = 6s;
+  EXPECT_NEAR(static_cast<double>(rows_after(500ms, tables::Kind::ended)), 225, 50);
+}
+
 TEST_F(ExpiredHour, IsSweptAgainIfTheClockGoesBack) {
   EXPECT_GT(rows_after(3s, tables::Kind::ended), 0U);
   node.clock.value().ahead = -2h;
