@@ -267,6 +267,9 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
   CHECK(settings.memory);
   MemoryGuard memory_guard(settings.memory->total_bytes, MemoryGuard::this_process());
   settings.node.memory = &memory_guard;
+  // Each has a heap of its own, and may hold a large row.
+  settings.process.read_threads =
+      std::clamp<std::size_t>(settings.memory->total_bytes / (16 << 20) - 4, 4, 64);
   Parts parts(signer, *proxies);
   parts.follow(*settings.memory);
   settings.node.on_features = std::bind_front(&Parts::enable_features, &parts);

@@ -27,11 +27,13 @@ int table_files_max(int usual) {
 // Our pool, in the words of the tables.
 class Parts::OnPool : public rocks::Offload {
  public:
-  explicit OnPool(net::Offload& offload) : offload_(offload) {}
+  OnPool(net::Offload& offload, net::Offload& reads) : offload_(offload), reads_(reads) {}
   void run(std::move_only_function<void()> job) override { offload_.run(std::move(job)); }
+  void read(std::move_only_function<void()> job) override { reads_.run(std::move(job)); }
 
  private:
   net::Offload& offload_;
+  net::Offload& reads_;
 };
 
 Parts::Parts(std::shared_ptr<const RequestSigner> signer, http::ProxyRules proxies)
@@ -86,7 +88,8 @@ Result<std::unique_ptr<io::Tables>> Parts::tables(const ShardParts& shard) {
     if (!opened) return std::unexpected(opened.error());
     database_ = *std::move(opened);
   }
-  offloads_.push_back(std::make_unique<OnPool>(shard.offload));
+  offloads_.push_back(
+      std::make_unique<OnPool>(shard.offload, shard.reads ? *shard.reads : shard.offload));
   return database_->front(*offloads_.back());
 }
 

@@ -58,6 +58,7 @@ struct Process::Shard {
         syncs(loop, process.sync_pool_),
         work(loop, process.work_pool_),
         bucket(loop, process.bucket_pool_),
+        reads(loop, process.read_pool_),
         trace(process.log_, loop.clock, number),
         names(loop),
         streams(loop, names, process.ports_),
@@ -74,7 +75,7 @@ struct Process::Shard {
 
   const std::uint32_t index;
   Loop loop;
-  Offload syncs, work, bucket;
+  Offload syncs, work, bucket, reads;
   ShardTrace trace;
   KernelRandom random;
   SystemNames names;
@@ -107,6 +108,7 @@ Process::Process(ProcessOptions options, FolderLock lock)
       sync_pool_("sync", sync_threads_per_shard * options_.shards),
       work_pool_("work", options_.blocking_threads),
       bucket_pool_("bucket", bucket_threads),
+      read_pool_("read", options_.read_threads),
       interrupted_(::eventfd(0, EFD_CLOEXEC)) {
   CHECK(options_.shards > 0);
 }
@@ -127,7 +129,8 @@ Result<void> Process::build(const Factories& factories) {
                               .random = shard.random,
                               .streams = shard.streams,
                               .trace = shard.trace,
-                              .offload = shard.work};
+                              .offload = shard.work,
+                              .reads = &shard.reads};
     TRY(http, factories.http(parts));
     shard.http = std::move(http);
     if (number == 0) TRY_VOID(build_node_port(factories, parts));
@@ -196,6 +199,7 @@ void Process::stop() {
   sync_pool_.stop();
   work_pool_.stop();
   bucket_pool_.stop();
+  read_pool_.stop();
   for (const auto& shard : shards_) {
     if (!shard->thread.joinable()) continue;
     shard->may_unwind.count_down();

@@ -49,6 +49,7 @@ struct ProcessOptions {
   std::shared_ptr<const Credentials> credentials = nullptr;  // of this node; none: no TLS
   Log::Options log;
   std::size_t blocking_threads = 4;  // of the "work" pool, at most
+  std::size_t read_threads = 8;      // of the pool for short reads of the tables, at most
 };
 
 // What the parts that are not made here may be made of.  Valid as long as the Process.
@@ -62,7 +63,8 @@ struct ShardParts {
   io::Random& random;
   io::Streams& streams;
   io::Trace& trace;
-  Offload& offload;  // to the "work" pool
+  Offload& offload;          // to the "work" pool
+  Offload* reads = nullptr;  // to the "read" pool
 };
 
 // Called by make() on the main thread, shard after shard, before the loops run: they may
@@ -127,6 +129,7 @@ class Process {
   Mesh mesh_;
   Pool sync_pool_, work_pool_;
   Pool bucket_pool_;  // a network file system that hangs must not take the threads of the tables
+  Pool read_pool_;    // A cold row must not wait for a checkpoint.
   Fd interrupted_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::vector<io::World> worlds_;

@@ -21,6 +21,7 @@ constexpr std::size_t replayed_per_turn = 64;
 // Replay can fill memory faster than checkpoints empty it. It then waits after this many bytes,
 // but not for ever, because the checkpoints may be failing.
 constexpr std::size_t replayed_between_waits = 128 << 10;
+constexpr std::size_t fetched_ahead_max = 16;
 constexpr Duration memory_poll = std::chrono::milliseconds(10);
 constexpr Duration memory_wait_max = std::chrono::milliseconds(500);
 
@@ -234,10 +235,25 @@ Result<void> Partition::make_ready(const wire::Record& record,
     missing_for(record, owner_, store_, missing);
     if (empty(missing)) return {};
     for (const wire::Record& later : ahead) missing_for(later, owner_, store_, missing);
+    // The loop is about to wait, so the records behind this one share its trip to the disk.
+    const bool is_next = !pending_.empty() && &record == &pending_.front().record;
+    const std::size_t behind = is_next ? std::min(pending_.size() - 1, fetched_ahead_max) : 0;
+    for (std::size_t i = 1; i <= behind; ++i)
+      missing_for(pending_[i].record, owner_, store_, missing);
     if (!pins) pins = &window(1 + ahead.size());
     const io::Counted counted(fetching_);
     TRY_VOID(store_.prepare(missing, *pins));
   }
+}
+
+// An error is left to the loop, which meets it again.
+bool Partition::prefetch(std::vector<wire::Command>& commands) {
+  wire::Record record{.at = world_.clock.wall(), .commands = std::move(commands)};
+  tables::Reads missing;
+  missing_for(record, owner_, store_, missing);
+  if (!empty(missing)) (void)make_ready(record);
+  commands = std::move(record.commands);
+  return !empty(missing);
 }
 
 // Rows stay pinned until all records that were on their way when the next window was

@@ -22,6 +22,9 @@ class Proposer {
   virtual Result<void> wait_applied(Lsn, Instant deadline = io::never) = 0;
   virtual bool is_disk_full() const { return false; }       // The partition takes no new work.
   virtual bool is_cluster_paused() const { return false; }  // Time must change nothing meanwhile.
+  // Fetches the rows that these commands read, so that applying them will not hold up other
+  // records. Returns whether it has parked. It leaves the commands as they are.
+  virtual bool prefetch(std::vector<wire::Command>& /*commands*/) { return false; }
 };
 
 // Parks. Error: cancelled.

@@ -78,6 +78,7 @@ Result<void> Timers::load() {
 Result<void> Timers::fire_due() {
   WallTime now = world_.clock.wall();
   if (world_.trace.rarely("processor.timer_early")) now += too_early;
+  bool has_prefetched = false;
   while (!waiting_.empty() && waiting_.begin()->due <= now && !is_full()) {
     std::vector<wire::Command> commands;
     std::vector<tables::Timer> taken;
@@ -91,6 +92,8 @@ Result<void> Timers::fire_due() {
                                              .completion_id = next->completion_id,
                                              .arrival = next->arrival}});
     }
+    has_prefetched = !has_prefetched && proposer_.prefetch(commands);
+    if (has_prefetched) continue;  // Timers may have come and gone meanwhile.
     TRY_VOID(proposer_.propose(std::move(commands)));
     for (const tables::Timer& timer : taken) {
       waiting_.erase(timer);

@@ -25,6 +25,14 @@ auto away(Offload& offload, Job job) {
   return std::move(*answer);
 }
 
+template <class Job>
+auto read_away(Offload& offload, Job job) {
+  std::optional<decltype(job())> answer;
+  offload.read([&] { answer.emplace(job()); });
+  CHECK(answer);
+  return std::move(*answer);
+}
+
 class EmptyCursor : public io::Cursor {
  public:
   Result<std::vector<std::pair<std::string, std::string>>> next(std::size_t) override {
@@ -55,10 +63,10 @@ class RocksFamily : public io::Family {
 
   using Value = std::optional<std::string>;
   Result<Value> get(std::string_view key) override {
-    return away(offload_, [&] { return get_now(key); });
+    return read_away(offload_, [&] { return get_now(key); });
   }
   Result<std::vector<Value>> get_all(const std::vector<std::string>& keys) override {
-    return away(offload_, [&]() -> Result<std::vector<Value>> {
+    return read_away(offload_, [&]() -> Result<std::vector<Value>> {
       std::vector<Value> values;
       for (const std::string& key : keys) {
         TRY(value, get_now(key));
@@ -71,7 +79,7 @@ class RocksFamily : public io::Family {
     const Core::Handle handle = this->handle();
     if (handle == nullptr) return std::make_unique<EmptyCursor>();
     if (auto cached = cursors_.open_cached(handle, from, to)) return cached;
-    return away(offload_, [&]() -> Result<std::unique_ptr<io::Cursor>> {
+    return read_away(offload_, [&]() -> Result<std::unique_ptr<io::Cursor>> {
       return cursors_.open(handle, from, to);
     });
   }

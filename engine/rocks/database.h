@@ -46,6 +46,8 @@ class Offload {
  public:
   virtual ~Offload() = default;
   virtual void run(std::move_only_function<void()> job) = 0;
+  // The same for a short read, which should not wait behind checkpoints and long scans.
+  virtual void read(std::move_only_function<void()> job) { run(std::move(job)); }
 };
 
 // Keys with this first byte are mostly scanned within their first `bytes` bytes. The filters

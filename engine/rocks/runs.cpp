@@ -13,12 +13,25 @@
 #include "engine/rocks/core.h"
 #include "engine/rocks/manifest.h"
 #include "engine/rocks/run_writer.h"
+#include "engine/rocks/table_format.h"
 
 namespace perdure::rocks {
 
 namespace {
 
 using rocksdb::Status;
+
+// Every read asks each file at level 0, and a filter in one piece answers much faster than a
+// partitioned one. The filter of such a small file is pinned in either case.
+bool is_small(const io::Run& run) {
+  constexpr std::size_t small_run_bytes = 1 << 20, row_cost = 32;
+  std::size_t bytes = 0;
+  for (const io::Change& change : run.changes) {
+    bytes += row_cost + change.key.size() + change.value.value_or("").size();
+    if (bytes > small_run_bytes) return false;
+  }
+  return true;
+}
 
 // Has the run no rows in the range that it erases?
 bool only_erases(const io::Run& run, const io::EraseRange& range) {
@@ -55,7 +68,9 @@ Result<void> Core::ingest(Handle family, const io::Run& run, Digests* digests) {
   if (const auto fatal = broken()) return std::unexpected(*fatal);
   TRY_VOID(tell_of_rot(family));
   RunWriter writer(*db_, family, run, options_.file_bytes);
-  Result<void> done = writer.write({*database_options_, *family_options_}, run_path());
+  rocksdb::Options file_options(*database_options_, *family_options_);
+  if (is_small(run)) file_options.table_factory = table_factory_of({.data_folder = {}});
+  Result<void> done = writer.write(file_options, run_path());
   const std::vector<std::string>& files = writer.paths();
   if (files.empty()) return done;  // The run only erases keys that are not stored.
   const std::vector<io::EraseRange> ranges = writer.ranges();

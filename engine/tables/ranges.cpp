@@ -44,7 +44,8 @@ void RangeSet::insert(std::string_view from, std::string_view to) {
 }
 
 bool RangeSet::contains(std::string_view key) const {
-  if (ranges_.empty()) return false;
+  if (ranges_.empty() || key < ranges_.begin()->first || key >= ranges_.rbegin()->second)
+    return false;
   const auto after = ranges_.upper_bound(key);
   return after != ranges_.begin() && std::prev(after)->second > key;
 }

@@ -19,6 +19,7 @@ namespace {
 
 constexpr std::size_t range_piece_bytes = 256 << 10;  // of a fetched range or a digest
 constexpr std::size_t rows_per_turn = 4096;           // then others may run
+constexpr std::size_t keys_per_trip = 4, parallel_trips_max = 8;
 
 }  // namespace
 
@@ -47,7 +48,10 @@ Row* Store::row_above_base(std::string_view key, bool& erased) const {
 
 Store::Base Store::pinned(std::string_view key) const {
   for (const Pins* pins : pins_) {
-    const auto row = pins->rows_.find(key);
+    // Pins often hold only state, and most keys are of other kinds.
+    const bool may_have_row = !pins->rows_.empty() && key >= pins->rows_.begin()->first &&
+                              key <= pins->rows_.rbegin()->first;
+    const auto row = may_have_row ? pins->rows_.find(key) : pins->rows_.end();
     if (row != pins->rows_.end() && row->second.known) {
       if (!row->second.value) return {.state = Below::absent};
       return {.state = Below::present, .value = &*row->second.value};
@@ -243,8 +247,30 @@ Result<void> Store::prepare(const Reads& reads, Pins& pins) {
   return {};
 }
 
-// What the pins learned of a key while it was being fetched is newer.
 Result<void> Store::fetch_keys(Pins& pins, std::vector<std::string> keys) {
+  const std::size_t per_trip = knob("tables.keys_per_trip", keys_per_trip);
+  if (keys.size() >= 2 * per_trip) return fetch_keys_in_parallel(pins, std::move(keys), per_trip);
+  return fetch_keys_in_turn(pins, keys);
+}
+
+Result<void> Store::fetch_keys_in_parallel(Pins& pins, std::vector<std::string> keys,
+                                           std::size_t per_trip) {
+  std::vector<std::vector<std::string>> trips(std::min(keys.size() / per_trip, parallel_trips_max));
+  for (std::size_t i = 0; i < keys.size(); ++i)
+    trips[i * trips.size() / keys.size()].push_back(std::move(keys[i]));
+  Result<void> result;
+  io::Group readers(fibers_);
+  for (const std::vector<std::string>& trip : trips) {
+    readers.start("tables.fetch", [&] {
+      if (Result<void> fetched = fetch_keys_in_turn(pins, trip); !fetched) result = fetched;
+    });
+  }
+  readers.join();
+  return result;
+}
+
+// What the pins learned of a key while it was being fetched is newer.
+Result<void> Store::fetch_keys_in_turn(Pins& pins, const std::vector<std::string>& keys) {
   TRY(values, family_.get_all(keys));
   CHECK(values.size() == keys.size());
   for (std::size_t i = 0; i < keys.size(); ++i) {

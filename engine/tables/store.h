@@ -143,6 +143,9 @@ class Store {
   const Pins* pins_over(std::string_view from, std::string_view to) const;
   bool range_is_ready(const KeyRange& range) const;
   Result<void> fetch_keys(Pins& pins, std::vector<std::string> keys);
+  Result<void> fetch_keys_in_parallel(Pins& pins, std::vector<std::string> keys,
+                                      std::size_t per_trip);
+  Result<void> fetch_keys_in_turn(Pins& pins, const std::vector<std::string>& keys);
   Result<void> fetch_range(Pins& pins, const KeyRange& range, std::size_t bytes_max);
   io::Run run_of_frozen();
   void let_frozen_go();

@@ -65,7 +65,7 @@ TEST_P(TableFormat, APeekWithoutTheIndexInventsNoRow) {
 }
 
 TEST_P(TableFormat, AFileIsPartitionedOnlyIfThatIsAllowed) {
-  ingest(10);
+  ingest(50'000);  // A small run is never partitioned.
   std::ifstream file(host.folder() + "/small/db/" + family->files().value().at(0));
   const std::string bytes(std::istreambuf_iterator<char>(file), {});
   EXPECT_EQ(bytes.contains("partitionedfilter."), GetParam());
