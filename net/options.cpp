@@ -331,6 +331,9 @@ std::vector<Option> storage_options() {
       rate({"scrub-bytes-per-second", "Limit the average rate at which scrubbing reads the disk."},
            64 << 10, 1ULL << 40,
            [](Settings& s) -> auto& { return s.node.scrub_bytes_per_second; }),
+      duration<Duration>(
+          {"erase-within", "Remove deleted data from this node's files within this time."},
+          minutes(1), hours(8760), [](Settings& s) -> auto& { return s.node.erase_within; }),
   };
 }
 

@@ -14,6 +14,7 @@
 // relative to the data directory, like the paths of io/disk.h, and seen by it.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -92,6 +93,9 @@ class Family {
   // Checks every block of one of them, bypassing the family's caches. Returns the bytes read: 0 if
   // the family no longer has the file. Error: corrupt; any other may pass.
   virtual Result<std::uint64_t> verify_file(std::string_view /*name*/) { return 0; }
+  // Starts background compactions of all that was ingested more than `age` ago, which removes the
+  // rows that it erased or overwrote from the files. It does not wait for them.
+  virtual Result<void> compact_older_than(std::chrono::seconds /*age*/) { return {}; }
 };
 
 class Tables {

@@ -144,6 +144,8 @@ struct Options {
   Duration replace_after = std::chrono::minutes(5);
   // How far the host's clock may be from the cluster's time. Zero: it is not checked.
   Duration max_clock_offset = std::chrono::seconds(2);
+  // How long deleted data may stay in this node's files. Zero: until its space is needed.
+  Duration erase_within = std::chrono::hours(24);
 
   // Modules below engine/node each take only the settings that they use.
   operator cluster::JoinOptions() const;

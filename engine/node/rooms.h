@@ -47,6 +47,10 @@
 #include "engine/wal/storage_marker.h"
 #include "engine/wal/wal.h"
 
+namespace perdure::scrub {
+class Eraser;
+}
+
 namespace perdure::node {
 
 class CheckedClock;
@@ -120,6 +124,7 @@ struct Shard::Rooms {
   std::unique_ptr<backup::Archiver> archiver;
   std::unique_ptr<replica::Replicas> replicas;
   std::unique_ptr<scrub::Scrubber> scrubber;
+  std::shared_ptr<scrub::Eraser> eraser;
   std::shared_ptr<DiskWatch> disk_watch;  // null on a node that stores no data
   std::shared_ptr<HealthWatch> health_watch;
   std::shared_ptr<ClockWatch> clock_watch;

@@ -28,6 +28,7 @@
 #include "engine/node/rollback_watch.h"
 #include "engine/node/rooms.h"
 #include "engine/replica/snapshot_fetch.h"
+#include "engine/scrub/eraser.h"
 
 namespace perdure::node {
 namespace {
@@ -218,6 +219,17 @@ void start_scrubber(Shard::Rooms& r) {
   r.scrubber->start();
 }
 
+void start_eraser(Shard::Rooms& r) {
+  if (r.options.erase_within <= Duration::zero()) return;
+  r.eraser = std::make_shared<scrub::Eraser>(scrub::Eraser::Needs{.world = r.world,
+                                                                  .state = *r.state,
+                                                                  .wals = r.wals,
+                                                                  .replicas = *r.replicas,
+                                                                  .checkpointer = *r.checkpointer},
+                                             r.options.erase_within);
+  r.eraser->start();
+}
+
 void report_features(Shard::Rooms& r) {
   if (!r.options.on_features) return;
   const auto report = [&r] { r.options.on_features(r.state->nodes().features); };
@@ -245,6 +257,7 @@ Result<void> open_rooms(Shard::Rooms& r) {
   open_partitions(r);
   TRY_VOID(open_replicas(r));
   start_scrubber(r);
+  start_eraser(r);
   serve_log_verbs(r);
   start_disk_watch(r);
   if (r.state->is_alone()) TRY_VOID(wait_for_our_partitions(r));
@@ -361,6 +374,7 @@ void Shard::stop() {
   if (r.controller) r.controller->stop();
   if (r.pulse) r.pulse->stop();
   if (r.scrubber) r.scrubber->stop();
+  if (r.eraser) r.eraser->stop();
   if (r.replicas) r.replicas->rest();
   if (r.checkpointer) r.checkpointer->finish();
   if (r.replicas) r.replicas->stop();

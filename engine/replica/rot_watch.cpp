@@ -50,6 +50,9 @@ class WatchedFamily final : public io::Family {
   }
   Result<void> ingest(io::Run run) override { return watched_(family_->ingest(std::move(run))); }
   Result<bool> reclaim() override { return watched_(family_->reclaim()); }
+  Result<void> compact_older_than(std::chrono::seconds age) override {
+    return watched_(family_->compact_older_than(age));
+  }
   Result<void> export_to(std::string_view folder) override {
     return watched_(family_->export_to(folder));
   }

@@ -51,6 +51,7 @@ class Core {
   using Digests = std::map<std::string, io::FileDigest>;  // of some of the new files, by name
   Result<void> ingest(Handle family, const io::Run& run, Digests* digests = nullptr);
   Result<bool> reclaim(Handle family);  // reclaim.cpp
+  Result<void> compact_older_than(Handle family, std::chrono::seconds age);
   Result<void> export_family(Handle family, std::string_view folder);
   Result<void> import_family(std::string_view name, std::string_view folder);
   Result<void> verify_export(std::string_view folder);

@@ -104,6 +104,11 @@ class RocksFamily : public io::Family {
     is_writing_ = false;
     return reclaimed;
   }
+  Result<void> compact_older_than(std::chrono::seconds age) override {
+    const Core::Handle handle = this->handle();
+    if (handle == nullptr) return {};
+    return away(offload_, [&] { return core_.compact_older_than(handle, age); });
+  }
 
   Result<void> export_to(std::string_view folder) override {
     return may_pass(away(offload_, [&]() -> Result<void> {

@@ -1,5 +1,7 @@
-// Compacts on demand. RocksDB itself compacts only as files arrive, and none do on a full disk.
+// Compacts on demand. RocksDB itself compacts only as files arrive, and none do on a full disk or
+// an idle server.
 #include <rocksdb/db.h>
+#include <rocksdb/experimental.h>
 
 #include <algorithm>
 
@@ -40,6 +42,23 @@ Result<bool> Core::reclaim(Handle family) {
   const rocksdb::Status status = db_->CompactRange(options, family, &first, &last);
   if (!status.ok()) return std::unexpected(error_of(status, "cannot compact the tables"));
   return live_files(family) != before;
+}
+
+// With `ttl`, RocksDB moves a file down to the last level once its oldest part has that age. It
+// looks for such files only when something changes, and a suggestion for no file counts as that.
+Result<void> Core::compact_older_than(Handle family, std::chrono::seconds age) {
+  if (const auto fatal = broken()) return std::unexpected(*fatal);
+  const auto ttl = static_cast<std::uint64_t>(std::max<std::int64_t>(age.count(), 1));
+  rocksdb::Status status;
+  if (db_->GetOptions(family).ttl != ttl)
+    status = db_->SetOptions(family, {{"ttl", std::to_string(ttl)}});
+  const rocksdb::Slice beyond_all_keys("\xff\xff");
+  if (status.ok()) {
+    status = rocksdb::experimental::SuggestCompactRange(db_.get(), family, &beyond_all_keys,
+                                                        &beyond_all_keys);
+  }
+  if (!status.ok()) return std::unexpected(error_of(status, "cannot schedule a compaction"));
+  return {};
 }
 
 }  // namespace perdure::rocks

@@ -106,6 +106,7 @@ void Wal::note_next_ready() {
 void Wal::no_whole_one(const Error& why) {
   const bool was_full = is_full(), news = !no_next_ || no_next_->code != why.code;
   no_next_ = why;
+  segments_.end_condemnation();  // A file that is deleted now may not be replaced.
   if (news) {
     trace_.event(io::Level::warn, "wal.no_room",
                  {{"folder", options_.folder}, {"why", why.detail}});

@@ -112,11 +112,33 @@ Result<void> Wal::verify_segment(std::uint32_t number, io::Disk& disk) {
 
 Result<void> Wal::evacuate(std::uint32_t number, const Evacuation& evacuation) {
   CHECK(segments_.find(number) != nullptr || number < segments_.at(0).number);
+  return evacuate_through(number, evacuation);
+}
+
+Result<void> Wal::erase_trimmed(const Evacuation& evacuation) {
+  const std::uint32_t last = segments_.condemn_all();
+  house_.notify_all();
+  Result<void> erased = evacuate_through(last, evacuation);
+  if (erased) {
+    erased = patiently(fibers_, [this]() -> Result<void> {
+      if (!segments_.has_condemned_spares()) return {};
+      house_.notify_all();
+      return fail(Code::retry_later, "a spare file of the log is not deleted yet");
+    });
+  }
+  if (!segments_.end_condemnation() && erased)
+    return fail(Code::full, "the log has had to recycle a file");
+  return erased;
+}
+
+Result<void> Wal::evacuate_through(std::uint32_t number, const Evacuation& evacuation) {
   // Ending a segment early wastes its free space, which a full disk needs.
   const auto end_segment = [&]() -> Result<void> {
     while (segment_of(head_) <= number) {
       TRY_VOID(admit(0, Admission::ordinary));
-      if (no_next_ || !next_is_ready()) return no_room();
+      if (no_next_) return no_room();
+      if (!next_is_ready())
+        return fail(Code::retry_later, "the next segment is still being created");
       begin_next();
     }
     return {};

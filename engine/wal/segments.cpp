@@ -159,6 +159,10 @@ Segment& Segments::take_ready() {
 
 // A spare of another size is better than none on a full disk, and else is not used.
 Result<void> Segments::prepare(std::uint32_t capacity) {
+  std::erase_if(spares_, [this](const Spare& spare) {
+    if (spare.number <= condemned_through_) litter_.push_back(path(spare.number, ".spare"));
+    return spare.number <= condemned_through_;
+  });
   TRY_VOID(sweep());
   // The newest that fits is moved to the end and recycled, so that a surplus grows old and expires.
   const auto fitting =
@@ -274,8 +278,10 @@ Result<void> Segments::retire_oldest(std::optional<Instant> surplus_until) {
                     .written = oldest.written,
                     .expires = surplus_until.value_or(Instant())};
   // One of each size: the first segments are smaller, and fit nobody who wants a whole one.
-  const bool worth_keeping = surplus_until || std::ranges::find(spares_, spare.capacity,
-                                                                &Spare::capacity) == spares_.end();
+  const bool worth_keeping =
+      number > condemned_through_ &&
+      (surplus_until ||
+       std::ranges::find(spares_, spare.capacity, &Spare::capacity) == spares_.end());
   auto gone = worth_keeping ? disk_.rename(name, path(number, ".spare")) : disk_.remove(name);
   // Not there: a call before this one failed after it had its effect.
   if (!gone && gone.error().code != Code::not_found) return gone;
@@ -286,10 +292,16 @@ Result<void> Segments::retire_oldest(std::optional<Instant> surplus_until) {
   return {};
 }
 
+bool Segments::has_condemned_spares() const {
+  return !litter_.empty() || std::ranges::any_of(spares_, [this](const Spare& spare) {
+    return spare.number <= condemned_through_;
+  });
+}
+
 auto Segments::first_to_expire(std::uint32_t kept_capacity) const
     -> std::vector<Spare>::const_iterator {
   for (auto spare = spares_.begin(); spare != spares_.end(); ++spare) {
-    if (spare->capacity > kept_capacity) return spare;
+    if (spare->capacity > kept_capacity || spare->number <= condemned_through_) return spare;
     const auto later =
         std::ranges::find(std::next(spare), spares_.end(), spare->capacity, &Spare::capacity);
     if (later != spares_.end()) return spare;

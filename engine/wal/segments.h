@@ -23,6 +23,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/base/result.h"
@@ -96,6 +97,12 @@ class Segments {
   Result<void> remove_expired(std::uint32_t kept_capacity);
   std::string path_of(std::uint32_t number) const { return path(number, ".segment"); }
 
+  // The files that exist now will be deleted instead of recycled. Returns their highest number.
+  std::uint32_t condemn_all() { return condemned_through_ = next_number_ - 1; }
+  // Returns false if it had ended before.
+  bool end_condemnation() { return std::exchange(condemned_through_, 0) != 0; }
+  bool has_condemned_spares() const;  // that may still be on the disk
+
  private:
   struct Spare {
     std::uint32_t number = 0;  // in its name
@@ -124,6 +131,7 @@ class Segments {
   std::vector<Spare> spares_;        // oldest first
   std::vector<std::string> litter_;  // what a failed prepare() may have left
   std::uint32_t next_number_ = 1;
+  std::uint32_t condemned_through_ = 0;
   std::uint64_t left_free_ = 0;
   std::optional<Error> unreadable_last_;
 };

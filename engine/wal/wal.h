@@ -219,6 +219,9 @@ class Wal {
   // retires their files. Errors: those of `fetch_copy`, after all other frames were moved; full,
   // retry_later, failed, cancelled.
   Result<void> evacuate(std::uint32_t number, const Evacuation& evacuation);
+  // Moves all live frames to new files, and deletes the others instead of recycling them. No file
+  // then has a record that was trimmed before the call. Errors: those of evacuate().
+  Result<void> erase_trimmed(const Evacuation& evacuation);
 
   // Writes what has gathered, then ends the fibers.  Parks.
   void stop();
@@ -278,6 +281,8 @@ class Wal {
   Result<void> zero_ahead(std::uint32_t batch_bytes);
   void tell(const std::vector<Touched>& touched);
   void fail_safe(const Error& why);
+
+  Result<void> evacuate_through(std::uint32_t number, const Evacuation& evacuation);
 
   // --- trims and drops (freeing.cpp) ---
   Result<Position> set_free(const Frame& frame);

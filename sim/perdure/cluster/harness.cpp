@@ -22,6 +22,7 @@
 #include "sim/perdure/cluster/checked_cluster.h"
 #include "sim/perdure/cluster/disk_accidents.h"
 #include "sim/perdure/cluster/drill.h"
+#include "sim/perdure/cluster/erasure_drill.h"
 #include "sim/perdure/cluster/faults_at_rest.h"
 #include "sim/perdure/cluster/fleet.h"
 #include "sim/perdure/cluster/injectors.h"

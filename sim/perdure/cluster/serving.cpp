@@ -157,6 +157,11 @@ node::Options draw_node_options(Experiment& experiment) {
   const auto scrub_every = milliseconds(2000 + scrub.below(15'000));
   options.scrub_every = limit_ms("scrub_every", scrub.below(3) == 0 ? scrub_every : seconds(0));
   options.scrub_bytes_per_second = limit("scrub_bytes_per_second", (256u << 10) << scrub.below(6));
+  Dice erasure = experiment.dice("node.erasure");
+  const std::uint64_t erases_soon = erasure.below(8) == 0 ? 1 : 0;
+  const std::uint64_t erase_within_s =
+      experiment.extra("limit.erase_within_s", erases_soon * erasure.between(60, 90));
+  if (erase_within_s > 0) options.erase_within = seconds(erase_within_s);
   options.bounds = draw_bounds(experiment);
   return options;
 }

@@ -98,6 +98,13 @@ class RocksMachine::TimedFamily final : public io::Family {
   std::optional<io::FileDigest> digest_of(std::string_view exported_file) const override {
     return family_->digest_of(exported_file);
   }
+  Result<bool> reclaim() override {
+    offload_.expect_long();
+    return family_->reclaim();
+  }
+  Result<void> compact_older_than(std::chrono::seconds age) override {
+    return family_->compact_older_than(age);
+  }
   Result<std::vector<std::string>> files() override { return family_->files(); }
   Result<std::uint64_t> verify_file(std::string_view name) override {
     return family_->verify_file(name);
