@@ -210,7 +210,7 @@ set_tests_properties(cluster/cluster_of_five PROPERTIES ${real_processes} TIMEOU
 program(backup_bank tests/backup/bank.cpp ON sdk/serve)
 if(NOT PERDURE_SANITIZE)
   foreach(script disaster operations lost_quorum damaged_backups old_copies replaced_disks
-                 planned_stops full_disk clocks kept_word slow_links)
+                 planned_stops full_disk clocks kept_word slow_links backlogs erasure)
     add_test(NAME backup/${script}
              COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/backup/${script}.py
                      $<TARGET_FILE:perdure> $<TARGET_FILE:backup_bank>)

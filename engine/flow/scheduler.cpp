@@ -1,6 +1,7 @@
 #include "engine/flow/scheduler.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
@@ -25,6 +26,16 @@ std::string share_of(const std::string& scope) { return "share:" + scope; }
 std::string requesting_in(const std::string& scope) { return "requesting:" + scope; }
 std::string requests_of(const wire::PermitGroup& group) {
   return "requests:" + wire::encode(group);
+}
+
+std::string turn_of(const tables::Lane& lane) {
+  return std::string("turn:") + (lane.scope.empty() ? '-' : 's') + (lane.has_started ? 'r' : '-') +
+         lane.service;
+}
+
+// No scope contains a slash.
+std::string owner_of(const tables::Lane& lane) {
+  return lane.scope.empty() ? '/' + lane.service : lane.scope;
 }
 
 // Otherwise a lane holds invocations of several queues, of which only some may be paused.
@@ -75,6 +86,7 @@ Scheduler::Lanes::iterator Scheduler::lane_named(std::string_view lane) {
   CHECK(decoded.has_value());
   const auto made =
       lanes_.emplace(lane, LaneState{.lane = std::move(*decoded), .last_turn = ++turns_}).first;
+  ++lanes_by_service_[made->second.lane.service];
   make_ready(made);
   return made;
 }
@@ -112,10 +124,16 @@ void Scheduler::removed(std::string_view lane, std::uint64_t ticket) {
 }
 
 void Scheduler::put_slot(const wire::InvocationId& id, tables::SlotRow row) {
-  count(row, true);
+  const auto decided = decided_.extract(row.ticket);
+  const auto earlier = slots_.find(id);
+  std::string owner = decided                   ? decided.mapped().owner
+                      : earlier != slots_.end() ? earlier->second.owner
+                                                : row.scope;
+  Slot slot{.row = std::move(row), .owner = std::move(owner)};
+  count(slot, true);
   erase_slot(id);
-  if (const auto decided = decided_.extract(row.ticket)) count(decided.mapped(), false);
-  slots_.emplace(id, std::move(row));
+  if (decided) count(decided.mapped(), false);
+  slots_.emplace(id, std::move(slot));
 }
 
 void Scheduler::erase_slot(const wire::InvocationId& id) {
@@ -134,7 +152,7 @@ void Scheduler::applied() {
   for (const auto& [ticket, slot] : std::exchange(decided_, {})) count(slot, false);
 }
 
-void Scheduler::count(const tables::SlotRow& slot, bool is_taken) {
+void Scheduler::count(const Slot& slot, bool is_taken) {
   const auto change = [&](const std::string& resource) {
     if (is_taken) {
       ++usage_[resource];
@@ -143,13 +161,13 @@ void Scheduler::count(const tables::SlotRow& slot, bool is_taken) {
     if (--usage_.at(resource) == 0) usage_.erase(resource);
     open(resource);
   };
-  change(share_of(slot.scope));
-  for (const std::string& counter : counters_of(slot.scope, slot.limit_key)) {
+  change(share_of(slot.owner));
+  for (const std::string& counter : counters_of(slot.row.scope, slot.row.limit_key)) {
     change(slots_of(counter));
   }
-  if (!slot.requesting) return;
-  change(requests_of(*slot.requesting));
-  change(requesting_in(slot.scope));
+  if (!slot.row.requesting) return;
+  change(requests_of(*slot.row.requesting));
+  change(requesting_in(slot.owner));
 }
 
 std::size_t Scheduler::usage(const std::string& resource) const {
@@ -160,7 +178,7 @@ std::size_t Scheduler::usage(const std::string& resource) const {
 std::vector<std::pair<wire::InvocationId, std::string>> Scheduler::running() const {
   std::vector<std::pair<wire::InvocationId, std::string>> result;
   for (const auto& [id, slot] : slots_) {
-    if (!slot.requesting) result.emplace_back(id, slot.scope);
+    if (!slot.row.requesting) result.emplace_back(id, slot.owner);
   }
   return result;
 }
@@ -168,7 +186,7 @@ std::vector<std::pair<wire::InvocationId, std::string>> Scheduler::running() con
 std::vector<wire::InvocationId> Scheduler::requesting() const {
   std::vector<wire::InvocationId> result;
   for (const auto& [id, slot] : slots_) {
-    if (slot.requesting) result.push_back(id);
+    if (slot.row.requesting) result.push_back(id);
   }
   return result;
 }
@@ -229,7 +247,13 @@ std::optional<WallTime> Scheduler::next_opening() const {
   return openings_.begin()->first;
 }
 
+std::optional<Duration> Scheduler::gate_pause() const {
+  if (held_by_gate_.empty()) return std::nullopt;
+  return std::ranges::min(std::views::values(held_by_gate_));
+}
+
 void Scheduler::open_by_time(const Round& round) {
+  for (const auto& [resource, pause] : std::exchange(held_by_gate_, {})) open(resource);
   const bool stepped_back = round.now < std::exchange(last_now_, round.now);
   while (!openings_.empty() && (stepped_back || openings_.begin()->first <= round.now)) {
     open(openings_.begin()->second);
@@ -315,6 +339,8 @@ std::string Scheduler::serve(const std::string& name, Round& round) {
   } else if (state.has_more) {
     refills_.push_back(lane->first);
   } else {
+    if (--lanes_by_service_.at(state.lane.service) == 0)
+      lanes_by_service_.erase(state.lane.service);
     lanes_.erase(lane);
   }
   return missing;
@@ -371,9 +397,13 @@ std::string Scheduler::missing_for(const tables::Lane& lane, const wire::PermitG
     if (!lane.has_started && !has_rate(counter, round)) return rate_of(counter);
   }
   if (limits.needs_permit() && !may_request(group, limits)) return requests_of(group);
-  if (has_share(lane.scope, round.capacity)) return {};
-  short_of_capacity_.insert(lane.scope);
-  return share_of(lane.scope);
+  if (const std::string owner = owner_of(lane); !has_share(owner, round.capacity)) {
+    short_of_capacity_.insert(owner);
+    return share_of(owner);
+  }
+  const Duration pause = gate_ ? gate_(lane) : Duration();
+  if (pause == Duration()) return {};
+  return held_by_gate_.insert_or_assign(turn_of(lane), pause).first->first;
 }
 
 void Scheduler::take_slot(const tables::Lane& lane, const Entry& head,
@@ -385,12 +415,13 @@ void Scheduler::take_slot(const tables::Lane& lane, const Entry& head,
     if (lane.lacks_lock)
       refundable_.emplace(head.ticket, std::pair(rate_of(counter), *rule->limits.rate));
   }
-  tables::SlotRow slot{.ticket = head.ticket,
-                       .scope = lane.scope,
-                       .limit_key = lane.limit_key,
-                       .requesting = std::move(requesting)};
+  Slot slot{.row = {.ticket = head.ticket,
+                    .scope = lane.scope,
+                    .limit_key = lane.limit_key,
+                    .requesting = std::move(requesting)},
+            .owner = owner_of(lane)};
   count(slot, true);
-  if (!slot.requesting) ++round.capacity.used;
+  if (!slot.row.requesting) ++round.capacity.used;
   decided_.emplace(head.ticket, std::move(slot));
 }
 
@@ -398,6 +429,7 @@ void Scheduler::take_slot(const tables::Lane& lane, const Entry& head,
 
 // A lane that was taken from its place for nothing would lose its turn.
 bool Scheduler::is_available(const std::string& resource, const Round& round) {
+  if (resource.starts_with("turn:")) return true;  // Asking the gate would use the turn.
   const std::string name = resource.substr(resource.find(':') + 1);
   if (resource == slots_of(name)) return has_slot(name, round);
   if (resource == rate_of(name)) return has_rate(name, round);
@@ -433,7 +465,7 @@ bool Scheduler::may_request(const wire::PermitGroup& group, const GroupLimits& l
          std::min(useful, knob("flow.open_requests_max", open_requests_max));
 }
 
-// Beyond its guaranteed part, a scope leaves one attempt free for every eight slots that it has.
+// Beyond its guaranteed part, an owner leaves one attempt free for every eight slots that it has.
 bool Scheduler::has_share(const std::string& scope, const Capacity& capacity,
                           std::size_t more) const {
   const std::size_t own = usage(share_of(scope)) + more;
@@ -450,7 +482,10 @@ void Scheduler::check_against(const tables::AllRows& rows, const wire::Schema& s
   for (const auto& [key, value] : tables::rows_of_kind(rows, tables::slot_kind)) {
     const wire::InvocationId id = tables::id_in_slot_or_permit(key);
     CHECK(slots_.contains(id));
-    reloaded.put_slot(id, wire::decode<tables::SlotRow>(value).value());
+    const Slot slot{.row = wire::decode<tables::SlotRow>(value).value(),
+                    .owner = slots_.at(id).owner};
+    IMPLIES(!slot.row.scope.empty(), slot.owner == slot.row.scope);
+    reloaded.count(slot, true);
   }
   CHECK(usage_ == reloaded.usage_);
 

@@ -16,6 +16,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -66,6 +67,13 @@ class Scheduler {
   Scheduler(Rates& rates, const Bounds& bounds, std::uint32_t feature_level = wire::release_6)
       : rates_(rates), bounds_(bounds), feature_level_(feature_level) {}
 
+  // Asked last, before a lane's head is dispatched. It returns zero to allow that, and otherwise
+  // when to ask again. The answer may depend on the service, on whether there is a scope, and on
+  // `has_started`.
+  using Gate = std::function<Duration(const tables::Lane&)>;
+  void set_gate(Gate gate) { gate_ = std::move(gate); }
+  std::optional<Duration> gate_pause() const;  // the shortest, if the gate holds a lane
+
   // --- rows; a lane is named by tables::lane_prefix() ---
   void found(std::string_view lane);  // It has rows from before this leader.
   void added(std::string_view lane, Entry entry);
@@ -102,8 +110,10 @@ class Scheduler {
   }
 
   std::size_t lanes() const { return lanes_.size(); }
+  const std::map<std::string, std::size_t>& lanes_by_service() const { return lanes_by_service_; }
   std::size_t slots() const { return slots_.size(); }
-  std::vector<std::pair<wire::InvocationId, std::string>> running() const;  // with their scopes
+  // With their owners, for waits_for_capacity().
+  std::vector<std::pair<wire::InvocationId, std::string>> running() const;
   std::vector<wire::InvocationId> requesting() const;
 
   // For the simulator. Precondition: every decision is applied.
@@ -123,6 +133,12 @@ class Scheduler {
   };
   using Lanes = std::map<std::string, LaneState, std::less<>>;
   struct Round;
+  // The owner of a slot is its scope, or without one its service. A row does not name the service,
+  // so the unscoped slots of an earlier leader share the owner "".
+  struct Slot {
+    tables::SlotRow row;
+    std::string owner;
+  };
 
   Lanes::iterator lane_named(std::string_view lane);
   void make_ready(Lanes::iterator lane);
@@ -142,7 +158,7 @@ class Scheduler {
   bool has_rate(const std::string& counter, const Round& round);
   bool may_request(const wire::PermitGroup& group, const GroupLimits& limits) const;
   bool has_share(const std::string& scope, const Capacity& capacity, std::size_t more = 0) const;
-  void count(const tables::SlotRow& slot, bool is_taken);
+  void count(const Slot& slot, bool is_taken);
   std::size_t usage(const std::string& resource) const;
 
   Rates& rates_;
@@ -156,11 +172,14 @@ class Scheduler {
   std::set<std::pair<std::uint64_t, std::string>> opened_;
   std::set<std::string> is_opened_;
   std::set<std::pair<WallTime, std::string>> openings_;
-  std::set<std::string> short_of_capacity_;  // scopes
+  std::set<std::string> short_of_capacity_;  // owners
+  Gate gate_;
+  std::map<std::string, Duration> held_by_gate_;  // resources
+  std::map<std::string, std::size_t> lanes_by_service_;
   std::deque<std::string> refills_;
-  Usage<"flow.slots", std::map<wire::InvocationId, tables::SlotRow>> slots_;
+  Usage<"flow.slots", std::map<wire::InvocationId, Slot>> slots_;
   // The decisions that are not applied yet, by ticket.
-  Usage<"flow.decided", std::map<std::uint64_t, tables::SlotRow>> decided_;
+  Usage<"flow.decided", std::map<std::uint64_t, Slot>> decided_;
   Usage<"flow.counters", std::map<std::string, std::size_t>> usage_;  // by resource
   // What the decided heads of held queues have taken. It is returned if the lock is not free.
   Usage<"flow.refundable", std::multimap<std::uint64_t, std::pair<std::string, wire::Rate>>>

@@ -22,6 +22,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -98,6 +99,11 @@ inline Error overloaded() {
   return {Code::retry_later,
           "too many invocations are waiting or running: the request was not accepted, it is safe "
           "to retry it"};
+}
+
+// Ends the message of a refusal.
+inline std::string backlog_of(std::string_view service) {
+  return "; the backlog is that of service '" + std::string(service) + "'";
 }
 
 enum class Distance { shard, node, beyond };  // this one; another of this node; neither
@@ -177,6 +183,7 @@ struct Needs {
   io::Memory* memory = nullptr;               // null: only the options limit memory
   // Receives the size of a body as it grows, before the shard copies it.
   std::function<void(std::size_t bytes)> note_size = nullptr;
+  std::function<std::string()> largest_backlog = nullptr;  // its service; empty if none is large
 };
 
 class Ingress {
@@ -187,12 +194,21 @@ class Ingress {
   void serve(io::Exchange&);
 
   std::size_t requests() const { return requests_; }  // being served now
+  // The service with at least a quarter of Options::requests_max, and its requests. Else empty.
+  std::pair<std::string, std::size_t> busiest_service() const;
 
  private:
+  using Counts = std::map<std::string, std::size_t, std::less<>>;
+  class CountedForService;
+  Counts::const_iterator busiest() const;
+  bool is_spared(const CountedForService& request) const;
+
   Needs needs_;
   const Options options_;
   Usage<"ingress.requests"> requests_;
   Usage<"ingress.body_bytes"> bodies_bytes_;  // of these
+  // Of the requests that arrived while half of the limit was in use. "" has those that are no call.
+  Usage<"ingress.busy_services", Counts> by_service_;
 };
 
 }  // namespace perdure::ingress

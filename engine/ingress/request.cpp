@@ -1,5 +1,6 @@
 #include "engine/ingress/request.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/base/match.h"
@@ -41,12 +42,59 @@ std::string_view operation_of(const Route& route) {
   UNREACHABLE();
 }
 
+Reply too_many_requests(const std::string& busiest_service) {
+  return refused({.status = 429,
+                  .message = "too many requests are being served, retry later" +
+                             (busiest_service.empty() ? "" : backlog_of(busiest_service))});
+}
+
 std::string_view counter_of(int status) {
   if (status >= 500) return "ingress.answers.5xx";
   return status >= 400 ? "ingress.answers.4xx" : "ingress.answers.2xx";
 }
 
 }  // namespace
+
+class Ingress::CountedForService {
+ public:
+  CountedForService(Counts& counts, const io::Request& request, const wire::Schema& schema)
+      : counts_(counts) {
+    const RequestTarget target = split_target(request.target);
+    const Route route = route_of(request.method, target.path, schema);
+    const auto* call = std::get_if<route::Call>(&route);
+    entry_ = counts.try_emplace(call != nullptr ? call->service->name : "").first;
+    ++entry_->second;
+  }
+  ~CountedForService() {
+    if (--entry_->second == 0) counts_.erase(entry_);
+  }
+  CountedForService(const CountedForService&) = delete;
+  CountedForService& operator=(const CountedForService&) = delete;
+
+  std::size_t requests() const { return entry_->second; }  // of its service
+
+ private:
+  Counts& counts_;
+  Counts::iterator entry_;
+};
+
+Ingress::Counts::const_iterator Ingress::busiest() const {
+  const auto found = std::ranges::max_element(by_service_, {}, &Counts::value_type::second);
+  const bool is_busy = found != by_service_.end() && 4 * found->second >= options_.requests_max;
+  return is_busy ? found : by_service_.end();
+}
+
+std::pair<std::string, std::size_t> Ingress::busiest_service() const {
+  const auto found = busiest();
+  if (found == by_service_.end()) return {};
+  return *found;
+}
+
+// The clients of a service that is down may wait for hours. Other services then get a little more.
+bool Ingress::is_spared(const CountedForService& request) const {
+  return requests_ <= options_.requests_max + (options_.requests_max / 4) &&
+         request.requests() <= options_.requests_max / 8 && busiest() != by_service_.end();
+}
 
 void Ingress::serve(io::Exchange& exchange) {
   IMPLIES(requests_ == 0, bodies_bytes_ == 0);
@@ -56,14 +104,16 @@ void Ingress::serve(io::Exchange& exchange) {
     Reply reply = too_large();
     return exchange.respond(std::move(reply.response), std::move(reply.body));
   }
-  const bool overloaded = requests_ > options_.requests_max;
+  std::optional<CountedForService> for_service;
+  if (requests_ > options_.requests_max / 2)
+    for_service.emplace(by_service_, exchange.request(), needs_.schemas.current());
+  const bool overloaded = requests_ > options_.requests_max && !is_spared(for_service.value());
   if (overloaded) needs_.trace.count("ingress.requests.shed");
-  std::optional<Reply> reply =
-      overloaded
-          ? refused({.status = 429, .message = "too many requests are being served, retry later"})
-          : Request(needs_, options_, exchange, bodies_bytes_.value(),
-                    near_enough(options_, needs_.partitions, requests_))
-                .run();
+  std::optional<Reply> reply = overloaded
+                                   ? too_many_requests(busiest_service().first)
+                                   : Request(needs_, options_, exchange, bodies_bytes_.value(),
+                                             near_enough(options_, needs_.partitions, requests_))
+                                         .run();
   if (!reply) return;
   add_cors(exchange.request(), reply->response);
   needs_.trace.count(counter_of(reply->response.status));

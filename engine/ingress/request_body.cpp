@@ -85,6 +85,9 @@ bool Request::is_memory_short() const {
 
 Reply Request::shed(std::string message) const {
   needs_.trace.count("ingress.requests.shed");
+  const bool lacks_cause = message == memory_is_short && needs_.largest_backlog;
+  if (const std::string service = lacks_cause ? needs_.largest_backlog() : ""; !service.empty())
+    message += backlog_of(service);
   return refused({.status = 429, .message = std::move(message)});
 }
 

@@ -23,7 +23,9 @@ inline bool is_worth_retrying(Code code) {
          code == Code::full || code == Code::timed_out || code == Code::failed;
 }
 
-inline bool is_overload(const Error& error) { return error.detail == overloaded().detail; }
+inline bool is_overload(const Error& error) {
+  return error.detail.starts_with(overloaded().detail);
+}
 
 // Returns a header's value as UTF-8, which is all that SDKs can read.
 std::string header_text(std::string_view value);

@@ -45,6 +45,7 @@ constexpr Duration response_head_overdue_after = std::chrono::seconds(5);
 constexpr std::chrono::milliseconds slot_kept_for_retry = std::chrono::seconds(1);
 constexpr std::uint64_t some_state_bytes = 32;
 constexpr std::uint64_t small_message_bytes = 64 << 10;
+constexpr std::uint64_t tiny_replay_bytes = 2 << 10;  // Journal::read_small() surely accepts it.
 
 // Gives checkpoints and responses time to free memory before more of a large message is read. The
 // wait ends at `until`, because finishing the invocation may be what frees it.
@@ -63,6 +64,7 @@ Attempt::Attempt(Shared& shared, Live& live)
       id_(live.id),
       fiber_(shared.world.fibers.self()),
       pumps_(shared.world.fibers),
+      reads_small_(live.reads_small),
       handler_options_(shared.options.defaults),
       accounted_(shared.options.attempt_bytes) {
   live.last_start = shared.world.clock.wall();
@@ -81,6 +83,10 @@ AttemptEnd Attempt::run() {
   AttemptEnd end = GivenUp();
   if (live_ && live_->is_held) {
     end = RetryAt{.at = io::never};
+  } else if (live_ && is_too_large_) {
+    PROBE("invoker.too_large_for_small_reader");
+    --live_->attempts;
+    end = RetryAt{.at = now()};
   } else if (live_ && !lost_leadership_) {
     end = conclude(std::move(outcome));
   }
@@ -96,13 +102,17 @@ AttemptEnd Attempt::run() {
 
 ConversationEnd Attempt::journey() {
   Result<Replay> replay = read_journal();
-  if (replay) replay_bytes_ = bytes_in(*replay);
+  if (replay) {
+    replay_bytes_ = bytes_in(*replay);
+    service_ = replay->target.service;
+  }
+  note_size_of(replay);
   const wire::Deployment* deployment =
       replay && live_ ? deployment_for(*replay, shared_.schemas.current()) : nullptr;
   if (deployment) charge(deployment->id);
   account();
   shared_.was_read();
-  if (!live_) return HandlerDone();
+  if (!live_ || is_too_large_) return HandlerDone();
   if (!replay) {
     AttemptFailure why = lost(replay.error());
     why.counted = false;
@@ -179,11 +189,24 @@ bool Attempt::must_hold(const wire::Target& target) {
 Result<Replay> Attempt::read_journal() {
   const bool some = shared_.world.trace.rarely("invoker.some_state");  // it asks for the rest
   const std::uint64_t bytes_max = some ? some_state_bytes : shared_.options.state_bytes_max;
-  return shared_.journal.read_selected(id_, bytes_max, [this, bytes_max](const Replay& replay) {
+  const wire::SelectState select = [this, bytes_max](const Replay& replay) {
     const wire::Schema& schema = shared_.schemas.current();
     return Revision(replay.target, schema, deployment_for(replay, schema))
         .state(shared_.options.defaults.enable_lazy_state, bytes_max);
-  });
+  };
+  return reads_small_ ? shared_.journal.read_small(id_, select)
+                      : shared_.journal.read_selected(id_, bytes_max, select);
+}
+
+void Attempt::note_size_of(const Result<Replay>& replay) {
+  if (reads_small_) --shared_.small_readers;
+  is_too_large_ = reads_small_ && !replay && replay.error().code == Code::full;
+  std::size_t& allowed = shared_.small_readers_allowed;
+  if (is_too_large_ || replay_bytes_ > small_message_bytes) {
+    allowed = 0;
+  } else if (replay && replay_bytes_ < tiny_replay_bytes) {
+    allowed = std::min(allowed + 1, shared_.options.small_readers_max);
+  }
 }
 
 // This shard's schema may lag. A missing deployment costs an attempt only once it is certain.
@@ -433,6 +456,7 @@ void Attempt::stored(std::uint32_t index, std::string_view frames) {
 
 AttemptEnd Attempt::conclude(ConversationEnd end) {
   if (interrupted_) end = *interrupted_;
+  if (!std::holds_alternative<AttemptFailure>(end)) shared_.backlogs.note_success(service_);
   return match(
       end,
       [this](const HandlerDone&) -> AttemptEnd {
@@ -479,11 +503,7 @@ AttemptEnd Attempt::conclude_failure(AttemptFailure why) {
         why.next_retry_delay ? again->delay : with_jitter(again->delay, shared_.world.random);
     if (charged_) live_->last_options = std::make_unique<wire::EffectiveOptions>(handler_options_);
     live_->next_retry = shared_.world.clock.wall() + delay;
-    if (!has_slot_ || delay < slot_kept_for_retry) return RetryAt{.at = now() + delay};
-    last.front().body = wire::Enqueue{.id = id_, .retry_at = live_->next_retry};
-    if (propose(std::move(last))) return RetryAt{.at = io::never};  // until it is dispatched
-    if (!live_ || lost_leadership_) return GivenUp();
-    return RetryAt{.at = now() + delay};
+    return retry_after(delay);
   }
   if (std::holds_alternative<PauseNow>(decision)) {
     told.message = why.message;
@@ -498,6 +518,29 @@ AttemptEnd Attempt::conclude_failure(AttemptFailure why) {
   // Either it was interrupted and could not wait for room in the log: then the next attempt fails
   // in the same way.  Or nobody wants the pause any more: then the handler is tried again.
   return RetryAt{.at = now() + shared_.options.propose_pause_max};
+}
+
+// The count of failures is only in memory, so an invocation leaves memory only after its first.
+AttemptEnd Attempt::retry_after(std::chrono::milliseconds delay) {
+  const bool leaves_memory = live_->attempts <= 1 &&
+                             !shared_.backlogs.has_place_for_retry(service_) &&
+                             shared_.journal.has_lanes(id_);
+  if (leaves_memory) {
+    delay = std::max(delay, std::chrono::ceil<std::chrono::milliseconds>(
+                                shared_.backlogs.delay_retry(service_, now())));
+    live_->next_retry = shared_.world.clock.wall() + delay;
+  }
+  bool is_in_lane = false;
+  if (leaves_memory || (has_slot_ && delay >= slot_kept_for_retry)) {
+    std::vector<wire::Command> commands(1);
+    commands.front().body = wire::Enqueue{.id = id_, .retry_at = live_->next_retry};
+    is_in_lane = propose(std::move(commands));
+    if (!is_in_lane && (!live_ || lost_leadership_)) return GivenUp();
+  }
+  PROBE_IF(leaves_memory && is_in_lane, "invoker.retry_waits_on_disk");
+  if (leaves_memory && is_in_lane) return Ended();
+  if (!service_.empty()) shared_.backlogs.join(live_->backlog, service_, Backlogs::Kind::retrying);
+  return RetryAt{.at = is_in_lane ? io::never : now() + delay};  // The dispatcher ends that wait.
 }
 
 // Why we could not go on; what came from outside, as a failure of the attempt.

@@ -54,6 +54,9 @@ struct Shared {
   Usage<"invoker.handovers", std::map<PartitionId, Handover>> handovers = {};
   bool is_stopping = false;
   std::set<wire::DeploymentId> unreached = {};  // see Invoker::take_unreached()
+  Backlogs backlogs{options.waiting_max};
+  // The limit grows with each small journal, and starts again at 0 after a large one.
+  std::size_t small_readers = 0, small_readers_allowed = 0;
 };
 
 struct Ended {};      // End, Pause or Fail is proposed: no more attempts
@@ -90,6 +93,7 @@ class Attempt {
  private:
   ConversationEnd journey();  // meaningless once superseded, as are those it calls
   Result<Replay> read_journal();
+  void note_size_of(const Result<Replay>&);
   bool must_hold(const wire::Target&);
   std::optional<AttemptFailure> look_for_deployment(const Replay&);
   std::optional<AttemptFailure> prepare(Replay&, const wire::Deployment&, OutgoingRequest&);
@@ -100,6 +104,7 @@ class Attempt {
   ConversationEnd converse();
   AttemptEnd conclude(ConversationEnd);
   AttemptEnd conclude_failure(AttemptFailure);
+  AttemptEnd retry_after(std::chrono::milliseconds delay);
   bool propose(std::vector<wire::Command>);
 
   template <class Ask>
@@ -127,7 +132,11 @@ class Attempt {
   io::Group pumps_;
   telemetry::AttemptObserver observer_{shared_.options.telemetry};
 
+  const bool reads_small_;
+
   // Known once the journal is read.
+  std::string service_;
+  bool is_too_large_ = false;  // for a small reader
   std::uint32_t version_ = 0;
   bool is_on_canary_ = false;  // Its deployment has only a share of new invocations.
   bool is_serverless_ = false;

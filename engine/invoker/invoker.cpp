@@ -17,6 +17,7 @@ namespace {
 constexpr std::size_t sorted_between_yields = 64;
 // More awaited invocations are a backlog themselves, and a place among them is slow to make.
 constexpr std::size_t awaited_ahead_max = 1'024;
+constexpr std::size_t urgent_attempts_max = 16;
 
 std::uint32_t entries_in(std::string_view frames) {
   std::uint32_t entries = 0;
@@ -74,6 +75,37 @@ void Invoker::start_dispatched(PartitionId partition, const wire::InvocationId& 
 
 void Invoker::start_awaited(PartitionId partition, const wire::InvocationId& id) {
   start(partition, id, false, /*is_awaited=*/true);
+}
+
+bool Invoker::has_place_for_send(std::string_view service) const {
+  return !is_backlog_contended() ||
+         (shared_.backlogs.has_place(service, waiting()) && !shared_.backlogs.is_failing(service));
+}
+
+// Some calls pass the backlog of their own service, as they pass the queue.
+bool Invoker::start_if_place(PartitionId partition, const wire::InvocationId& id,
+                             std::string_view service, bool is_awaited) {
+  const bool passes =
+      is_awaited && (awaited_ < std::min(awaited_ahead_max, options_.waiting_max / 4) ||
+                     shared_.backlogs.has_place(service, waiting()));
+  const bool is_new = !live_.contains(id);
+  if (is_new && !passes && !has_place_for_send(service)) return false;
+  start(partition, id, false, is_awaited);
+  Live* const live = is_new ? find_queued(id) : nullptr;
+  if (live != nullptr) shared_.backlogs.join(live->backlog, service, Backlogs::Kind::queued);
+  return true;
+}
+
+void Invoker::hurry(const wire::InvocationId& id) {
+  Live* const live = find_live(id);
+  if (live == nullptr || std::exchange(live->is_urgent, true) || live->phase != Phase::queued)
+    return;
+  urgent_.push_back(id);
+  begin_queued();
+}
+
+Duration Invoker::take_turn(const Backlogs::Head& head) {
+  return shared_.backlogs.take_turn(head, world_.clock.steady());
 }
 
 void Invoker::start(PartitionId partition, const wire::InvocationId& id, bool is_dispatched,
@@ -164,10 +196,12 @@ void Invoker::shut_down() {
     if (live.attempt) live.attempt->supersede();
     live.attempt = nullptr;
     shared_.shares.release(live.share);
+    shared_.backlogs.leave(live.backlog);
   }
   live_.clear();
   shared_.shares.dissolve_into(queue_);
   queue_.clear();
+  urgent_.clear();
   retries_.clear();
   running_.clear();
   dispatched_.clear();
@@ -182,6 +216,7 @@ void Invoker::enqueue(Live& live) {
   live.next_retry.reset();
   if (live.is_dispatched) ++dispatched_;
   if (live.is_awaited) ++awaited_;
+  if (live.is_urgent) urgent_.push_back(live.id);
   const std::size_t place = std::min(place_in_queue(live), queue_.size());
   queue_.insert(queue_.begin() + static_cast<std::ptrdiff_t>(place), live.id);
   begin_queued();
@@ -198,22 +233,37 @@ std::size_t Invoker::place_in_queue(const Live& live) const {
 }
 
 void Invoker::leave_queue(Live& live) {
+  shared_.backlogs.leave(live.backlog);
   if (std::exchange(live.is_dispatched, false)) --dispatched_;
   if (std::exchange(live.is_awaited, false)) --awaited_;
 }
 
 void Invoker::begin_queued() {
+  if (!urgent_.empty()) begin_urgent();
   if (queued() == 0) return;
   follow_schema();
-  while (queued() > 0 && reading_ < options_.readers_max && !waits_for_memory() && begin_next()) {
+  while (queued() > 0 && has_reader() && !waits_for_memory() && begin_next()) {
   }
   while (!queue_.empty() && !find_queued(queue_.front())) queue_.pop_front();
   const bool contended = !queue_.empty() && (!has_slot() || shared_.shares.waiting() > 0);
-  if (contended && !sorting_ && callable_deployments_ > 1) {
+  if (contended && !sorting_ && (callable_deployments_ > 1 || has_several_services_)) {
     sorting_ = true;
     fibers_.start("invoker.sort", [this] { sort_queue(); });
   }
   if (starved()) ensure_watch();
+}
+
+void Invoker::begin_urgent() {
+  for (; !urgent_.empty(); urgent_.pop_front()) {
+    Live* const live = find_queued(urgent_.front());
+    if (live == nullptr) continue;
+    if (running_.size() >= options_.attempts_max || running_urgently_ >= urgent_attempts_max ||
+        !has_reader())
+      return;
+    live->runs_urgently = true;
+    ++running_urgently_;
+    begin(*live);
+  }
 }
 
 std::size_t Invoker::attempts_that_fit() const {
@@ -250,6 +300,7 @@ void Invoker::follow_schema() {
   const wire::Schema& schema = shared_.schemas.current();
   if (std::exchange(schema_version_, schema.version) == schema.version) return;
   shared_.shares.dissolve_into(queue_);
+  has_several_services_ = schema.services.size() > 1;
   callable_deployments_ = static_cast<std::size_t>(
       std::ranges::count_if(schema.deployments, [](const wire::Deployment& deployment) {
         return common_version(deployment, newest_version).has_value();
@@ -266,8 +317,14 @@ void Invoker::sort_queue() {
     const wire::Deployment* deployment =
         replay ? deployment_for(*replay, shared_.schemas.current()) : nullptr;
     queue_.pop_front();
-    const Live* live = find_queued(id);
-    shared_.shares.wait(deployment ? deployment->id : wire::DeploymentId(), id,
+    Live* live = find_queued(id);
+    const std::string_view service = replay ? replay->target.service : std::string_view();
+    if (live != nullptr && replay && (live->is_dispatched || live->backlog.service == nullptr)) {
+      shared_.backlogs.join(
+          live->backlog, service,
+          live->is_dispatched ? Backlogs::Kind::dispatched : Backlogs::Kind::queued);
+    }
+    shared_.shares.wait(deployment ? deployment->id : wire::DeploymentId(), service, id,
                         live != nullptr ? place_in_queue(*live) : SIZE_MAX);
     begin_queued();
     if (sorted % sorted_between_yields == 0) world_.fibers.yield();
@@ -282,11 +339,13 @@ void Invoker::begin(Live& live) {
   live.retry_at.reset();
   live.slot = running_.size();
   running_.push_back(&live);
+  live.reads_small = !has_full_reader();
+  if (live.reads_small) ++shared_.small_readers;
   ++reading_;
   shared_.bytes_held += options_.attempt_bytes;
   world_.trace.count("invoker.attempts");
-  fibers_.start("attempt", [this, id = live.id, token = live.token] {
-    run(id, token);
+  fibers_.start("attempt", [this, id = live.id, token = live.token, small = live.reads_small] {
+    run(id, token, small);
     begin_queued();  // its bytes are free
   });
 }
@@ -298,11 +357,12 @@ void Invoker::was_read() {
 
 // The fiber of an attempt.  Its slot is free as soon as its Live has settled or was
 // taken off; afterwards leave() lets the handler finish what it is saying.
-void Invoker::run(const wire::InvocationId& id, std::uint64_t token) {
+void Invoker::run(const wire::InvocationId& id, std::uint64_t token, bool reads_small) {
   Live* live = find_live(id);
   if (!live || live->phase != Phase::running || live->token != token) {
     PROBE("invoker.stopped_before_attempt_began");
     shared_.bytes_held -= options_.attempt_bytes;
+    if (reads_small) --shared_.small_readers;
     return was_read();
   }
   Attempt attempt(shared_, *live);
@@ -357,13 +417,17 @@ void Invoker::take_off(Live& live) {
 }
 
 void Invoker::free_slot(Live& live) {
+  if (std::exchange(live.runs_urgently, false)) --running_urgently_;
   shared_.shares.release(live.share);
   running_.back()->slot = live.slot;
   running_[live.slot] = running_.back();
   running_.pop_back();
 }
 
-void Invoker::erase(Live& live) { live_.erase(live_.find(live.id)); }
+void Invoker::erase(Live& live) {
+  shared_.backlogs.leave(live.backlog);
+  live_.erase(live_.find(live.id));
+}
 
 Live* Invoker::find_live(const wire::InvocationId& id) {
   const auto found = live_.find(id);
@@ -445,11 +509,13 @@ std::vector<InvocationState> Invoker::list(PartitionId partition,
 }
 
 void Invoker::check_invariants() const {
-  std::size_t running = 0;
+  std::size_t running = 0, counted = 0;
   for (const auto& [id, live] : live_) {
     if (live.phase == Phase::running) ++running;
     IMPLIES(live.is_dispatched, live.phase == Phase::queued);
     IMPLIES(live.is_awaited, live.phase == Phase::queued);
+    if (live.backlog.service != nullptr) ++counted;
+    IMPLIES(live.backlog.service != nullptr, live.phase != Phase::running);
     IMPLIES(live.attempt != nullptr, live.phase == Phase::running);
     IMPLIES(live.phase == Phase::running, live.wanted);
     IMPLIES(live.share.has_value(), live.phase == Phase::running);
@@ -459,12 +525,14 @@ void Invoker::check_invariants() const {
     IMPLIES(live.phase == Phase::settling, live.outstanding > 0);
   }
   CHECK(running == running_.size());
+  for (const auto& [name, service] : shared_.backlogs.services()) counted -= service.waiting;
+  CHECK(counted == 0);
+  CHECK(shared_.backlogs.dispatched() <= dispatched_);
   CHECK(running <= options_.attempts_max);
   const auto slots =
       std::ranges::count_if(running_, [](const Live* live) { return !!live->share; });
   shared_.shares.check_invariants(static_cast<std::size_t>(slots), shared_.bytes_held);
-  const bool could_begin =
-      has_slot() && reading_ < options_.readers_max && options_.memory == nullptr;
+  const bool could_begin = has_slot() && has_full_reader() && options_.memory == nullptr;
   IMPLIES(could_begin && !fibers_.cancelled(), queued() == 0 || queue_.empty());
   CHECK(reading_ <= fibers_.size() || fibers_.cancelled());
   CHECK(shared_.bytes_held == 0 || fibers_.size() > 0 || fibers_.cancelled());

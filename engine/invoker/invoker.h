@@ -24,7 +24,7 @@
 //
 //     a new attempt begins only when everything the last one proposed is applied
 //     in flight <= attempts_max; at bytes_max only a deployment below its share begins (shares.h)
-//     few read their journals at a time: nobody knows before what they will hold
+//     few read large journals at a time: nobody knows before what they will hold
 //
 // After a Suspend was applied without a stop(), what the handler waits for was there
 // already, and the next attempt begins by itself.
@@ -32,8 +32,8 @@
 // Waiting invocations (for a slot, a retry, their proposals) are a row in memory each,
 // without a fiber; with nothing to do nothing runs here.  Slots are given first come,
 // first served over all partitions.  When there is none left, or no bytes, the queue is sorted
-// by deployment, and handlers that have been silent are asked to suspend: callers must not
-// starve those they wait for.
+// by deployment and service, and handlers that have been silent are asked to suspend: callers must
+// not starve those they wait for.
 //
 // Not here: serverless targets (engine/serverless), and the signing of requests
 // (net/request_signer.h). Read next: attempt.cpp, conversation.h.  Protocol:
@@ -84,6 +84,17 @@ class Invoker {
   void start_dispatched(PartitionId, const wire::InvocationId&);
   // The same for one whose result a caller waits for, so that it passes a backlog of sends.
   void start_awaited(PartitionId, const wire::InvocationId&);
+  // Others cannot free their memory or slots before this invocation has ended. Its attempts pass
+  // the queue, and a few of them may begin although the memory for attempts is used up.
+  void hurry(const wire::InvocationId&);
+  // While this is true, the caller uses start_if_place() for what has not come from a lane.
+  bool is_backlog_contended() const { return shared_.backlogs.is_contended(waiting()); }
+  // False: the service has its share of the memory, and the invocation must wait on disk.
+  bool start_if_place(PartitionId, const wire::InvocationId&, std::string_view service,
+                      bool is_awaited);
+  bool has_place_for_send(std::string_view service) const;
+  Duration take_turn(const Backlogs::Head&);  // see Backlogs
+  const Backlogs& backlogs() const { return shared_.backlogs; }
   void stored(const wire::InvocationId&, std::uint32_t index, std::string_view frames);
   void applied(const wire::InvocationId&);
   void stop(const wire::InvocationId&);
@@ -123,7 +134,8 @@ class Invoker {
   std::set<wire::DeploymentId> take_unreached() { return std::exchange(shared_.unreached, {}); }
   std::size_t in_flight() const { return running_.size(); }
   std::size_t queued() const { return queue_.size() + shared_.shares.waiting(); }
-  std::size_t queued_dispatched() const { return dispatched_; }
+  // Without those that are counted for their service, which limits them by itself.
+  std::size_t queued_dispatched() const { return dispatched_ - shared_.backlogs.dispatched(); }
   std::size_t attempts_max() const { return options_.attempts_max; }
   // The same, or fewer if memory runs out first: those that run, and those that could still begin.
   std::size_t attempts_that_fit() const;
@@ -138,6 +150,11 @@ class Invoker {
  private:
   using Lives = std::map<wire::InvocationId, Live>;
 
+  std::size_t waiting() const { return live_.size() - running_.size(); }
+  bool has_full_reader() const { return reading_ - shared_.small_readers < options_.readers_max; }
+  bool has_reader() const {
+    return has_full_reader() || shared_.small_readers < shared_.small_readers_allowed;
+  }
   Live* find_live(const wire::InvocationId&);
   Live* find_queued(const wire::InvocationId&);
   void start(PartitionId, const wire::InvocationId&, bool is_dispatched, bool is_awaited);
@@ -145,12 +162,13 @@ class Invoker {
   void leave_queue(Live&);
   std::size_t place_in_queue(const Live&) const;
   void begin_queued();
+  void begin_urgent();
   bool begin_next();
   void begin(Live&);
   void follow_schema();
   void sort_queue();
   void was_read();
-  void run(const wire::InvocationId&, std::uint64_t token);
+  void run(const wire::InvocationId&, std::uint64_t token, bool reads_small);
   void settle(Live&, const AttemptEnd&);
   void settled(Live&);
   void take_off(Live&);
@@ -181,6 +199,8 @@ class Invoker {
   Usage<"invoker.invocations", Lives> live_;
   Usage<"invoker.queue", std::deque<wire::InvocationId>> queue_;  // some of whom may have left it
   Usage<"invoker.retries", std::set<std::pair<Instant, wire::InvocationId>>> retries_;
+  Usage<"invoker.urgent", std::deque<wire::InvocationId>> urgent_;  // They are queued as usual too.
+  std::size_t running_urgently_ = 0;
   std::vector<Live*> running_;              // in no order
   Usage<"invoker.journal_reads"> reading_;  // their journals; some of them may have been stopped
   Usage<"invoker.dispatched"> dispatched_;  // queued, with Live::is_dispatched
@@ -192,6 +212,7 @@ class Invoker {
   bool expires_handovers_ = false;
   std::uint64_t schema_version_ = 0;      // by which the queue was sorted
   std::size_t callable_deployments_ = 0;  // in that schema
+  bool has_several_services_ = false;     // likewise
   io::Event watched_;                     // retries_ or queue_ changed
   io::Group fibers_;
 };

@@ -21,6 +21,7 @@
 
 #include "engine/base/ids.h"
 #include "engine/base/time.h"
+#include "engine/invoker/backlogs.h"
 #include "engine/invoker/failure.h"
 #include "engine/invoker/retry.h"
 #include "engine/invoker/shares.h"
@@ -61,6 +62,11 @@ struct Live {
   std::optional<wire::DeploymentId> last_deployment;
   std::string last_server;           // x-restate-server of its answer
   bool is_failure_recorded = false;  // the history has `last_failure`
+
+  bool reads_small = false;      // while running: it counts against Options::small_readers_max
+  bool is_urgent = false;        // see Invoker::hurry()
+  bool runs_urgently = false;    // while running: it has begun ahead of its turn
+  Backlogs::Place backlog = {};  // while it does not run
 };
 
 }  // namespace perdure::invoker

@@ -50,6 +50,13 @@ class Journal {
   // Adds a failure to the invocation's history, if the log has capacity. Never parks, and is not
   // answered by Invoker::applied(). Precondition: records_failures().
   virtual bool record_failure(const wire::InvocationId&, wire::AttemptError) { return false; }
+
+  // Whether the invocation's partition accepts an Enqueue.
+  virtual bool has_lanes(const wire::InvocationId&) { return false; }
+  // Like read_selected(), but the error is `full` if the journal or the state may be large.
+  virtual Result<Replay> read_small(const wire::InvocationId&, const wire::SelectState&) {
+    return fail(Code::full, "the size of this journal is unknown");
+  }
 };
 
 class Schemas {

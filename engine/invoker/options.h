@@ -49,6 +49,9 @@ struct Options {
   io::Memory* memory = nullptr;  // While it is short, an attempt begins only if none runs.
   // Receives the size of a handler's message as it grows, before the shard copies it.
   std::function<void(std::size_t bytes)> note_size = nullptr;
+  std::size_t waiting_max = SIZE_MAX;  // invocations in memory that do not run (backlogs.h)
+  // Beyond `readers_max`, so many may read a journal and state that are small.
+  std::size_t small_readers_max = 0;
 };
 
 }  // namespace perdure::invoker

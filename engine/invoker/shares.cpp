@@ -36,7 +36,12 @@ void Shares::wait(wire::DeploymentId deployment, const wire::InvocationId& invoc
 
 void Shares::wait(wire::DeploymentId deployment, const wire::InvocationId& invocation,
                   std::size_t ahead_max) {
-  std::deque<wire::InvocationId>& queue = shares_[deployment].queue;
+  wait(deployment, {}, invocation, ahead_max);
+}
+
+void Shares::wait(wire::DeploymentId deployment, std::string_view service,
+                  const wire::InvocationId& invocation, std::size_t ahead_max) {
+  std::deque<wire::InvocationId>& queue = shares_[deployment].queues[std::string(service)];
   queue.insert(queue.begin() + static_cast<std::ptrdiff_t>(std::min(ahead_max, queue.size())),
                invocation);
   ++waiting_;
@@ -51,13 +56,17 @@ std::optional<Shares::Admitted> Shares::admit(Load load) {
   };
   auto best = shares_.end();
   for (auto at = shares_.begin(); at != shares_.end(); ++at) {
-    if (at->second.queue.empty() || !may_begin(at->second, load, active)) continue;
+    if (at->second.queues.empty() || !may_begin(at->second, load, active)) continue;
     if (best == shares_.end() || rank(at->second) < rank(best->second)) best = at;
   }
   if (best == shares_.end()) return std::nullopt;
   Share& share = best->second;
-  const Admitted admitted{.deployment = best->first, .invocation = share.queue.front()};
-  share.queue.pop_front();
+  auto next = share.queues.upper_bound(share.last_service);
+  if (next == share.queues.end()) next = share.queues.begin();
+  const Admitted admitted{.deployment = best->first, .invocation = next->second.front()};
+  share.last_service = next->first;
+  next->second.pop_front();
+  if (next->second.empty()) share.queues.erase(next);
   share.last_turn = ++turns_;
   --waiting_;
   return admitted;
@@ -73,8 +82,8 @@ bool Shares::may_begin(const Share& share, Load load, std::size_t active) const 
 
 void Shares::dissolve_into(std::deque<wire::InvocationId>& queue) {
   for (auto& [deployment, share] : shares_) {
-    queue.insert(queue.begin(), share.queue.begin(), share.queue.end());
-    share.queue.clear();
+    for (const auto& [service, own] : std::exchange(share.queues, {}))
+      queue.insert(queue.begin(), own.begin(), own.end());
   }
   waiting_.clear();
   std::erase_if(shares_, [](const auto& entry) { return !entry.second.active(); });
@@ -105,7 +114,7 @@ void Shares::change_bytes(wire::DeploymentId deployment, std::uint64_t before,
 
 bool Shares::is_modest(wire::DeploymentId deployment) const {
   const Share& share = shares_.at(deployment);
-  if (!share.queue.empty()) return false;
+  if (!share.queues.empty()) return false;
   const std::size_t active = active_deployments();
   return active > 1 && fraction_used(share) * static_cast<double>(active) < 1;
 }
@@ -115,7 +124,7 @@ void Shares::check_invariants(std::size_t slots, std::uint64_t bytes) const {
   std::uint64_t charged = 0;
   for (const auto& [deployment, share] : shares_) {
     attempts += share.attempts;
-    waiting += share.queue.size();
+    for (const auto& [service, queue] : share.queues) waiting += queue.size();
     charged += share.bytes;
   }
   CHECK(attempts == slots);

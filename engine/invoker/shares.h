@@ -1,7 +1,7 @@
 // Divides a shard's attempts and their memory between deployments.
 //
 // Far from the limits, any attempt may begin. Near them, invocations wait in one queue per
-// deployment, and the deployment that uses the least goes first.
+// deployment, and the deployment that uses the least goes first. Its services take turns.
 //
 // A hanging deployment frees nothing, and aborting its attempts could repeat a step's side effect.
 // The others therefore get their capacity in one of two ways:
@@ -20,6 +20,8 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <string>
+#include <string_view>
 
 #include "engine/base/usage.h"
 #include "engine/invoker/options.h"
@@ -52,6 +54,8 @@ class Shares {
   void wait(wire::DeploymentId, const wire::InvocationId&);
   // The same, but behind at most `ahead_max` others.
   void wait(wire::DeploymentId, const wire::InvocationId&, std::size_t ahead_max);
+  void wait(wire::DeploymentId, std::string_view service, const wire::InvocationId&,
+            std::size_t ahead_max);
   // Removes and returns the waiting invocation that may begin next, if any may.
   std::optional<Admitted> admit(Load);
   std::size_t waiting() const { return waiting_; }
@@ -73,9 +77,11 @@ class Shares {
     std::size_t attempts = 0;
     std::uint64_t bytes = 0;
     std::uint64_t last_turn = 0;
-    std::deque<wire::InvocationId> queue;  // Some may have been stopped since.
+    // By service. None is empty, but some invocations may have been stopped since.
+    std::map<std::string, std::deque<wire::InvocationId>, std::less<>> queues;
+    std::string last_service;
 
-    bool active() const { return attempts > 0 || bytes > 0 || !queue.empty(); }
+    bool active() const { return attempts > 0 || bytes > 0 || !queues.empty(); }
   };
 
   std::size_t active_deployments() const;

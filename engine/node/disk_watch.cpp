@@ -50,6 +50,8 @@ void DiskWatch::start() {
   r_.errands.start("node.disk_watch", [this] { run(); });
 }
 
+Instant DiskWatch::now() const { return r_.world.fibers.now(); }
+
 void DiskWatch::run() {
   io::Fibers& fibers = r_.world.fibers;
   while (fibers.sleep_until(fibers.now() + r_.state->disk().poll_interval())) {
@@ -127,6 +129,7 @@ void DiskWatch::apply(const cluster::DiskSpace& space) {
     pressure = std::max(pressure, Pressure::trim);
   r_.checkpointer->set_pressure(pressure);
   r_.state->set_disk(space);
+  r_.handlers->note_disk_measured();
 }
 
 }  // namespace perdure::node

@@ -26,6 +26,8 @@ class DiskWatch {
   }
   // Whether it is between a measurement and the change of the ballast that follows from it.
   bool is_assessing() const { return assessing_ > 0; }
+  std::size_t shards() const { return shards_.size(); }  // that share the disk
+  Instant now() const;
 
  private:
   void run();

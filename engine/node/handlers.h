@@ -5,9 +5,12 @@
 #pragma once
 
 #include <map>
+#include <optional>
+#include <string>
 
 #include "engine/base/usage.h"
 #include "engine/cluster/cluster_state.h"
+#include "engine/cluster/disk_ration.h"
 #include "engine/invoker/invoker.h"
 #include "engine/processor/needs.h"
 #include "engine/replica/checkpointer.h"
@@ -30,6 +33,7 @@ class InvokerHandlers final : public processor::Handlers {
       deferred_.insert_or_assign(id, partition);
     } else {
       invoker_.start(partition, id);
+      hurry_if_it_frees_space(id);
     }
     report_backlog();
     checkpointer_.look();
@@ -41,6 +45,7 @@ class InvokerHandlers final : public processor::Handlers {
   }
   void stop(const wire::InvocationId& id) override {
     if (is_paused_) deferred_.erase(id);
+    if (ration_) ration_->stopped(id);
     invoker_.stop(id);
     report_backlog();
     checkpointer_.look();
@@ -73,6 +78,13 @@ class InvokerHandlers final : public processor::Handlers {
   }
   void report_flow(PartitionId partition, const FlowLoad& load) override;
   FlowLoad flow_load() const;  // of all partitions that this shard leads
+  bool is_backlog_contended() const override {
+    return !is_paused_ && invoker_.is_backlog_contended();
+  }
+  bool start_if_place(PartitionId partition, const wire::InvocationId& id, std::string_view service,
+                      bool is_awaited) override;
+  Duration take_turn(PartitionId partition, std::string_view service, bool has_scope,
+                     bool has_started) override;
 
   // While the cluster is paused, invocations wait here instead of starting.
   void set_paused(bool paused);
@@ -83,12 +95,22 @@ class InvokerHandlers final : public processor::Handlers {
   }
   Result<void> check_disks(PartitionId partition, std::size_t bytes,
                            bool is_new_work) const override;
+  Result<void> admit_step(PartitionId partition, const wire::InvocationId& id, std::size_t bytes,
+                          bool is_last) override;
+  void note_disk_measured();
   // The number of invocations that run, or wait for an attempt.
   std::size_t backlog() const { return invoker_.backlog() + deferred_.size(); }
-  // The lanes of flow control. Each takes about as much memory as an invocation of the backlog.
+  // The lanes of flow control. Each takes as much memory as two invocations of the backlog.
   std::size_t lanes() const { return lanes_; }
+  std::size_t lanes_of(const std::string& service) const;
+  // Each service's lanes and waiting invocations, as far as they are counted (invoker/backlogs.h).
+  std::map<std::string, std::size_t> backlog_by_service() const;
 
  private:
+  void hurry_if_it_frees_space(const wire::InvocationId& id) {
+    if (ration_ && ration_->has_written(id)) invoker_.hurry(id);
+  }
+  bool are_many_waiting_for_disk() const;
   void report_backlog() {
     if (telemetry_) telemetry_->set_backlog(backlog());
   }
@@ -104,6 +126,8 @@ class InvokerHandlers final : public processor::Handlers {
   std::size_t lanes_ = 0;
   bool is_paused_ = false;
   Usage<"node.deferred_starts", std::map<wire::InvocationId, PartitionId>> deferred_;
+  std::optional<cluster::DiskRation> ration_;  // while a disk is full
+  std::uint64_t unmeasured_bytes_ = 0;         // of steps, while space is tight
 };
 
 // The invoker's Journal.
@@ -118,6 +142,8 @@ class PartitionJournal final : public invoker::Journal {
   Result<void> propose(const wire::InvocationId&, std::vector<wire::Command>&&) override;
   bool records_failures(const wire::InvocationId&) override;
   bool record_failure(const wire::InvocationId&, wire::AttemptError) override;
+  bool has_lanes(const wire::InvocationId&) override;
+  Result<invoker::Replay> read_small(const wire::InvocationId&, const wire::SelectState&) override;
 
  private:
   routing::Partitions& partitions_;

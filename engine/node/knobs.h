@@ -25,6 +25,7 @@ inline invoker::Options with_knobs(invoker::Options options) {
   options.bytes_max = knob("invoker.bytes", options.bytes_max, 4 * options.attempt_bytes);
   options.state_bytes_max = knob("invoker.state_bytes", options.state_bytes_max);
   options.readers_max = knob("invoker.readers", options.readers_max);
+  options.small_readers_max = knob("invoker.small_readers", options.small_readers_max);
   return options;
 }
 

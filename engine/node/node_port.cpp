@@ -17,6 +17,7 @@
 #include "engine/node/health_watch.h"
 #include "engine/node/monitoring.h"
 #include "engine/node/opening.h"
+#include "engine/node/overload.h"
 #include "engine/node/redundancy_checks.h"
 #include "engine/node/rooms.h"
 #include "engine/ops/gauges.h"
@@ -133,6 +134,7 @@ ops::ShardView view_of(const Shard::Rooms& r) {
     view.flow_lanes = flow.lanes;
     view.flow_slots = flow.slots;
     view.flow_permit_requests = flow.permit_requests;
+    view.backlogs = large_backlogs(r);
   }
   if (r.invoker) {
     view.running = r.invoker->in_flight();

@@ -24,6 +24,7 @@
 #include "engine/node/monitoring.h"
 #include "engine/node/node_port.h"
 #include "engine/node/opening.h"
+#include "engine/node/overload.h"
 #include "engine/node/redundancy_checks.h"
 #include "engine/node/rollback_watch.h"
 #include "engine/node/rooms.h"
@@ -34,6 +35,8 @@ namespace perdure::node {
 namespace {
 
 constexpr Duration handover_time_max = std::chrono::seconds(2);
+// A small reader may meet a large value, which it holds until it has given up.
+constexpr std::uint64_t small_reader_cost = 512 << 10;
 
 io::World with_clock(const io::World& world, io::Clock& clock) {
   return {.clock = clock,
@@ -61,7 +64,11 @@ invoker::Options invoker_options(const Options& options) {
           .defaults = options.invocation_defaults,
           .readers_max = std::clamp<std::size_t>(readers, 2, invoker::Options().readers_max),
           .incoming_bytes_max = options.budgets.attempts_bytes / 2,
-          .memory = options.memory};
+          .memory = options.memory,
+          // The other half is for the lanes of flow control.
+          .waiting_max = options.budgets.backlog_max.value_or(SIZE_MAX) / 2,
+          .small_readers_max =
+              std::clamp<std::size_t>(options.budgets.attempts_bytes / small_reader_cost, 8, 64)};
 }
 
 serverless::Options serverless_options(const Options& options) {
@@ -135,15 +142,6 @@ void open_partitions(Shard::Rooms& r) {
   r.reads->serve();
 }
 
-// While memory is short but not used up, invocations get through one at a time, as at the ingress.
-bool is_overloaded(Shard::Rooms& r, bool is_send) {
-  const std::size_t backlog = r.handlers->backlog();
-  if (is_backlog_full(r.options.budgets, backlog + r.handlers->lanes(), is_send)) return true;
-  if (r.world.trace.rarely("node.overloaded")) return true;
-  io::Memory* const memory = r.options.memory;
-  return memory && memory->is_short() && (backlog > 0 || !memory->reserve(0));
-}
-
 // The partitions that are here: from now on they follow and lead.
 Result<void> open_replicas(Shard::Rooms& r) {
   r.checkpointer = std::make_unique<replica::Checkpointer>(
@@ -158,7 +156,9 @@ Result<void> open_replicas(Shard::Rooms& r) {
   r.handlers->set_handler_defaults(r.options.invocation_defaults);
   r.handlers->set_paused(r.state->is_paused());
   r.state->on_change([&r] { r.handlers->set_paused(r.state->is_paused()); });
-  r.partitions.refuse_when([&r](bool is_send) { return is_overloaded(r, is_send); });
+  r.partitions.admit_by([&r](const wire::Record& record, bool is_send) {
+    return admit_invocations(r, record, is_send);
+  });
   TRY_VOID(open_archiver(r));
   replica::ReplicaOptions options = r.options;
   options.bounds = within_budget(options.bounds, r.options.budgets,
@@ -274,7 +274,12 @@ Result<void> open_rooms(Shard::Rooms& r) {
                      .reads = r.reads.get(),
                      .telemetry = r.telemetry.get(),
                      .memory = r.options.memory,
-                     .note_size = std::bind_front(&rpc::Rpc::note_size, &r.rpc)},
+                     .note_size = std::bind_front(&rpc::Rpc::note_size, &r.rpc),
+                     .largest_backlog =
+                         [&r] {
+                           const std::vector<ops::BacklogView> large = large_backlogs(r);
+                           return large.empty() ? std::string() : large.front().service;
+                         }},
       ingress_options(r.options));
   if (r.first()) open_administration(r);
   return {};

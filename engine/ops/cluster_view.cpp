@@ -184,8 +184,16 @@ std::string cluster_text(const StatusSources& r) {
     for (std::uint32_t shard = 0; shard < node.shards; ++shard) shards.push_back({node.id, shard});
   }
   std::map<std::pair<std::uint64_t, io::ShardAddress>, PartitionView> replicas;
+  std::map<std::string, std::uint64_t> backlogs;
   for (const auto& [at, view] : views_of(r.views, shards)) {
     for (const PartitionView& each : view.partitions) replicas[{each.id, at}] = each;
+    for (const BacklogView& each : view.backlogs) backlogs[each.service] += each.in_memory;
+  }
+  Json warnings = warnings_json(r.state);
+  for (const auto& [service, in_memory] : backlogs) {
+    warnings.push_back("service " + service + " has a backlog, which takes " +
+                       std::to_string(in_memory) +
+                       " places in memory; the rest of it waits on disk");
   }
   Json listed = Json::array(), partitions = Json::array();
   for (const membership::NodeEntry& node : nodes.nodes) {
@@ -201,7 +209,7 @@ std::string cluster_text(const StatusSources& r) {
                     {"partitions", std::move(partitions)},
                     {"metadata", metadata_json(r.raft)},
                     {"paused", r.state.is_paused()},
-                    {"warnings", warnings_json(r.state)},
+                    {"warnings", std::move(warnings)},
                     {"data_loss", r.loss_reports},
                     {"backup", r.backup ? backup_json(*r.backup) : Json()}});
 }

@@ -75,6 +75,12 @@ struct StreamView {  // of the write-ahead log
                                             wire::field(4, "syncing", &StreamView::syncing),
                                             wire::field(5, "write_age", &StreamView::write_age));
 };
+struct BacklogView {
+  std::string service;
+  std::uint64_t in_memory = 0;  // waiting invocations and lanes
+  static constexpr auto fields = wire::list(wire::field(1, "service", &BacklogView::service),
+                                            wire::field(2, "in_memory", &BacklogView::in_memory));
+};
 struct ShardView {
   std::vector<PartitionView> partitions;
   std::uint64_t requests = 0;                            // of clients, being served
@@ -84,6 +90,7 @@ struct ShardView {
   std::uint64_t retrying = 0;
   std::vector<StreamView> streams = {};
   std::uint64_t flow_waiting = 0, flow_lanes = 0, flow_slots = 0, flow_permit_requests = 0;
+  std::vector<BacklogView> backlogs = {};  // only large ones
   static constexpr auto fields = wire::list(
       wire::field(1, "partitions", &ShardView::partitions),
       wire::field(2, "requests", &ShardView::requests),
@@ -96,7 +103,8 @@ struct ShardView {
       wire::field(23, "flow_waiting", &ShardView::flow_waiting),
       wire::field(24, "flow_lanes", &ShardView::flow_lanes),
       wire::field(25, "flow_slots", &ShardView::flow_slots),
-      wire::field(26, "flow_permit_requests", &ShardView::flow_permit_requests));
+      wire::field(26, "flow_permit_requests", &ShardView::flow_permit_requests),
+      wire::field(27, "backlogs", &ShardView::backlogs));
 };
 using ShardViews = std::map<io::ShardAddress, ShardView>;
 

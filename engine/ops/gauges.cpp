@@ -45,6 +45,7 @@ ShardView together(const NodeFacts& node) {
     if (!view) continue;
     all.partitions.insert(all.partitions.end(), view->partitions.begin(), view->partitions.end());
     all.streams.insert(all.streams.end(), view->streams.begin(), view->streams.end());
+    all.backlogs.insert(all.backlogs.end(), view->backlogs.begin(), view->backlogs.end());
     all.requests += view->requests;
     all.running += view->running;
     all.queued += view->queued;
@@ -124,6 +125,10 @@ std::string gauges_text(const NodeFacts& facts) {
   gauges.add("state", "running", node.running);
   gauges.add("state", "queued", node.queued);
   gauges.add("state", "retrying", node.retrying);
+  std::map<std::string, std::uint64_t> backlogs;
+  for (const BacklogView& each : node.backlogs) backlogs[each.service] += each.in_memory;
+  gauges.begin("backlog_in_memory", "Waiting invocations and lanes of services that have many.");
+  for (const auto& [service, in_memory] : backlogs) gauges.add("service", service, in_memory);
   gauges.only("flow_waiting", "Invocations that wait in a lane of flow control.",
               node.flow_waiting);
   gauges.only("flow_lanes", "Lanes of flow control that are not empty.", node.flow_lanes);

@@ -67,7 +67,12 @@ Dispatcher::Dispatcher(const Parts& parts, const tables::PartitionRow& row)
           {.lane_entries = parts.bounds.lane_entries, .all_entries = parts.bounds.waiting_entries},
           row.features),
       permits_(rates_, row.partitions),
-      callers_(parts.store, parts.handlers, scheduler_) {}
+      callers_(parts.store, parts.handlers, scheduler_) {
+  scheduler_.set_gate([this](const tables::Lane& lane) {
+    return parts_.handlers.take_turn(parts_.partition, lane.service, !lane.scope.empty(),
+                                     lane.has_started);
+  });
+}
 
 const wire::Schema& Dispatcher::schema() const {
   const wire::Schema* current = parts_.handlers.schema();
@@ -85,6 +90,9 @@ std::optional<wire::FreeSlot> Dispatcher::free_slot_for(const wire::Record& reco
       invoke->inherited)
     return std::nullopt;
   if (while_loading_ || parts_.proposer.is_cluster_paused()) return std::nullopt;
+  if (parts_.handlers.take_turn(parts_.partition, invoke->target.service, /*has_scope=*/true,
+                                /*has_started=*/false) > Duration())
+    return std::nullopt;
   const Handlers::Capacity capacity = parts_.handlers.capacity();
   return scheduler_.free_slot_for(
       schema(), invoke->id, invoke->target,
@@ -248,6 +256,7 @@ Instant Dispatcher::next_look() const {
   if (scheduler_.waits_for_capacity() || scheduler_.has_work()) {
     next = std::min(next, now + dispatch_pause);
   }
+  if (const auto pause = scheduler_.gate_pause()) next = std::min(next, now + *pause);
   const WallTime wall = parts_.world.clock.wall();
   for (const auto& due : {scheduler_.next_opening(), permits_.next_grant(), rates_.next_expiry()}) {
     if (!due) continue;
@@ -278,10 +287,12 @@ Result<void> Dispatcher::run() {
     TRY_VOID(withdraw_outdated_requests());
     TRY_VOID(refill());
     TRY(proposed, decide());
-    parts_.handlers.report_flow(parts_.partition, {.waiting = waiting_,
-                                                   .lanes = scheduler_.lanes(),
-                                                   .slots = scheduler_.slots(),
-                                                   .permit_requests = permits_.waiting()});
+    parts_.handlers.report_flow(parts_.partition,
+                                {.waiting = waiting_,
+                                 .lanes = scheduler_.lanes(),
+                                 .slots = scheduler_.slots(),
+                                 .permit_requests = permits_.waiting(),
+                                 .lanes_by_service = &scheduler_.lanes_by_service()});
     TRY(asked, callers_.look(fibers.now()));
     if (asked > 0) parts_.world.trace.count("flow.callers_suspended", asked);
     if (permits_.doubts_schema() && fibers.now() >= next_confirmation) {

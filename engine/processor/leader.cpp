@@ -48,6 +48,12 @@ Leader::Leader(const Parts& parts, const tables::PartitionRow& row, Failed faile
                    .bounds = bounds_},
                   row),
       schedules_(parts.world, parts.store, parts.proposer, parts.handlers),
+      overflow_({.fibers = parts.world.fibers,
+                 .partition = parts.partition,
+                 .store = parts.store,
+                 .handlers = parts.handlers,
+                 .proposer = parts.proposer,
+                 .bounds = bounds_}),
       has_flow_control_(row.features >= wire::release_6),
       has_live_index_(tables::has_live_index(row)),
       likely_running_(parts.likely_running) {}
@@ -63,6 +69,7 @@ void Leader::start() {
   if (!has_flow_control_) return;
   guard("state_sweeper", [this] { return state_sweeper_.run(); });
   guard("dispatcher", [this] { return dispatcher_.run(); });
+  guard("overflow", [this] { return overflow_.run(); });
   guard("scoped_state_fill", [this] {
     return fill_scoped_state_index(world_.fibers, store_, proposer_, bounds_.scan_bytes);
   });
@@ -112,6 +119,7 @@ Result<void> Leader::derive() {
       }
       from = rows->back().first + '\0';
       for (const auto& [key, value] : *rows) scanned += key.size() + value.size();
+      if (overflow_.is_behind()) break;
       if (paused || scanned < pause_at) continue;
       paused = true;
       pause = long_scan_pause;
@@ -119,7 +127,9 @@ Result<void> Leader::derive() {
     }
     if (scan) scan->reset();
     touched_.reset();
-    TRY_VOID(world_.fibers.sleep_until(world_.fibers.now() + pause));
+    do {
+      TRY_VOID(world_.fibers.sleep_until(world_.fibers.now() + std::exchange(pause, busy_pause)));
+    } while (overflow_.is_behind());
   }
 }
 
@@ -127,7 +137,7 @@ Result<void> Leader::start_likely_running() {
   for (const wire::InvocationId& id : std::exchange(likely_running_, {})) {
     const Result<bool> runs = reader_.runs(id);
     if (!runs && runs.error().code != Code::retry_later) return std::unexpected(runs.error());
-    if (runs.value_or(false)) handlers_.start(partition_, id);
+    if (runs.value_or(false)) start_attempt(id);
   }
   return {};
 }
@@ -138,7 +148,7 @@ void Leader::start_indexed(const tables::Scan::Rows& rows) {
     const wire::InvocationId id = tables::id_in_live(key);
     const bool has_changed = touched_->contains(id);
     PROBE_IF(has_changed, "processor.changed_during_derive");
-    if (!has_changed) handlers_.start(partition_, id);
+    if (!has_changed) start_attempt(id);
   }
 }
 
@@ -174,11 +184,11 @@ Result<void> Leader::start_running(const tables::Scan::Rows& rows) {
     }
     const std::string* held = lock.empty() ? nullptr : store_.get(lock);
     const bool runs = lock.empty() || (held && tables::LockView(*held).held_by(id));
-    if (runs) handlers_.start(partition_, id);
+    if (runs) start_attempt(id);
   }
   for (const auto& id : again) {
     TRY(runs, reader_.runs(id));
-    if (runs) handlers_.start(partition_, id);
+    if (runs) start_attempt(id);
   }
   return {};
 }
@@ -194,13 +204,12 @@ void Leader::tell(const Change& change) {
       [&](const Run& c) {
         if (touched_) touched_->insert(c.id);
         if (c.is_dispatched) return handlers_.start_dispatched(partition_, c.id);
-        if (c.is_awaited || waiting_.contains(c.id))
-          return handlers_.start_awaited(partition_, c.id);
-        handlers_.start(partition_, c.id);
+        start_attempt(c.id, c.is_awaited || waiting_.contains(c.id));
       },
       [&](const Stored& c) { handlers_.stored(c.id, c.first, c.frames); },
       [&](const Stopped& c) {
         if (touched_) touched_->insert(c.id);
+        overflow_.stopped(c.id);
         handlers_.stop(c.id);
       },
       [&](const Completed& c) { completed(c); }, [&](const OutboxGrew& c) { outbox_.grew(c.seq); },
@@ -213,6 +222,12 @@ void Leader::tell(const Change& change) {
       },
       [&](const Called& c) { dispatcher_.called(c); },
       [](const LeaderAnnounced&) {});  // the partition's own business
+}
+
+void Leader::start_attempt(const wire::InvocationId& id, bool is_awaited) {
+  if (has_flow_control_ && overflow_.offer(id, is_awaited)) return;
+  if (is_awaited) return handlers_.start_awaited(partition_, id);
+  handlers_.start(partition_, id);
 }
 
 void Leader::completed(const Completed& change) {

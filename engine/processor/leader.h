@@ -3,7 +3,7 @@
 // What a replica does while it leads.  Everything here is derived: from the rows when it
 // begins, from Changes afterwards; so when it dies nothing is lost but time.
 //
-//     live rows      ─► Handlers::start      (and stored, stop, as they change)
+//     live rows      ─► Handlers::start      (and stored, stop, as they change), or Overflow
 //     timer rows     ─► Timers
 //     outbox rows    ─► Outbox
 //     hours of expiry─► Expiry
@@ -31,6 +31,7 @@
 #include "engine/processor/expiry.h"
 #include "engine/processor/indexer.h"
 #include "engine/processor/outbox.h"
+#include "engine/processor/overflow.h"
 #include "engine/processor/reading.h"
 #include "engine/processor/schedules.h"
 #include "engine/processor/state_sweeper.h"
@@ -75,6 +76,7 @@ class Leader {
   using Waiting = Ticket<InvocationStatus>;
 
   void tell(const Change& change);
+  void start_attempt(const wire::InvocationId& id, bool is_awaited = false);
   void completed(const Completed& change);
   Result<void> derive();  // starts what the rows say is running
   Result<void> start_likely_running();
@@ -98,6 +100,7 @@ class Leader {
   Indexer indexer_;
   Dispatcher dispatcher_;
   Schedules schedules_;
+  Overflow overflow_;
   const bool has_flow_control_;
   const bool has_live_index_;
   Usage<"processor.attached_clients", std::multimap<wire::InvocationId, Waiting*>> waiting_;

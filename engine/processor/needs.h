@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -83,8 +84,31 @@ class Handlers {
     std::uint64_t lanes = 0;            // each takes memory
     std::uint64_t slots = 0;            // invocations that run, or wait for a permit
     std::uint64_t permit_requests = 0;  // that this partition has not granted yet
+    // Null, or valid until the next report.
+    const std::map<std::string, std::size_t>* lanes_by_service = nullptr;
   };
   virtual void report_flow(PartitionId, const FlowLoad&) {}
+
+  // --- for backlogs (overflow.h) ---
+  // While this is true, an invocation that has not come from a lane needs start_if_place().
+  virtual bool is_backlog_contended() const { return false; }
+  // False: the invocation must wait in a lane.
+  virtual bool start_if_place(PartitionId partition, const wire::InvocationId& id,
+                              std::string_view /*service*/, bool /*is_awaited*/) {
+    start(partition, id);
+    return true;
+  }
+  // Returns zero if such an invocation is to get a slot now, and otherwise when to ask again.
+  virtual Duration take_turn(PartitionId, std::string_view /*service*/, bool /*has_scope*/,
+                             bool /*has_started*/) {
+    return {};
+  }
+  // Whether the disks take a record of an attempt now. `is_last`: it stores no further step.
+  // Error: full.
+  virtual Result<void> admit_step(PartitionId partition, const wire::InvocationId&,
+                                  std::size_t bytes, bool /*is_last*/) {
+    return check_disks(partition, bytes, /*is_new_work=*/false);
+  }
 };
 
 class Outbound {

@@ -153,8 +153,10 @@ class Partition final : private log::Observer, private Proposer {
   Result<InvocationStatus> await_completion(const wire::InvocationId&, Instant deadline);
   Result<Replay> replay(const wire::InvocationId&, std::uint64_t state_bytes_max);
   Result<Replay> replay(const wire::InvocationId&, const wire::SelectState&);
-  // See Reader for these two.
+  // See Reader for this and journal_piece().
   Result<Replay> replay_beginning(const wire::InvocationId&, const wire::SelectState&);
+  // The same, but the error is `full` if the journal or the state may be large.
+  Result<Replay> small_replay(const wire::InvocationId&, const wire::SelectState&);
   Result<std::string> journal_piece(const wire::InvocationId&, wire::JournalRest& rest);
 
   // --- reads on any replica (engine/reads) -------------------------------------------------------
@@ -210,6 +212,9 @@ class Partition final : private log::Observer, private Proposer {
   Result<void> wait_applied(Lsn lsn, Instant deadline) override;
   bool is_disk_full() const override;
   bool is_cluster_paused() const override { return handlers_.is_cluster_paused(); }
+  bool prefetch(std::vector<wire::Command>& commands) override;
+  Result<Replay> admitted_replay(const wire::InvocationId&, const wire::SelectState&,
+                                 bool is_small_only);
 
   Result<Lsn> append_own(std::vector<wire::Command>&& commands,
                          std::optional<wire::InvocationId> about);

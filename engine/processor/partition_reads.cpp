@@ -1,4 +1,5 @@
 // What a Partition answers from its rows.
+#include "engine/base/knob.h"
 #include "engine/base/probe.h"
 #include "engine/io/clock.h"
 #include "engine/processor/leader.h"
@@ -9,6 +10,7 @@ namespace perdure::processor {
 namespace {
 
 constexpr Duration admission_pause = std::chrono::milliseconds(2);
+constexpr std::uint64_t small_state_bytes = 16 << 10;
 
 }  // namespace
 
@@ -74,13 +76,37 @@ Result<std::string> Partition::journal_piece(const wire::InvocationId& id,
   return piece;
 }
 
-// Every attempt begins here, so this is where an invocation that lacks a slot is sent to its lane.
 Result<Replay> Partition::replay_beginning(const wire::InvocationId& id,
                                            const wire::SelectState& select) {
-  const Reader::Admit admit = [this, &id](const tables::InvocationRow& row) {
-    const Dispatcher* dispatcher = leader_ ? leader_->dispatcher() : nullptr;
-    return dispatcher == nullptr || dispatcher->may_attempt(id, row);
+  return admitted_replay(id, select, /*is_small_only=*/false);
+}
+
+Result<Replay> Partition::small_replay(const wire::InvocationId& id,
+                                       const wire::SelectState& select) {
+  bool is_capped = false;
+  const auto select_little = [&select, &is_capped](const Replay& replay) {
+    wire::StateSelection selection = select(replay);
+    const std::uint64_t bytes_max = knob("processor.small_state_bytes", small_state_bytes);
+    is_capped = !selection.keys && selection.bytes_max > bytes_max;
+    if (is_capped) selection.bytes_max = bytes_max;
+    return selection;
   };
+  Result<Replay> replay = admitted_replay(id, select_little, /*is_small_only=*/true);
+  if (replay && is_capped && replay->state_is_partial)
+    return fail(Code::full, "the state is not small");
+  return replay;
+}
+
+// Every attempt begins here, so this is where an invocation that lacks a slot is sent to its lane.
+Result<Replay> Partition::admitted_replay(const wire::InvocationId& id,
+                                          const wire::SelectState& select, bool is_small_only) {
+  bool is_too_large = false;
+  const auto check_row = [&](const tables::InvocationRow& row) {
+    is_too_large = is_small_only && (row.journal.chunks > 0 || !row.journal.payloads.empty());
+    const Dispatcher* dispatcher = leader_ ? leader_->dispatcher() : nullptr;
+    return !is_too_large && (dispatcher == nullptr || dispatcher->may_attempt(id, row));
+  };
+  const Reader::Admit admit = std::cref(check_row);  // A copy would be allocated.
   const auto schema_version = [this] {
     const wire::Schema* schema = handlers_.schema();
     return schema != nullptr ? schema->version : 0;
@@ -94,6 +120,7 @@ Result<Replay> Partition::replay_beginning(const wire::InvocationId& id,
       PROBE_IF(replay && version != schema_version(), "processor.schema_changed_during_replay");
       if (replay && version != schema_version()) continue;
       if (replay || replay.error().code != Code::conflict) return replay;
+      if (is_too_large) return fail(Code::full, "the journal is not small");
       std::vector<wire::Command> commands;
       commands.push_back({.body = wire::Enqueue{.id = id}});
       const Result<Lsn> proposed = append_own(std::move(commands), std::nullopt);

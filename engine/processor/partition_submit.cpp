@@ -25,6 +25,17 @@ Result<void> check_feature_level(const wire::Record& record, std::uint32_t in_us
               "the partition does not use feature level " + std::to_string(level) + " yet");
 }
 
+// The record ends its attempt, or has the output, after which only the end can follow.
+bool stores_no_step(const wire::Record& record) {
+  bool has_step = false;
+  for (const wire::Command& command : record.commands) {
+    const auto* entry = std::get_if<wire::Entry>(&command.body);
+    if (entry != nullptr && entry->type == wire::MessageType::output_command) return true;
+    has_step |= entry != nullptr || std::holds_alternative<wire::CompleteRun>(command.body);
+  }
+  return !has_step;
+}
+
 }  // namespace
 
 bool Partition::is_disk_full() const {
@@ -162,7 +173,8 @@ Result<Lsn> Partition::append_own(std::vector<wire::Command>&& commands,
       .commands = std::move(commands)};
   const std::size_t size = wire::encoded_size(record);
   Result<void> space =
-      about ? handlers_.check_disks(owner_.partition, size, /*is_new_work=*/false) : Result<void>();
+      about ? handlers_.admit_step(owner_.partition, *about, size, stores_no_step(record))
+            : Result<void>();
   // An attempt goes by the node list, which reaches a new level before the partition does.
   if (about && space) space = check_feature_level(record, features_);
   // The log's window counts compressed bytes, so it does not bound the records in memory.

@@ -75,21 +75,29 @@ Result<std::shared_ptr<processor::Partition>> Partitions::here(PartitionId parti
   return found;
 }
 
+void Partitions::refuse_when(IsOverloaded is_overloaded) {
+  admit_ = [is_overloaded = std::move(is_overloaded)](const wire::Record& /*record*/,
+                                                      bool is_send) -> Result<void> {
+    if (is_overloaded && is_overloaded(is_send)) return std::unexpected(ingress::overloaded());
+    return {};
+  };
+}
+
 Result<Admitted> Partitions::submit_here(PartitionId id, const Submission& submission,
                                          Instant deadline, const rpc::Asker* asker) {
   TRY(partition, here(id));
-  if (submission.invocation && is_overloaded_ && is_overloaded_(submission.wait == Wait::applied)) {
-    return std::unexpected(ingress::overloaded());
-  }
+  Result<wire::Record> received =
+      submission.decoded ? wire::Record() : wire::decode<wire::Record>(submission.record);
+  if (!received)
+    return fail(Code::invalid, "cannot decode the submitted record: " + received.error().detail);
+  wire::Record& record = submission.decoded ? *submission.decoded : *received;
+  if (submission.invocation && admit_) TRY_VOID(admit_(record, submission.wait == Wait::applied));
   const auto* const unseen = submission.unseen ? &*submission.invocation : nullptr;
   const bool is_call = submission.invocation && submission.wait != Wait::applied;
   std::string bytes;
   bytes.reserve(submission.record.size() + stamp_bytes_max);
   bytes.append(submission.record);
-  TRY(submitted, submission.decoded
-                     ? partition->submit(std::move(bytes), std::move(*submission.decoded), deadline,
-                                         unseen, is_call)
-                     : partition->submit(std::move(bytes), deadline, unseen, is_call));
+  TRY(submitted, partition->submit(std::move(bytes), std::move(record), deadline, unseen, is_call));
   Admitted admitted{.fresh = submitted.began, .answer = {}, .refused_at = submitted.refused_at};
   if (admitted.refused_at) return admitted;
   if (!submission.invocation) return admitted;  // nothing begins, so nothing is fresh or not

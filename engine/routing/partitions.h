@@ -44,7 +44,10 @@ class Partitions final : public ingress::Partitions,
   void serve();                    // answers other shards
   // A leader on this shard refuses a new invocation with ingress::overloaded() if this is true.
   using IsOverloaded = std::function<bool(bool is_send)>;
-  void refuse_when(IsOverloaded is_overloaded) { is_overloaded_ = std::move(is_overloaded); }
+  void refuse_when(IsOverloaded is_overloaded);
+  // The same, but the decision may depend on the record, and gives the error.
+  using Admit = std::function<Result<void>(const wire::Record&, bool is_send)>;
+  void admit_by(Admit admit) { admit_ = std::move(admit); }
 
   // Held for as long as it is used: it may be taken away while its user parks.
   std::shared_ptr<processor::Partition> find(PartitionId);
@@ -97,7 +100,7 @@ class Partitions final : public ingress::Partitions,
   const cluster::ClusterState* state_ = nullptr;
   std::uint64_t plan_seen_ = 0;  // version
   std::map<PartitionId, std::shared_ptr<processor::Partition>> here_;
-  IsOverloaded is_overloaded_;
+  Admit admit_;
 };
 
 }  // namespace perdure::routing

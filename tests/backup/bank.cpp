@@ -58,6 +58,20 @@ void gated_step(sdk::Context& ctx, const std::string& path) {
   ctx.run("effect", effect, {.blocks = true});
 }
 
+// Stores its input once more, and keeps both for a while.
+void keep(sdk::Context& ctx, const std::string& text) {
+  ctx.run("copy", [&text] { return std::string(text.rbegin(), text.rend()); });
+  ctx.sleep(std::chrono::seconds(2));
+}
+
+void pass_on(sdk::Context& ctx, const std::string& text) {
+  ctx.service("Keeper").call<std::size_t>("measure", text).await();
+}
+
+std::size_t measure(sdk::Context& /*ctx*/, const std::string& text) { return text.size(); }
+
+void remember(sdk::ObjectContext& ctx, const std::string& text) { ctx.set("text", text); }
+
 std::string echo(sdk::Context&, const std::string& text) { return text; }
 
 std::size_t size(sdk::SharedObjectContext& ctx) {
@@ -71,6 +85,13 @@ int main() {
       {sdk::object("Account").exclusive("add", add).shared("balance", balance),
        sdk::service("Bank").handler("transfer", transfer),
        sdk::service("Gate").handler("step", gated_step), sdk::service("Echo").handler("echo", echo),
-       sdk::object("Blob").exclusive("fill", fill).shared("size", size)},
+       sdk::service("Keeper")
+           .handler("keep", keep)
+           .handler("passOn", pass_on)
+           .handler("measure", measure),
+       sdk::object("Blob")
+           .exclusive("fill", fill)
+           .exclusive("remember", remember)
+           .shared("size", size)},
       {.address = "127.0.0.1:0"});
 }

@@ -17,8 +17,8 @@ sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / name) for n
 from claims import run  # noqa: E402
 from processes import Node, log_says, start_all, wait_until  # noqa: E402
 
-__all__ = ["PATIENT", "Bank", "Site", "insist", "is_formed", "log_says", "metric", "request", "run", "sql",
-           "wait_until"]
+__all__ = ["PATIENT", "Bank", "Site", "drains", "insist", "is_formed", "log_says", "metric", "request", "run",
+           "sql", "wait_until"]
 
 ACCOUNTS = [f"a{number}" for number in range(12)]
 PATIENT = 120  # seconds; only a failing test waits so long
@@ -132,6 +132,17 @@ def metric(node, name):
 
 def sql(node, query):
     return insist(node, "admin", "POST", "/query", {"query": query})["rows"]
+
+
+def unfinished(node, service):
+    return sql(node, "select count(*) as n from sys_invocation "
+                     f"where status != 'completed' and target_service_name = '{service}'")[0]["n"]
+
+
+def drains(node, service):
+    while left := unfinished(node, service):
+        wait_until(lambda left=left: time.sleep(0.2) or unfinished(node, service) < left, PATIENT,
+                   f"one of {left} invocations ends")
 
 
 class Bank:

@@ -13,7 +13,7 @@ import shutil
 import subprocess
 import sys
 
-from bank import PATIENT, Site, insist, is_formed, log_says, metric, request, run, sql, wait_until
+from bank import PATIENT, Site, drains, insist, is_formed, log_says, metric, request, run, sql, wait_until
 from host_limits import preloading
 from processes import start_all
 
@@ -114,6 +114,28 @@ def cleared_state(binary, folder):
         wait_for_space(node)
         yield "the state that was kept is there", insist(node, "ingress", "POST", "/Blob/k0/size") == 400_000
         yield "no write has failed", not log_says(node, "No space left")
+
+
+def paused_backlog(handler, size, memory):
+    """Its steps, or the inputs of its callees, need as much space again as the disk has."""
+    def script(binary, folder):
+        with Site(binary, folder) as site, \
+                small_disk(node := site.node("--journal-retention", "0s", "--memory", memory), 192):
+            node.shards, node.partitions = 2, 24
+            node.start()
+            site.register(node)
+            insist(node, "admin", "POST", "/services/Keeper/pause")
+            count = 0
+            while (status := request(node, "ingress", "POST", f"/Keeper/{handler}/send",
+                                     base64.b64encode(os.urandom(size * 3 // 4)).decode())[0]) == 202 \
+                    or count * size < 60 * MIB:
+                count += status == 202
+            insist(node, "admin", "POST", "/services/Keeper/resume")
+            drains(node, "Keeper")
+            wait_for_space(node)
+            yield "no write has failed", not log_says(node, "No space left")
+
+    return script
 
 
 def take_all_space(node):
@@ -226,4 +248,4 @@ if __name__ == "__main__":
             sys.exit(77)
         os.execvp("unshare", [*unshare, sys.executable, *sys.argv, "--in-namespace"])
     sys.exit(run(purged_payloads, expired_payloads, cleared_state, hidden_quota, one_of_three, all_of_three,
-                 one_stays_down))
+                 one_stays_down, paused_backlog("keep", 200_000, "512MiB"), paused_backlog("passOn", 50_000, "128MiB")))

@@ -178,9 +178,9 @@ async def overload(node, memory, scale, note, idle_share=0.8):
 
     clients = Clients(node)
     handlers.released.clear()
-    await clients.many(64, "held/send", NOISE[:2000], requests=100_000)
+    await clients.many(64, "held/send", NOISE[:2000], requests=300 * multiple)
     handlers.released.set()
-    await check("a backlog of sends is limited", clients, clients.were_shed())
+    await check("a backlog of sends waits on disk", clients, set(clients.statuses) <= {202, 429})
     has_settled = await settles_below(node, memory * idle_share)
     note(f"it serves concurrent calls again, below {idle_share:.0%} of its memory: "
          f"{status_bytes(node.process.pid, 'VmRSS') // MIB} MiB", has_settled)

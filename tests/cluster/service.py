@@ -157,3 +157,4 @@ class Service:
 
     def close(self):
         self._server.shutdown()
+        self._server.server_close()

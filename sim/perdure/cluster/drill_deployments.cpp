@@ -78,6 +78,30 @@ void deploy_on(const std::string& name, sdk::Service (*service)(Host&), Universe
 
 }  // namespace
 
+Host* deploy_stub(Experiment& experiment, const Fleet& fleet, const std::string& name,
+                  StubOptions options) {
+  Universe& universe = experiment.universe();
+  const auto is_known = knows_service(options.service);
+  Host& host = universe.add_host({.name = name, .helper = true});
+  host.start(stub_deployment(std::move(options)));
+  universe.add_host({.name = name + "_operator", .helper = true})
+      .start(on_shard_0(
+          [&fleet, name](io::World& world) { register_host(world, fleet.names().front(), name); }));
+  const bool is_registered = comes_to_be(experiment, rest_at_most, "liveness.served", [&] {
+    return std::ranges::all_of(fleet.hosts(), is_known) ? "" : "a deployment cannot be registered";
+  });
+  return is_registered ? &host : nullptr;
+}
+
+std::optional<Answered> ask_until_answered(io::World& world, const Asked& asked, Instant deadline) {
+  while (world.fibers.now() < deadline) {
+    Result<Answered> response = ask(world, asked, deadline);
+    if (response && !response->is_for_now()) return *std::move(response);
+    if (!world.fibers.sleep_until(world.fibers.now() + std::chrono::milliseconds(100))) break;
+  }
+  return std::nullopt;
+}
+
 std::optional<std::string> deploy_for_drill(Experiment& experiment, const Fleet& fleet) {
   const bool has_echo = std::ranges::any_of(fleet.hosts(), knows_service("Echo"));
   if (!has_echo) deploy_on("echo", drill_echo, experiment.universe(), fleet);

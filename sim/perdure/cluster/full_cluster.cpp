@@ -25,8 +25,6 @@ namespace {
 constexpr std::size_t filler_bytes = 16 << 10;
 constexpr Duration filler_pause = std::chrono::milliseconds(50);
 constexpr Duration purge_pause = std::chrono::seconds(2);
-// The steps of a backlog can take a disk to the level `critical`, at which no call completes.
-constexpr int purges_before_kill = 8;
 constexpr Duration filler_timeout = std::chrono::seconds(15);
 constexpr Duration filled_and_purged_at_most = std::chrono::minutes(5);
 
@@ -51,20 +49,14 @@ class FullClusterClient {
     // rarer.
     Duration wait = purge_pause;
     do {
-      if (wait == purge_pause * (1 + purges_before_kill)) start_job("kill");
-      start_job("purge");
+      (void)request(any_node() + ":9070", "POST", "/jobs",
+                    R"({"action":"purge","filter":"idempotency_key LIKE 'fill%'"})");
       if (!pause(wait += purge_pause)) return;
     } while (!std::ranges::all_of(nodes_, [this](const std::string& node) { return works(node); }));
     awaited_.clear();
   }
 
  private:
-  void start_job(std::string_view action) {
-    (void)request(
-        any_node() + ":9070", "POST", "/jobs",
-        fmt::format(R"({{"action":"{}","filter":"idempotency_key LIKE 'fill%'"}})", action));
-  }
-
   bool works(const std::string& node) {
     std::string refusal = request(node + ":5122", "GET", "/health/ready", "");
     if (refusal.empty()) refusal = send(node, 1);

@@ -19,6 +19,7 @@
 #include "sim/perdure/check/resources.h"
 #include "sim/perdure/check/trims.h"
 #include "sim/perdure/cluster/accidents.h"
+#include "sim/perdure/cluster/backlog_drill.h"
 #include "sim/perdure/cluster/checked_cluster.h"
 #include "sim/perdure/cluster/disk_accidents.h"
 #include "sim/perdure/cluster/drill.h"
@@ -271,6 +272,7 @@ class ClusterRun {
 
     Dice end = experiment.dice("cluster.end");
     drills_recovery_ = experiment.extra("limit.recovery_drill", end.below(3) == 0) != 0;
+    drills_backlog_ = has_backlog_drill(experiment, options_.budgets);
     exports_live_ = restores_ && experiment.extra("limit.migrate_live", end.below(3) != 0) != 0;
     damages_bucket_ = backup_ && experiment.extra("limit.damage_bucket", end.below(4) != 0) != 0;
 
@@ -389,7 +391,9 @@ class ClusterRun {
 
   bool survives_faults_at_rest(CheckedCluster& cluster) {
     if (!goes_on_without_one(*experiment_, cluster.fleet(), probe_within_) ||
-        !passes_drawn_drill(cluster))
+        !passes_drawn_drill(cluster) ||
+        (drills_backlog_ && !isolates_backlog(*experiment_, cluster.fleet())) ||
+        !erases_purged_input(*experiment_, cluster.fleet()))
       return false;
     FaultsAtRest checks(*experiment_, cluster, corruption_, true_time_of(cluster),
                         snapshot_ && &cluster == &original_ ? &*snapshot_ : nullptr);
@@ -476,7 +480,8 @@ class ClusterRun {
   Duration heal_ = {}, probe_within_ = {};
   bool restores_ = false, disks_go_ = false, forms_first_ = false;
   bool operated_ = false, is_steady_ = false, has_fault_drill_ = false;
-  bool drills_recovery_ = false, exports_live_ = false, damages_bucket_ = false;
+  bool drills_recovery_ = false, drills_backlog_ = false, exports_live_ = false,
+       damages_bucket_ = false;
   SnapshotTimes snapshot_times_;
   std::optional<VolumeSnapshot> snapshot_;
   std::optional<LastingFaults> lasting_;

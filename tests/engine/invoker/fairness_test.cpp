@@ -74,6 +74,50 @@ TEST(Fairness, AHangingDeploymentsBytesDoNotBlockAnother) {
   EXPECT_EQ(bench.ended_after(200ms), 40);
 }
 
+TEST(Fairness, TheServicesOfOneDeploymentTakeTurns) {
+  Deployments bench({.attempts_max = 2});
+  bench.deploy(1, 1);
+  wire::Schema& schema = bench.schemas.schema;
+  schema.services.push_back({.name = "Obj2", .deployment = schema.deployments[0].id});
+  bench.healthy = {"h1"};
+  bench.invoke(1, 100);
+  bench.invoke(2, 1);
+  bench.ended_after(350ms);
+  EXPECT_EQ(bench.journal.rows.at(tests::other(bench.invocations)).status, "ended");
+}
+
+TEST(Fairness, AnUrgentInvocationBeginsAlthoughMemoryIsUsedUp) {
+  Deployments bench({.bytes_max = 4 << 20});
+  bench.handler([](Served& served) {
+    served.stuck = true;
+    served.sleep(24h);
+  });
+  bench.deploy(1, 1);
+  bench.invoke(1, 200, 64 << 10);
+  bench.ended_after(10ms);
+  const std::size_t before = bench.invoker.in_flight();
+  for (std::uint64_t number = 200; number > 170; --number)
+    bench.invoker.hurry(tests::other(number));
+  bench.ended_after(10ms);
+  EXPECT_EQ(bench.invoker.in_flight(), before + 16);
+  EXPECT_TRUE(bench.invoker.find(tests::other(200)).value().in_flight);
+}
+
+TEST(Fairness, SmallJournalsAreReadInParallel) {
+  Deployments bench({.readers_max = 1, .small_readers_max = 8});
+  bench.deploy(1, 1);
+  bench.healthy = {"h1"};
+  bench.journal.read_takes = 1s;
+  bench.invoke(1, 40);
+  EXPECT_EQ(bench.ended_after(8s), 40);
+
+  // Each of these is begun as a small one at most once.
+  bench.invoke(1, 20, 100 << 10);
+  EXPECT_EQ(bench.ended_after(10s + 500ms), 50);
+  EXPECT_EQ(bench.ended_after(10s), 60);
+  EXPECT_EQ(bench.journal.reads, 68);
+}
+
 TEST(Fairness, HangingDeploymentsSlotsDoNotBlockAnother) {
   Deployments bench({.attempts_max = 12});
   for (std::uint64_t n = 1; n <= 4; ++n) bench.deploy(n, n);

@@ -67,6 +67,13 @@ class FakeJournal final : public perdure::invoker::Journal {
     return before;
   }
 
+  Result<Replay> read_small(const wire::InvocationId& id, const wire::SelectState&) override {
+    TRY(replay, read(id, 0));
+    if (!replay.state.empty() && replay.state.front().value.size() > 1024)
+      return perdure::fail(Code::full, "large");
+    return std::move(replay);
+  }
+
   Result<void> propose(const wire::InvocationId& id,
                        std::vector<wire::Command>&& commands) override {
     if (fenced) return perdure::fail(Code::fenced, "a newer epoch");

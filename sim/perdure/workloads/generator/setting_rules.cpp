@@ -16,6 +16,12 @@ using Values = std::map<std::string, std::string>;
 
 constexpr const char* share_setting = "/deployments";  // the percentage of the second one
 
+// Such a service has a deployment of its own, and the generator makes no request about it.
+bool is_of_drill(std::string_view service) {
+  return service == "Drill" || service == "Backlog" || service == "Neighbour" ||
+         service == "Erased";
+}
+
 std::string number_text(std::uint64_t number) { return number == 0 ? "" : std::to_string(number); }
 
 std::string limits_text(std::uint64_t concurrency, std::uint64_t rate) {
@@ -76,6 +82,7 @@ Values settings_in(const wire::Schema& schema, std::optional<wire::DeploymentId>
   for (const std::string& queue : schema.flow.paused_queues)
     settings["/vqueues/" + queue + "/pause"] = "paused";
   for (const wire::ClusterLimit& limit : schema.flow.cluster_limits) {
+    if (is_of_drill(limit.subject)) continue;
     std::string subject = limit.subject;
     if (subject.starts_with('/')) {
       settings["/limits/deployments" + subject] = limits_text(limit.limits);
@@ -158,7 +165,7 @@ void SettingRules::check_deployment(const reference::Invocation& invocation, std
   const std::optional<std::string> share = share_since(since);
   if (!second_ || !share || has_unknown_request_) return;
   const wire::Target& target = invocation.target();
-  if (target.service == "Drill") return;  // It has a deployment of its own.
+  if (is_of_drill(target.service)) return;
   const bool is_on_second = invocation.deployment == second_;
   bool belongs_on_second = !share->empty();
   if (belongs_on_second && share != "100") {
