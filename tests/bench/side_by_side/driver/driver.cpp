@@ -127,6 +127,11 @@ void Driver::connected(Connection& connection) {
 void Driver::go_on(Slot& slot) {
   if (!slot.has_request) {
     slot.state = Slot::State::idle;
+    if (options_.rate > 0 && !workload_->over()) {
+      const auto now = static_cast<double>(now_us());
+      if (now < next_request_at_) return wait(slot, ms);
+      next_request_at_ = std::max(next_request_at_, now - 10 * ms) + 1e6 / options_.rate;
+    }
     if (!workload_->next(slot.request)) return;
     slot.has_request = true;
     slot.attempts = 0;

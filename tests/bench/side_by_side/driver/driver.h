@@ -59,7 +59,8 @@ class Driver final : private Connection::Owner {
   std::deque<Slot> slots_;
   Workload* workload_ = nullptr;
   Tally* tally_ = nullptr;
-  bool any_waits_ = false;  // False only if no slot waits.
+  bool any_waits_ = false;      // False only if no slot waits.
+  double next_request_at_ = 0;  // under Options::rate
 };
 
 }  // namespace bench

@@ -52,6 +52,8 @@ Options parse(int argc, char** argv) {
   app.add_option("--drain", told.drain, "Seconds to wait for requests in flight at the end");
   app.add_option("--requests", told.requests,
                  "Stop after this many requests, instead of --seconds");
+  app.add_option("--rate", told.rate, "Send at most this many requests a second")
+      ->check(CLI::NonNegativeNumber);
   app.add_option("--paths", told.paths, "Number of different values for {} in the path")
       ->check(CLI::PositiveNumber);
   app.add_option("--keys", told.keys, "add: number of objects");

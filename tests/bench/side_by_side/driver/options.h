@@ -37,6 +37,7 @@ struct Options {
   PayloadKind payload_kind = PayloadKind::text;
   double seconds = 10, warmup = 2, drain = 15;
   std::uint64_t requests = 0;  // 0: as many as fit into the seconds
+  double rate = 0;             // requests a second, at most; 0: no limit
   int timeline_ms = 0;         // 0: none
   bool idempotency = false, retry = false, verify = false, quickack = false;
   std::string run_id = "r", dump_expected, expected;
