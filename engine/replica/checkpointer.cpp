@@ -67,10 +67,12 @@ void Checkpointer::remove(PartitionId partition) {
   subjects_.erase(partition);
   failures_.erase(partition);
   asked_.erase(partition);
-  while (running_.contains(partition)) {
+  while (running_.contains(partition) || preparing_ == partition) {
     PROBE("replica.closed_during_checkpoint");
     if (!ran_.wait(io::never, io::Heed::deadline_only)) return;
   }
+  unprepared_.erase(partition);
+  prepared_.erase(partition);
 }
 
 // It may be cancelled in the turn in which it is woken for another reason.  Then it must not mark
@@ -101,9 +103,13 @@ void Checkpointer::start_due() {
   for (const auto& [partition, subject] : subjects_) {
     subject.partition.admit_new_work(admits);
   }
+  for (const PartitionId partition : unprepared_) {
+    if (!preparing_ && pressure_ != Pressure::reclaim) start_preparation(partition);
+  }
   tables::CheckpointOptions options = options_;
   if (pressure_ == Pressure::reclaim) {
-    if (!running_.empty()) return;  // The disk's reserve is enough for one compaction per shard.
+    // The disk's reserve is enough for one compaction per shard.
+    if (!running_.empty() || preparing_) return;
     options.running_max = 1;
     std::erase_if(all,
                   [this](const tables::Dirt& each) { return resting_.contains(each.partition); });
@@ -178,6 +184,7 @@ Result<void> Checkpointer::checkpoint(const Subject& subject) {
   if (world_.trace.rarely("node.checkpoint_rests")) {
     TRY_VOID(world_.fibers.sleep_until(world_.clock.steady() + dirty_rows_pause));
   }
+  if (defers_snapshot(subject)) return {};
   if (pressure_ == Pressure::reclaim) TRY_VOID(reclaim(subject, applied));
   TRY(snapshot, subject.snapshots.take(subject.family, applied));
   CHECK(subject.partition.laid_down() == applied);  // The tables did not change under the export.
@@ -191,6 +198,41 @@ Result<void> Checkpointer::checkpoint(const Subject& subject) {
       io::Level::debug, "node.checkpoint.done",
       {{"partition", snapshot.partition.raw()}, {"applied", snapshot.applied.raw()}});
   return {};
+}
+
+// The first checkpoint after a preparation has its snapshot, even if it has erased much again.
+bool Checkpointer::defers_snapshot(const Subject& subject) {
+  const PartitionId partition = subject.partition.owner().partition;
+  if (preparing_ == partition) return true;
+  if (prepared_.erase(partition) > 0 || pressure_ == Pressure::reclaim) {
+    unprepared_.erase(partition);
+    return false;
+  }
+  if (subject.family.is_export_slow() || world_.trace.rarely("node.export_is_slow"))
+    unprepared_.insert(partition);
+  return unprepared_.contains(partition);
+}
+
+// The partition counts as running until the preparation has begun, so that no ingest starts first.
+void Checkpointer::start_preparation(PartitionId partition) {
+  const auto found = subjects_.find(partition);
+  if (found == subjects_.end() || !running_.insert(partition).second) return;
+  preparing_ = partition;
+  fibers_.start(
+      "prepare export",
+      [this, partition, &family = found->second.family] {
+        PROBE("replica.snapshot_deferred");
+        running_.erase(partition);
+        (void)family.prepare_export();  // The export meets any lasting error again, and reports it.
+        if (world_.trace.rarely("node.preparation_rests"))
+          (void)world_.fibers.sleep_until(world_.clock.steady() + 4 * dirty_rows_pause);
+        unprepared_.erase(partition);
+        prepared_.insert(partition);
+        preparing_.reset();
+        ran_.notify_all();
+        ask(partition);
+      },
+      io::Stack::large);
 }
 
 // Both snapshots link to the files that a compaction has replaced. This function replaces one of

@@ -11,6 +11,10 @@
 // A partition that has become idle gets one more snapshot, which frees its log and the rows
 // that only its older snapshot has kept.
 //
+// After much was erased, a snapshot needs a long compaction first. The partitions take turns at it,
+// and go on with checkpoints but without snapshots, so that their dirty rows do not fill the
+// memory.
+//
 // Tables that take no checkpoint, time after time, will not by themselves: their database
 // may have stopped for good.  Then give_up says so, once; a new process opens it anew, and
 // the log has what is missing.  A full disk is no such case: it may be freed.
@@ -19,6 +23,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -86,6 +91,8 @@ class Checkpointer {
   void rest(PartitionId partition, Duration pause);  // parks
   Result<void> checkpoint(const Subject& subject);
   Result<void> reclaim(const Subject& subject, Lsn applied);
+  bool defers_snapshot(const Subject& subject);
+  void start_preparation(PartitionId partition);
   void failed(PartitionId partition, const Error& why);
   Instant next_age() const;
   Instant idle_snapshot_due(const Subject& subject) const;  // never, unless it frees something
@@ -100,6 +107,8 @@ class Checkpointer {
   std::set<PartitionId> asked_;                    // for a copy
   std::map<PartitionId, std::uint32_t> failures_;  // since the last that was done
   std::map<PartitionId, LastSnapshot> last_snapshots_;
+  std::set<PartitionId> unprepared_, prepared_;  // before and after io::Family::prepare_export()
+  std::optional<PartitionId> preparing_;
   std::uint64_t failed_checkpoints_ = 0;
   Pressure pressure_ = Pressure::none;
   io::Event looked_, ran_;

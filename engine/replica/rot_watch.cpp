@@ -53,6 +53,8 @@ class WatchedFamily final : public io::Family {
   Result<void> compact_older_than(std::chrono::seconds age) override {
     return watched_(family_->compact_older_than(age));
   }
+  bool is_export_slow() const override { return family_->is_export_slow(); }
+  Result<void> prepare_export() override { return watched_(family_->prepare_export()); }
   Result<void> export_to(std::string_view folder) override {
     return watched_(family_->export_to(folder));
   }

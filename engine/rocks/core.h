@@ -16,6 +16,7 @@
 #include "engine/io/tables.h"
 #include "engine/rocks/database.h"
 #include "engine/rocks/level_0.h"
+#include "engine/rocks/run_layout.h"
 #include "engine/rocks/spin_lock.h"
 
 namespace rocksdb {
@@ -49,7 +50,14 @@ class Core {
   std::vector<std::string> families();
 
   using Digests = std::map<std::string, io::FileDigest>;  // of some of the new files, by name
-  Result<void> ingest(Handle family, const io::Run& run, Digests* digests = nullptr);
+  struct Erasure {
+    bool may_drop_files = true;            // The caller clears it while compact_tombstones() runs.
+    std::vector<KeySpan> tombstones = {};  // the ranges that were not erased row by row
+    bool is_much = false;
+  };
+  Result<void> ingest(Handle family, const io::Run& run, Digests* digests = nullptr,
+                      Erasure* erasure = nullptr);
+  Result<void> compact_tombstones(Handle family, std::vector<KeySpan> tombstones);
   Result<bool> reclaim(Handle family);  // reclaim.cpp
   Result<void> compact_older_than(Handle family, std::chrono::seconds age);
   Result<void> export_family(Handle family, std::string_view folder);
@@ -68,10 +76,13 @@ class Core {
   Result<void> make_folder(const std::string& path, const std::string& parent);
   Result<void> open_database();
   std::string run_path();
+  Result<void> write_and_link(Handle family, const io::Run& run, Digests* digests,
+                              Erasure& erasure);
   Result<void> link_run(Handle family, const std::vector<std::string>& files);
   Result<void> drop_files(Handle family, const io::Run& run,
                           const std::vector<io::EraseRange>& ranges);
   bool erases_much(Handle family, const std::vector<io::EraseRange>& ranges);
+  Result<void> compact_span(Handle family, const KeySpan& span, bool rewrites_new_files);
   Result<void> settle_tombstones(Handle family);
   Result<rocksdb::ExportImportFilesMetaData> read_export(const std::string& path);
   Result<void> verify_sst(const std::string& path);

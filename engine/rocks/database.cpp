@@ -2,6 +2,8 @@
 
 #include <rocksdb/db.h>
 
+#include <algorithm>
+#include <iterator>
 #include <mutex>
 #include <string>
 #include <utility>
@@ -15,6 +17,8 @@ namespace perdure::rocks {
 namespace {
 
 using rocksdb::Status;
+
+constexpr std::size_t remembered_tombstones_max = 4096;
 
 // Runs `job` elsewhere and hands its answer back.
 template <class Job>
@@ -87,12 +91,29 @@ class RocksFamily : public io::Family {
     CHECK(!is_writing_);
     is_writing_ = true;
     Core::Digests digests;
+    Core::Erasure erasure{.may_drop_files = !is_preparing_};
     Result<void> done = away(offload_, [&]() -> Result<void> {
       TRY(handle, made());
-      return core_.ingest(handle, run, &digests);
+      return core_.ingest(handle, run, &digests, &erasure);
     });
     is_writing_ = false;
     digests_ = std::move(digests);
+    has_erased_much_ |= erasure.is_much;
+    // If they are forgotten, the export still finds them in the files.
+    if (tombstones_.size() > remembered_tombstones_max) tombstones_.clear();
+    std::ranges::move(erasure.tombstones, std::back_inserter(tombstones_));
+    return may_pass(std::move(done));
+  }
+  bool is_export_slow() const override { return has_erased_much_; }
+  Result<void> prepare_export() override {
+    CHECK(!is_writing_ && !is_preparing_);
+    has_erased_much_ = false;
+    if (tombstones_.empty()) return {};
+    std::vector<KeySpan> spans = std::exchange(tombstones_, {});
+    is_preparing_ = true;
+    Result<void> done =
+        away(offload_, [&] { return core_.compact_tombstones(handle(), std::move(spans)); });
+    is_preparing_ = false;
     return may_pass(std::move(done));
   }
   Result<bool> reclaim() override {
@@ -111,8 +132,11 @@ class RocksFamily : public io::Family {
   }
 
   Result<void> export_to(std::string_view folder) override {
+    has_erased_much_ = false;
+    std::vector<KeySpan> spans = std::exchange(tombstones_, {});
     return may_pass(away(offload_, [&]() -> Result<void> {
       TRY(handle, made());
+      if (!spans.empty()) TRY_VOID(core_.compact_tombstones(handle, std::move(spans)));
       return core_.export_family(handle, folder);
     }));
   }
@@ -169,7 +193,10 @@ class RocksFamily : public io::Family {
   Core& core_;
   const std::string name_;
   Cursors cursors_{offload_, core_};
-  Core::Digests digests_;          // of the last run
+  Core::Digests digests_;            // of the last run
+  std::vector<KeySpan> tombstones_;  // that were ingested and not compacted since
+  bool has_erased_much_ = false;
+  bool is_preparing_ = false;
   bool is_writing_ = false;        // A family has one writer (io/tables.h).
   SpinLock lock_;                  // handle_: set elsewhere, while the loop peeks
   Core::Handle handle_ = nullptr;  // null: it has never held anything

@@ -6,11 +6,13 @@
 #include <rocksdb/utilities/checkpoint.h>
 
 #include <algorithm>
+#include <deque>
 #include <mutex>
 #include <ranges>
 
 #include "engine/base/probe.h"
 #include "engine/rocks/core.h"
+#include "engine/rocks/erased_ranges.h"
 #include "engine/rocks/manifest.h"
 #include "engine/rocks/run_writer.h"
 #include "engine/rocks/table_format.h"
@@ -63,10 +65,21 @@ std::string Core::run_path() {
   return runs_folder_ + "/" + std::to_string(runs_++);
 }
 
-Result<void> Core::ingest(Handle family, const io::Run& run, Digests* digests) {
+Result<void> Core::ingest(Handle family, const io::Run& run, Digests* digests, Erasure* erasure) {
   if (run.changes.empty() && run.erase_ranges.empty()) return {};
   if (const auto fatal = broken()) return std::unexpected(*fatal);
   TRY_VOID(tell_of_rot(family));
+  Erasure unreported;
+  if (erasure == nullptr) erasure = &unreported;
+  if (run.erase_ranges.empty()) return write_and_link(family, run, digests, *erasure);
+  const std::size_t small_range_rows = options_.file_bytes / (32 << 10);  // 512 by default
+  std::deque<std::string> keys;
+  const io::Run narrowed = without_small_ranges(*db_, family, run, small_range_rows, keys);
+  return write_and_link(family, narrowed, digests, *erasure);
+}
+
+Result<void> Core::write_and_link(Handle family, const io::Run& run, Digests* digests,
+                                  Erasure& erasure) {
   RunWriter writer(*db_, family, run, options_.file_bytes);
   rocksdb::Options file_options(*database_options_, *family_options_);
   if (is_small(run)) file_options.table_factory = table_factory_of({.data_folder = {}});
@@ -75,17 +88,26 @@ Result<void> Core::ingest(Handle family, const io::Run& run, Digests* digests) {
   if (files.empty()) return done;  // The run only erases keys that are not stored.
   const std::vector<io::EraseRange> ranges = writer.ranges();
   const bool much = done && erases_much(family, ranges);
-  // Compaction rests until the files are gone: drop_files() relies on the run's range
-  // tombstones lying in a file that it does not drop.
-  if (much) db_->PauseBackgroundWork().PermitUncheckedError();
+  // No compaction of the family may start until the files are gone: drop_files() relies on the
+  // run's range tombstones lying in a file that it does not drop.
+  const auto set_paused = [&](const char* value) {
+    return db_->SetOptions(family, {{"disable_auto_compactions", value}}).ok();
+  };
+  const bool pauses =
+      much && erasure.may_drop_files && !db_->GetOptions(family).disable_auto_compactions;
+  const bool is_paused = pauses && set_paused("true");
   if (done) done = link_run(family, files);
-  if (done && much) done = drop_files(family, run, ranges);
-  if (much) db_->ContinueBackgroundWork().PermitUncheckedError();
+  if (done && is_paused) done = drop_files(family, run, ranges);
+  if (pauses) set_paused("false");
   if (!done) {
     for (const std::string& file : files) env_->DeleteFile(file).PermitUncheckedError();
     return done;
   }
   if (digests != nullptr) *digests = writer.digests();
+  erasure.is_much = much;
+  for (const io::EraseRange& range : ranges) {
+    erasure.tombstones.push_back({.first = std::string(range.from), .last = std::string(range.to)});
+  }
   writer.tidy_up();
   merge_level_0(family, run);
   return {};
@@ -102,15 +124,9 @@ Result<void> Core::link_run(Handle family, const std::vector<std::string>& files
 }
 
 bool Core::erases_much(Handle family, const std::vector<io::EraseRange>& ranges) {
-  for (const io::EraseRange& range : ranges) {
-    const rocksdb::Range asked(slice_of(range.from), slice_of(range.to));
-    std::uint64_t bytes = 0;
-    rocksdb::SizeApproximationOptions options;
-    options.include_files = true;
-    const Status status = db_->GetApproximateSizes(options, family, &asked, 1, &bytes);
-    if (status.ok() && bytes >= options_.file_bytes) return true;
-  }
-  return false;
+  return std::ranges::any_of(ranges, [&](const io::EraseRange& range) {
+    return stored_bytes_of(*db_, family, range) >= options_.file_bytes;
+  });
 }
 
 // Whole files of nothing but erased keys, dropped without reading them.  What is left of
@@ -160,6 +176,29 @@ Result<std::vector<std::pair<std::string, std::string>>> Core::tombstone_spans(H
   return spans;
 }
 
+Result<void> Core::compact_span(Handle family, const KeySpan& span, bool rewrites_new_files) {
+  PROBE("rocks.tombstones_compacted");
+  rocksdb::CompactRangeOptions options;
+  options.exclusive_manual_compaction = false;
+  options.bottommost_level_compaction = rewrites_new_files
+                                            ? rocksdb::BottommostLevelCompaction::kForce
+                                            : rocksdb::BottommostLevelCompaction::kForceOptimized;
+  const rocksdb::Slice from(span.first), to(span.last);
+  const Status status = db_->CompactRange(options, family, &from, &to);
+  if (!status.ok()) return std::unexpected(error_of(status, "cannot compact deleted ranges"));
+  return {};
+}
+
+// The file that has the tombstones may span the whole family, so its span would cost far more.
+Result<void> Core::compact_tombstones(Handle family, std::vector<KeySpan> tombstones) {
+  if (const auto fatal = broken()) return std::unexpected(*fatal);
+  const std::uint64_t gap_bytes = 4 * options_.file_bytes;
+  for (const KeySpan& span : join_neighbours(*db_, family, std::move(tombstones), gap_bytes)) {
+    TRY_VOID(compact_span(family, span, /*rewrites_new_files=*/false));
+  }
+  return {};
+}
+
 // RocksDB 7.8 takes a file in by its rows alone and forgets how far its range tombstones
 // reach, which would bring erased rows back.  So none leaves the house: what they cover
 // is compacted first.  The files that they covered whole are gone already.
@@ -167,18 +206,10 @@ Result<void> Core::settle_tombstones(Handle family) {
   for (int attempt = 0; attempt < 4; ++attempt) {
     TRY(spans, tombstone_spans(family));
     if (spans.empty()) return {};
-    PROBE("rocks.tombstones_compacted");
     for (auto& [first, last] : spans) {
       if (attempt > 0) widen_to_last_level(*db_, family, first, last);
-      rocksdb::CompactRangeOptions options;
-      options.exclusive_manual_compaction = false;
       // The first attempt spares the files that it has just written a second rewrite.
-      options.bottommost_level_compaction =
-          attempt == 0 ? rocksdb::BottommostLevelCompaction::kForceOptimized
-                       : rocksdb::BottommostLevelCompaction::kForce;
-      const rocksdb::Slice from(first), to(last);
-      const Status status = db_->CompactRange(options, family, &from, &to);
-      if (!status.ok()) return std::unexpected(error_of(status, "cannot compact deleted ranges"));
+      TRY_VOID(compact_span(family, {.first = first, .last = last}, attempt > 0));
     }
   }
   return fail(Code::retry_later, "deleted ranges are not compacted yet");

@@ -88,6 +88,11 @@ class RocksMachine::TimedFamily final : public io::Family {
     offload_.expect_long();
     return family_->ingest(std::move(run));
   }
+  bool is_export_slow() const override { return family_->is_export_slow(); }
+  Result<void> prepare_export() override {
+    offload_.expect_long();
+    return family_->prepare_export();
+  }
   Result<void> export_to(std::string_view folder) override {
     offload_.expect_long();
     return family_->export_to(folder);

@@ -82,6 +82,25 @@ TEST_F(CheckpointerTest, WhatIsCleanIsCopiedWhenSomebodyAsks) {
   }));
 }
 
+TEST_F(CheckpointerTest, CheckpointsGoOnWhileASnapshotIsPrepared) {
+  const auto sleep = [this](int seconds) {
+    EXPECT_TRUE(loop->fibers.sleep_until(loop->in(std::chrono::seconds(seconds))));
+  };
+  partition.family(0).preparation = [&sleep] { sleep(10); };
+  ASSERT_TRUE(partition.run([&] {
+    checkpointer->start();
+    for (std::uint64_t i = 1; i <= 3; ++i) {
+      ASSERT_TRUE(partition.submit(0, PartitionNode::invoke(tests::id_at(0, i), "Hang", "")));
+      checkpointer->look();
+      sleep(2);
+      EXPECT_EQ(partition.all[0]->dirt().dirty_bytes, 0U);
+      EXPECT_TRUE(snapshots.kept().empty());
+    }
+    sleep(10);
+    EXPECT_EQ(snapshots.trim_point(), partition.all[0]->applied());
+  }));
+}
+
 TEST_F(CheckpointerTest, AFullDiskTakesACleanPartitionAtOnce) {
   ASSERT_TRUE(partition.run([this] {
     const auto begun_within = [this](Duration span) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -34,6 +35,13 @@ class TestFamily : public io::Family {
   bool caches_know = false;  // peek() answers half of the keys; else none
   bool fails_scans = false;
   int ingests = 0;
+  std::function<void()> preparation;  // If set, exports are slow until it has run.
+
+  bool is_export_slow() const override { return preparation != nullptr; }
+  Result<void> prepare_export() override {
+    if (preparation) std::exchange(preparation, nullptr)();
+    return {};
+  }
 
   io::Peek peek(std::string_view key, std::string& value) override {
     if (!caches_know || hash64(key, ++peeks_) % 2 == 0) return io::Peek::unknown;
