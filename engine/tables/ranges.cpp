@@ -50,6 +50,10 @@ bool RangeSet::contains(std::string_view key) const {
   return after != ranges_.begin() && std::prev(after)->second > key;
 }
 
+std::string_view RangeSet::skip(std::string_view key) const {
+  return contains(key) ? std::string_view(std::prev(ranges_.upper_bound(key))->second) : key;
+}
+
 bool RangeSet::covers(std::string_view from, std::string_view to) const {
   if (from >= to) return true;
   const auto after = ranges_.upper_bound(from);

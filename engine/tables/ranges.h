@@ -29,6 +29,8 @@ class RangeSet {
 
   bool empty() const { return ranges_.empty(); }
   bool contains(std::string_view key) const;
+  std::string_view skip(
+      std::string_view key) const;  // the first key from there that is in no range
   bool covers(std::string_view from, std::string_view to) const;  // true when empty
   std::size_t bytes() const { return bytes_; }                    // in memory, about
 

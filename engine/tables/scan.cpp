@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
@@ -10,6 +11,11 @@
 #include "engine/tables/store.h"
 
 namespace perdure::tables {
+namespace {
+
+constexpr std::size_t erased_batch_bytes_max = 256 << 10;
+
+}  // namespace
 
 // The active layer with the rows that changed since put back as they were.
 class Scan::LiveSource : public Source {
@@ -90,13 +96,23 @@ void Scan::hold_layers() {
   saved_bytes_ = 0;
 }
 
+// A dropped hour lies at the start of its kind, and stays in the base until the next checkpoint.
+std::string Scan::first_visible_in_base() const {
+  std::string_view key = from_;
+  for (bool has_moved = true; has_moved && key < to_;) {
+    const std::string_view next = live_erased_.skip(frozen_ ? frozen_->erased().skip(key) : key);
+    has_moved = next != std::exchange(key, next);
+  }
+  return std::string(key == from_ ? key : std::min<std::string_view>(key, to_));
+}
+
 // The layers are held before the base is asked, so the base may already contain what
 // the frozen layer says, but never more.  It could if the active layer was frozen meanwhile: the
 // base has a checkpoint's rows before the store learns that it is complete.
 Result<void> Scan::open() {
   for (int attempt = 0; attempt < 4; ++attempt) {
     hold_layers();
-    TRY(cursor, store_.family_.scan(from_, to_));
+    TRY(cursor, store_.family_.scan(first_visible_in_base(), to_));
     cursor_ = std::move(cursor);
     if (live_ == store_.active_.get()) return {};
     PROBE("tables.scan_opened_again");
@@ -151,8 +167,10 @@ void Scan::merge_into(Rows& rows, std::size_t bytes_max) {
 
 Result<Scan::Rows> Scan::next(std::size_t bytes_max) {
   Rows rows;
-  while (rows.empty()) {
-    TRY_VOID(fill_base(bytes_max));
+  // The batches grow while all their rows are erased.
+  for (std::size_t batch_bytes = bytes_max; rows.empty();
+       batch_bytes = std::max(bytes_max, std::min(4 * batch_bytes + 64, erased_batch_bytes_max))) {
+    TRY_VOID(fill_base(batch_bytes));
     if (outrun_) return fail(Code::retry_later, "too many rows changed during the scan; retry it");
     const bool last = base_ended_;
     merge_into(rows, bytes_max);

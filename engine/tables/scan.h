@@ -62,6 +62,7 @@ class Scan {
   Scan(Store& store, std::string_view from, std::string_view to);
   Result<void> open();
   void hold_layers();
+  std::string first_visible_in_base() const;
   void save(std::string_view key, const Row* row);
   Result<void> fill_base(std::size_t bytes_max);
   void merge_into(Rows& rows, std::size_t bytes_max);

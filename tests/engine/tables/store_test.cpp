@@ -273,5 +273,22 @@ TEST_F(StoreTest, AScanThatIsRewrittenFasterThanItReadsGivesUp) {
   });
 }
 
+TEST_F(StoreTest, AScanPassesQuicklyOverErasedRanges) {
+  run([&] {
+    for (int i = 1000; i < 4000; ++i) family.rows["hour" + std::to_string(i)] = "result";
+    Store store(loop.fibers, family);
+    store.erase_range("hour", "hour2");
+    store.freeze();
+    store.erase_range("hour2", "hour3");
+    EXPECT_EQ(store.scan("hour", "i").value()->next(1).value().front().first, "hour3000");
+    EXPECT_TRUE(store.scan("hour1", "hour25").value()->next(1).value().empty());
+    EXPECT_EQ(family.scanned_rows, 1U);
+
+    EXPECT_EQ(store.scan("a", "i").value()->next(1).value().front().first, "hour3000");
+    EXPECT_LT(family.scanned_batches, 20U);
+    ASSERT_TRUE(store.write_frozen());
+  });
+}
+
 }  // namespace
 }  // namespace perdure::tables

@@ -35,6 +35,7 @@ class TestFamily : public io::Family {
   bool caches_know = false;  // peek() answers half of the keys; else none
   bool fails_scans = false;
   int ingests = 0;
+  std::size_t scanned_rows = 0, scanned_batches = 0;
   std::function<void()> preparation;  // If set, exports are slow until it has run.
 
   bool is_export_slow() const override { return preparation != nullptr; }
@@ -111,6 +112,8 @@ class TestFamily : public io::Family {
         bytes += rows[next_].first.size() + rows[next_].second.size();
         batch.push_back(rows[next_]);
       }
+      family_.scanned_rows += batch.size();
+      ++family_.scanned_batches;
       return batch;
     }
 
