@@ -77,10 +77,9 @@ std::uint64_t invocations_in(const tables::Summary& summary) {
 Expiry::Expiry(io::World& world, tables::Store& store, Proposer& proposer, const Bounds& bounds)
     : world_(world), store_(store), proposer_(proposer), bounds_(bounds), changed_(world.fibers) {}
 
+// A later hour wakes the sweeper too, because the wall clock may have stepped during its rest.
 void Expiry::will_expire(tables::Bucket bucket) {
-  const bool first = buckets_.empty() || bucket < *buckets_.begin();
-  buckets_.insert(bucket);
-  if (first) changed_.notify_all();
+  if (buckets_.insert(bucket).second) changed_.notify_all();
 }
 
 // The earliest hour of each kind: those after it are found when it is swept.

@@ -94,5 +94,24 @@ TEST_F(ExpiredHour, IsSweptAgainIfTheClockGoesBack) {
   EXPECT_EQ(rows_after(0s, tables::Kind::ended), 0U);
 }
 
+TEST(Expiry, NoticesAStepOfTheClockWhenAnInvocationEnds) {
+  PartitionNode node;
+  node.start();
+  node.lead();
+  ASSERT_TRUE(node.run([&] {
+    const auto complete = [&](std::uint64_t number) {
+      const wire::InvocationId id = tests::id_at(0, number);
+      ASSERT_TRUE(node.submit(0, PartitionNode::invoke(id, "Echo", "x")));
+      EXPECT_EQ(node.outcome(0, id), "x");
+      ASSERT_TRUE(node.node.loop->fibers.sleep_until(node.node.loop->in(1s)));
+    };
+    complete(1);
+    node.clock.value().ahead = 3h;
+    complete(2);
+    EXPECT_FALSE(node.store(0).read(tables::ended_key(tests::id_at(0, 1))).value());
+  }));
+  node.stop();
+}
+
 }  // namespace
 }  // namespace perdure::processor::expiry_test
