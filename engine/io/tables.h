@@ -96,7 +96,7 @@ class Family {
   // Starts background compactions of all that was ingested more than `age` ago, which removes the
   // rows that it erased or overwrote from the files. It does not wait for them.
   virtual Result<void> compact_older_than(std::chrono::seconds /*age*/) { return {}; }
-  // Whether export_to() would first have to compact much that was erased. Never parks.
+  // Whether export_to() would first have to compact erased ranges. Never parks.
   virtual bool is_export_slow() const { return false; }
   // Does that compaction now. It must not start during an ingest(), but one may start during it.
   virtual Result<void> prepare_export() { return {}; }

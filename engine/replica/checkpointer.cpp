@@ -200,7 +200,7 @@ Result<void> Checkpointer::checkpoint(const Subject& subject) {
   return {};
 }
 
-// The first checkpoint after a preparation has its snapshot, even if it has erased much again.
+// The first checkpoint after a preparation has its snapshot, even if it has erased a range again.
 bool Checkpointer::defers_snapshot(const Subject& subject) {
   const PartitionId partition = subject.partition.owner().partition;
   if (preparing_ == partition) return true;

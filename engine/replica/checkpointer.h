@@ -11,9 +11,9 @@
 // A partition that has become idle gets one more snapshot, which frees its log and the rows
 // that only its older snapshot has kept.
 //
-// After much was erased, a snapshot needs a long compaction first. The partitions take turns at it,
-// and go on with checkpoints but without snapshots, so that their dirty rows do not fill the
-// memory.
+// After a large range was erased, a snapshot needs a long compaction first. The partitions take
+// turns at it, and go on with checkpoints but without snapshots, so that their dirty rows do not
+// fill the memory.
 //
 // Tables that take no checkpoint, time after time, will not by themselves: their database
 // may have stopped for good.  Then give_up says so, once; a new process opens it anew, and

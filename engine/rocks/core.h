@@ -53,7 +53,6 @@ class Core {
   struct Erasure {
     bool may_drop_files = true;            // The caller clears it while compact_tombstones() runs.
     std::vector<KeySpan> tombstones = {};  // the ranges that were not erased row by row
-    bool is_much = false;
   };
   Result<void> ingest(Handle family, const io::Run& run, Digests* digests = nullptr,
                       Erasure* erasure = nullptr);

@@ -98,16 +98,14 @@ class RocksFamily : public io::Family {
     });
     is_writing_ = false;
     digests_ = std::move(digests);
-    has_erased_much_ |= erasure.is_much;
     // If they are forgotten, the export still finds them in the files.
     if (tombstones_.size() > remembered_tombstones_max) tombstones_.clear();
     std::ranges::move(erasure.tombstones, std::back_inserter(tombstones_));
     return may_pass(std::move(done));
   }
-  bool is_export_slow() const override { return has_erased_much_; }
+  bool is_export_slow() const override { return !tombstones_.empty(); }
   Result<void> prepare_export() override {
     CHECK(!is_writing_ && !is_preparing_);
-    has_erased_much_ = false;
     if (tombstones_.empty()) return {};
     std::vector<KeySpan> spans = std::exchange(tombstones_, {});
     is_preparing_ = true;
@@ -132,7 +130,6 @@ class RocksFamily : public io::Family {
   }
 
   Result<void> export_to(std::string_view folder) override {
-    has_erased_much_ = false;
     std::vector<KeySpan> spans = std::exchange(tombstones_, {});
     return may_pass(away(offload_, [&]() -> Result<void> {
       TRY(handle, made());
@@ -195,7 +192,6 @@ class RocksFamily : public io::Family {
   Cursors cursors_{offload_, core_};
   Core::Digests digests_;            // of the last run
   std::vector<KeySpan> tombstones_;  // that were ingested and not compacted since
-  bool has_erased_much_ = false;
   bool is_preparing_ = false;
   bool is_writing_ = false;        // A family has one writer (io/tables.h).
   SpinLock lock_;                  // handle_: set elsewhere, while the loop peeks

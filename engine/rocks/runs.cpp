@@ -104,7 +104,6 @@ Result<void> Core::write_and_link(Handle family, const io::Run& run, Digests* di
     return done;
   }
   if (digests != nullptr) *digests = writer.digests();
-  erasure.is_much = much;
   for (const io::EraseRange& range : ranges) {
     erasure.tombstones.push_back({.first = std::string(range.from), .last = std::string(range.to)});
   }

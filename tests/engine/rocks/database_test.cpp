@@ -142,6 +142,9 @@ TEST(RocksRetention, AnErasedBucketGivesItsFilesBack) {
       rows["z/last"] = std::to_string(checkpoint);
       ASSERT_TRUE(ingest(*family, rows));
     }
+    // A file that a running compaction reads cannot be dropped.
+    while (family->reclaim().value()) {
+    }
     const auto before = host.database().usage().file_bytes;
     ASSERT_GT(before, 4'000'000u);
     ASSERT_TRUE(ingest(*family, {{"a/applied", "24"}}, {{"bucket0/", "bucket00"}}));
@@ -311,7 +314,9 @@ TEST_F(RocksRot, AScanSaysSoAndLeavesNothingOut) {
 }
 
 TEST_F(RocksRot, SoDoesAScanAmongErasedRanges) {
+  ASSERT_TRUE(ingest(*family, {{"x1", ""}, {"x2", ""}, {"x3", ""}}));
   ASSERT_TRUE(ingest(*family, {}, {{"x", "y"}}));
+  ASSERT_TRUE(family->is_export_slow());  // It has a range tombstone.
   EXPECT_TRUE(is_corrupt((*family->scan("", "z"))->next(1 << 20)));
 }
 
@@ -353,6 +358,9 @@ TEST_F(RocksRot, IsNotImported) {
 }
 
 TEST_F(RocksRot, ThatCompactionMeetsStopsNoOtherFamily) {
+  // Ranges with fewer rows would be erased without a compaction.
+  ASSERT_TRUE(ingest(*family, {{"01", ""}, {"02", ""}}));
+  ASSERT_TRUE(ingest(*family, {{"c1", ""}, {"c2", ""}}));
   ASSERT_TRUE(ingest(*family, {}, {{"0", "a0"}, {"b0", "d"}}));
   EXPECT_TRUE(is_corrupt(family->export_to("compacted")));
   EXPECT_FALSE(host.database().broken());

@@ -73,14 +73,21 @@ TEST_F(ErasedRanges, AnExportRewritesNothingAfterSmallRanges) {
   });
 }
 
-TEST_F(ErasedRanges, AnExportSparesWhatLiesBetweenTwoRanges) {
+TEST_F(ErasedRanges, AnExportSparesTheLastLevelBetweenTwoRanges) {
   host.run([this] {
     fill();
+    const std::string value(1000, 'v');
+    for (int number = 0; number < stored_rows; number += stored_rows / 4) {
+      const std::string first = key(number), last = key(number + (stored_rows / 4) - 1);
+      ASSERT_TRUE(family->ingest(
+          {.erase_ranges = {},
+           .changes = {{.key = first, .value = value}, {.key = last, .value = value}}}));
+    }
     ASSERT_TRUE(family->ingest({.erase_ranges = {{.from = "row0010", .to = "row0030"},
                                                  {.from = "row5900", .to = "row5920"}},
                                 .changes = {}}));
     ASSERT_TRUE(family->export_to("export"));
-    EXPECT_LE(rewritten_files(), 4U);
+    EXPECT_LT(rewritten_files(), before.size() * 2 / 3);
     EXPECT_EQ(rows_of_export(), stored_rows - 40);
   });
 }
