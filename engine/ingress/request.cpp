@@ -150,7 +150,7 @@ std::optional<Reply> Request::run() {
 
 std::optional<Reply> Request::call(const route::Call& found) {
   if (const auto refusal = check_head(found)) return refused(*refusal);
-  if (is_memory_short()) return shed(memory_is_short);
+  if (is_memory_short()) return shed_for_memory();
   auto read = read_body(options_.body_bytes_max);
   if (auto* instead = std::get_if<MaybeReply>(&read)) return std::move(*instead);
   std::string& body = std::get<Body>(read).bytes;

@@ -84,6 +84,7 @@ class Request {
   void body_is_gone();
   bool is_memory_short() const;
   Reply shed(std::string message) const;  // with status 429
+  Reply shed_for_memory() const;
   Result<Admitted> submit(Submission&, wire::Record);
   Result<Admitted> submit_once(Submission, wire::Record);
   Result<Answer> await(const wire::InvocationId&);

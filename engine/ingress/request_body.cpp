@@ -85,10 +85,13 @@ bool Request::is_memory_short() const {
 
 Reply Request::shed(std::string message) const {
   needs_.trace.count("ingress.requests.shed");
-  const bool lacks_cause = message == memory_is_short && needs_.largest_backlog;
-  if (const std::string service = lacks_cause ? needs_.largest_backlog() : ""; !service.empty())
-    message += backlog_of(service);
   return refused({.status = 429, .message = std::move(message)});
+}
+
+Reply Request::shed_for_memory() const {
+  const std::string service = needs_.largest_backlog ? needs_.largest_backlog() : "";
+  return shed("the server is short of memory, retry later" +
+              (service.empty() ? "" : backlog_of(service)));
 }
 
 }  // namespace perdure::ingress

@@ -14,7 +14,7 @@ constexpr std::size_t target_bytes_max = 1 << 20;  // JSON that we read takes ma
 }  // namespace
 
 std::optional<Reply> Request::retrieve(const wire::InvocationId& id, Ask ask) {
-  if (is_memory_short()) return shed(memory_is_short);
+  if (is_memory_short()) return shed_for_memory();
   switch (ask) {
     case Ask::attach: return attach(id);
     case Ask::output: return output(id);

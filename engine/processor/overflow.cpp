@@ -26,7 +26,7 @@ bool Overflow::offer(const wire::InvocationId& id, bool is_awaited) {
 Result<void> Overflow::run() {
   while (true) {
     while (undecided_.empty()) TRY_VOID(offered_.wait());
-    const Result<void> decided = decide_next();
+    Result<void> decided = decide_next();
     if (decided) continue;
     if (decided.error().code != Code::retry_later) return decided;
     TRY_VOID(parts_.fibers.sleep_until(parts_.fibers.now() + overflow_pause));
