@@ -19,7 +19,8 @@ def send_all(node, path):
     """Returns the responses that were not 202."""
     def client(number):
         refusals = set()
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.ports["ingress"], timeout=PATIENT)) as link:
+        link = http.client.HTTPConnection("127.0.0.1", node.ports["ingress"], timeout=PATIENT)
+        with contextlib.closing(link):
             for key in range(number, SENDS, CLIENTS):
                 link.request("POST", path.format(key), "1", {"content-type": "application/json"})
                 response = link.getresponse()
@@ -33,7 +34,7 @@ def send_all(node, path):
 
 
 def serves_neighbour(node):
-    statuses = {request(node, "ingress", "POST", "/Echo/echo" + way, "a")[0] for way in ("", "/send") for _ in range(50)}
+    statuses = {request(node, "ingress", "POST", path, "a")[0] for path in ["/Echo/echo", "/Echo/echo/send"] * 50}
     drains(node, "Echo")
     return statuses == {200, 202}
 
@@ -67,7 +68,10 @@ def silent_deployment(accepts):
                 yield f"{when}, another service is served", serves_neighbour(node)
                 wait_until(lambda: "service Counter has a backlog" in site.ask(node, "cluster", "status")[1], PATIENT,
                            f"{when}, the status names the service")
-                yield f"{when}, much of the backlog is on disk: {in_memory(node)} are not", in_memory(node) < SENDS * 0.6
+                wait_until(lambda: metric(node, 'perdure_backlog_in_memory{service="Counter"}') > 0, PATIENT,
+                           f"{when}, so does a metric")
+                count = in_memory(node)
+                yield f"{when}, much of the backlog is on disk: {count} are not", count < SENDS * 0.6
                 node.kill()
                 node.start()
             insist(node, "admin", "POST", "/jobs", {"action": "kill", "filter": "target_service_name = 'Counter'"})

@@ -104,8 +104,9 @@ def single_server(binary, folder):
             fresh[f'perdure_invocations_completed_total{{{HANDLER},outcome="failure"}}'] == 0
         for path in [ROOT / "deploy/grafana/perdure.json", ROOT / "deploy/prometheus/alerts.yml",
                      *ROOT.glob("docs/user/*.md")]:
-            # The gauges of Kafka are declared, but have series only for a subscription.
-            unknown = list(unknown_in(path, [*fresh, *(name for name in types if name.startswith("perdure_kafka_"))]))
+            # These gauges are declared, but have series only for a subscription or a backlog.
+            declared = [name for name in types if name.startswith(("perdure_kafka_", "perdure_backlog_in_memory"))]
+            unknown = list(unknown_in(path, [*fresh, *declared]))
             yield f"{path.name} names only exported metrics and labels: {unknown}", not unknown
 
         for key in range(10):

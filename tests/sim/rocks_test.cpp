@@ -158,7 +158,10 @@ TEST(RocksOnSimulatedDisk, AFailedCompactionOutputNeitherAbortsNorLosesRows) {
       host.start(on_shard_0([&](io::World& world) {
         const auto family = world.tables.open("partition-1").value();
         if (host.incarnation() == 1) {
-          ASSERT_TRUE(ingest(*family, {{"a", "1"}, {"b", "2"}}));
+          Rows rows = {{"a", "1"}, {"b", "2"}};
+          // A range with fewer rows would be erased row by row.
+          for (int i = 0; i < 1000; ++i) rows.emplace("a" + std::to_string(i), "1");
+          ASSERT_TRUE(ingest(*family, rows));
           io::Run deletion;
           deletion.erase_ranges.push_back({"a", keeps_a_row ? "b" : "c"});
           ASSERT_TRUE(family->ingest(std::move(deletion)));
