@@ -220,7 +220,10 @@ std::string Fleet::unrest() const {
   std::map<PartitionId, Applied> applied;
   for (const Seen& server : look()) {
     for (const PartitionId id : replicated_on(*server.host)) {
-      const Lsn here = server.replica(id)->partition()->applied();
+      const processor::Partition* const partition = server.replica(id)->partition();
+      if (partition == nullptr)  // It has left the placement, or unformed() would have said so.
+        return fmt::format("{} still closes partition {}", server.host->name(), id.raw());
+      const Lsn here = partition->applied();
       const auto [there, first] = applied.emplace(id, Applied{here, server.host});
       if (there->second.lsn == here) continue;
       return fmt::format(
