@@ -11,6 +11,7 @@ namespace {
 struct Seen {
   Nodes all;                            // who answered
   Nodes believed, believed_and_sealed;  // with authority
+  Nodes writable;
   bool any_sealed = false;
   Offset highest, highest_sealed;  // held
   Offset committed;                // known
@@ -25,6 +26,7 @@ Seen look(const std::vector<Member>& nodeset, const std::vector<TailAnswer>& ans
   for (const TailAnswer& answer : answers) {
     if (!is_member(nodeset, answer.node)) continue;
     seen.all.push_back(answer.node);
+    if (answer.writable) seen.writable.push_back(answer.node);
     seen.highest = std::max(seen.highest, answer.last);
     seen.committed = std::max(seen.committed, answer.known_committed);
     if (answer.authoritative) seen.believed.push_back(answer.node);
@@ -129,12 +131,12 @@ std::optional<Relocation> plan_relocation(const std::vector<Member>& nodeset,
                                           Replication required) {
   const Seen seen = look(nodeset, answers);
   if (!is_f_majority(nodeset, replication, seen.believed_and_sealed) ||
-      is_write_quorum(nodeset, replication, seen.all))
+      is_write_quorum(nodeset, replication, seen.writable))
     return std::nullopt;
   const Offset last = last_to_keep(nodeset, replication, answers, seen, doubtful);
   if (seen.highest_sealed < seen.committed || last == seen.committed) return std::nullopt;
   std::vector<Member> widened = nodeset;
-  Nodes usable = seen.all;
+  Nodes usable = seen.writable;
   for (const Member& spare : spares) {
     if (is_member(widened, spare.node)) continue;
     widened.push_back(spare);

@@ -54,6 +54,7 @@ struct TailAnswer {
   Offset known_committed;  // that a writer has told it
   bool sealed = false;
   bool authoritative = true;  // "nothing here" is to be believed
+  bool writable = true;       // False if a copy to it has failed. Only plan_relocation() asks.
 };
 
 struct AskMore {};    // these answers do not say; wait for others, or for a change
@@ -89,8 +90,9 @@ inline TailDecision find_tail(const std::vector<Member>& nodeset, Replication re
   return find_tail(nodeset, replication, answers, {nodeset, replication}, doubtful);
 }
 
-// A repair for members that know where the loglet ends, but are no write quorum. Nodes from outside
-// the nodeset take the missing copies, and the chain adds them to it when it records the tail.
+// A repair for members that know where the loglet ends, but of which too few can store a copy.
+// Nodes from outside the nodeset take the missing copies, and the chain adds them to it when it
+// records the tail.
 // Each of `to` receives all of the records, so that no copy gets a hole above the committed offset.
 struct Relocation {
   Offset first, last;

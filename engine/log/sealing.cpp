@@ -130,7 +130,11 @@ class Journey {
       if (!decision) return std::unexpected(decision.error());
       const bool decided = !std::holds_alternative<AskMore>(*decision) &&
                            !std::holds_alternative<SealFirst>(*decision);
-      relocation_ = decided ? std::nullopt : find_relocation(survey, place);
+      // A member whose disk hangs still answers, but a repair cannot count on it.
+      const bool lacks_targets = std::holds_alternative<Repair>(*decision) && !unwritable_.empty();
+      relocation_ = decided && !lacks_targets ? std::nullopt : find_relocation(survey, place);
+      PROBE_IF(decided && relocation_, "log.relocated_from_unwritable_member");
+      if (!relocation_) unwritable_.clear();  // They get another chance.
       if (decided || relocation_) return *decision;
       TRY_VOID(pause(ask_anew));
     }
@@ -169,11 +173,13 @@ class Journey {
     if (reach_.fibers.now() < uses_spares_from_ || reach_.servers == nullptr) return std::nullopt;
     std::vector<Member> spares;
     for (const Candidate& candidate : reach_.servers->members()) {
-      if (candidate.alive && candidate.state == StorageState::read_write)
+      if (candidate.alive && candidate.state == StorageState::read_write &&
+          !unwritable_.contains(candidate.member.node))
         spares.push_back(candidate.member);
     }
-    return plan_relocation(place.nodeset, place.replication,
-                           as_answers(survey.answers(), reach_.states()), spares, doubtful_,
+    std::vector<TailAnswer> answers = as_answers(survey.answers(), reach_.states());
+    for (TailAnswer& answer : answers) answer.writable = !unwritable_.contains(answer.node);
+    return plan_relocation(place.nodeset, place.replication, answers, spares, doubtful_,
                            required_ ? required_() : place.replication);
   }
 
@@ -297,7 +303,10 @@ class Journey {
                                std::min(deadline, deadline_));
         };
         const auto written = transfer_timeout_.run(reach_.fibers, write);
-        if (!written) failed_targets_.insert(to);
+        if (!written) {
+          failed_targets_.insert(to);
+          unwritable_.insert(to);
+        }
         TRY_VOID(written);
       }
       first = last.next();
@@ -344,6 +353,7 @@ class Journey {
   Offset trimmed_;  // by any node that has sent a digest
   TransferTimeout transfer_timeout_;
   std::set<NodeId> failed_targets_;  // of copies
+  std::set<NodeId> unwritable_;      // the same, since no relocation was last possible
   Instant uses_spares_from_ = io::never;
   std::function<Replication()> required_;
   std::optional<Relocation> relocation_;  // if the latest answers need one

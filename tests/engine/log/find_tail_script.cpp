@@ -1,6 +1,6 @@
 // Asks find_tail() from text.  `nodes` begins anew: nodes n=3 copies=2, or with gone=3; after
 // `full` nothing can be repaired for want of room.  Each `says` adds or replaces one answer and
-// prints the decision: says by=1 last=7 committed=5 sealed=1 wiped=0.
+// prints the decision: says by=1 last=7 committed=5 sealed=1 wiped=0 hangs=0.
 // `relocate spares=4,5` prints the repair that uses those nodes, and `required=2` lowers the
 // replication.
 #include "engine/log/find_tail.h"
@@ -34,7 +34,8 @@ class Bench {
                           .last = Offset(number(c, "last")),
                           .known_committed = Offset(number(c, "committed")),
                           .sealed = number(c, "sealed") != 0,
-                          .authoritative = number(c, "wiped") == 0});
+                          .authoritative = number(c, "wiped") == 0,
+                          .writable = number(c, "hangs") == 0});
     } else {
       return "no such verb: " + c.verb + "\n";
     }
