@@ -360,7 +360,8 @@ Result<void> Archiver::restore(PartitionId id, Lsn at_least, tables::Snapshots& 
   BucketSource source(repository_, catalog, *catalog.latest, id);
   const processor::Owner owner{
       .partition = id, .partitions = catalog.partitions(), .features = parts_.features};
-  TRY_VOID(rebuild(parts_.world, owner, source, {.through = catalog.archived(id)}, into));
+  const RebuildTarget target{.through = catalog.archived(id), .fits = parts_.fits};
+  TRY_VOID(rebuild(parts_.world, owner, source, target, into));
   parts_.world.trace.event(io::Level::info, "backup.replica.restored",
                            {{"partition", id.raw()}, {"lsn", catalog.archived(id).raw()}});
   return {};

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -29,7 +30,8 @@ class Archiver final : public replica::Archive {
     const cluster::Layout& layout;
     io::Objects& bucket;
     replica::Checkpointer& checkpointer;
-    std::uint32_t features = 0;  // of this release
+    std::uint32_t features = 0;                    // of this release
+    std::function<bool(std::uint64_t)> fits = {};  // see RebuildTarget
   };
   explicit Archiver(const Parts& parts);
   ~Archiver() override;

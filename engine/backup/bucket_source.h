@@ -17,6 +17,7 @@ class BucketSource final : public Source {
                std::uint64_t* downloaded = nullptr);
 
   std::vector<Lsn> bases() const override;
+  std::uint64_t bytes_of(std::size_t index) const override { return snapshots_.at(index).bytes; }
   Result<void> fetch(std::size_t index, tables::Snapshots& into) override;
   // Ends at the point's cut. Error: corrupt, if an object is damaged or missing.
   Result<Records> read(Lsn from) override;

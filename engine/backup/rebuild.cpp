@@ -6,6 +6,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/knob.h"
 #include "engine/base/number.h"
+#include "engine/base/probe.h"
 #include "engine/io/disk.h"
 #include "engine/io/trace.h"
 #include "engine/processor/partition.h"
@@ -40,6 +41,17 @@ class NeverLeads final : public processor::Handlers, public processor::Outbound 
   Result<void> deliver(PartitionId, const std::string&) override { UNREACHABLE(); }
 };
 
+Result<void> check_space(const RebuildTarget& target, std::uint64_t bytes) {
+  if (!target.fits || target.fits(bytes)) return {};
+  PROBE("backup.rebuild_lacks_space");
+  return fail(Code::full, "the disk has no space for another " + std::to_string(bytes) + " bytes");
+}
+
+Result<Lsn> checkpoint(processor::Partition& partition, const RebuildTarget& target) {
+  TRY_VOID(check_space(target, partition.dirt().dirty_bytes));
+  return partition.checkpoint();
+}
+
 Result<void> import_snapshot(io::World& world, PartitionId id, Source& source, std::size_t index) {
   tables::Snapshots staging(world.disk, world.trace, id, scratch_of(id));
   TRY_VOID(staging.open());
@@ -52,13 +64,14 @@ Result<void> import_snapshot(io::World& world, PartitionId id, Source& source, s
 
 // Returns the LSN of the base that the scratch tables now have.
 Result<Lsn> import_base(io::World& world, PartitionId id, Source& source,
-                        std::optional<Lsn> limit) {
+                        const RebuildTarget& target) {
   const std::vector<Lsn> bases = source.bases();
   std::optional<Error> first_error;
   for (std::size_t i = 0; i < bases.size(); ++i) {
-    if (limit && bases[i] > *limit) continue;
+    if (target.through && bases[i] > *target.through) continue;
     TRY_VOID(remove_scratch(world, id));
     if (bases[i] == Lsn(0)) return Lsn(0);
+    TRY_VOID(check_space(target, source.bytes_of(i)));
     const Result<void> imported = import_snapshot(world, id, source, i);
     if (imported) return bases[i];
     if (imported.error().code != Code::corrupt) return std::unexpected(imported.error());
@@ -72,7 +85,8 @@ Result<Lsn> import_base(io::World& world, PartitionId id, Source& source,
 }
 
 Result<void> replay(io::World& world, processor::Partition& partition, Source& source,
-                    std::optional<Lsn> through) {
+                    const RebuildTarget& target) {
+  const std::optional<Lsn> through = target.through;
   while (!through || partition.applied() < *through) {
     TRY(records, source.read(partition.applied().next()));
     if (records.empty() && !through) break;
@@ -91,7 +105,7 @@ Result<void> replay(io::World& world, processor::Partition& partition, Source& s
       TRY_VOID(partition.follow(rest.first(count)));
       rest = rest.subspan(count);
       if (partition.dirt().dirty_bytes >= knob("backup.rebuild_dirty_bytes", dirty_bytes_max))
-        TRY_VOID(partition.checkpoint());
+        TRY_VOID(checkpoint(partition, target));
       TRY_VOID(world.fibers.sleep_until(world.fibers.now()));
     }
   }
@@ -100,7 +114,7 @@ Result<void> replay(io::World& world, processor::Partition& partition, Source& s
 
 Result<Rebuilt> rebuild_in_scratch(io::World& world, const processor::Owner& owner, Source& source,
                                    const RebuildTarget& target, tables::Snapshots& into) {
-  TRY(base, import_base(world, owner.partition, source, target.through));
+  TRY(base, import_base(world, owner.partition, source, target));
   TRY(family, world.tables.open(scratch_of(owner.partition)));
   tables::Store store(world.fibers, *family);
   NeverLeads nobody;
@@ -118,13 +132,13 @@ Result<Rebuilt> rebuild_in_scratch(io::World& world, const processor::Owner& own
     last_record = record.at;
     if (target.record_messages) recorder.applied(lsn, record, changes);
   });
-  TRY_VOID(replay(world, partition, source, target.through));
+  TRY_VOID(replay(world, partition, source, target));
   for (const auto& [sender, seq] : target.received) {
     std::string mark;
     put_be(mark, seq);
     store.put(tables::source_key(sender), std::move(mark));
   }
-  TRY_VOID(partition.checkpoint());
+  TRY_VOID(checkpoint(partition, target));
   TRY_VOID(save_snapshots(*family, partition.applied(), into));
   return Rebuilt{.applied = partition.applied(),
                  .epoch = partition.epoch(),

@@ -23,7 +23,7 @@
 
 namespace perdure::backup {
 
-// The snapshots and committed log records of one partition. All calls but bases() park.
+// The snapshots and committed log records of one partition. fetch() and read() park.
 class Source {
  public:
   using Records = std::vector<std::pair<Lsn, std::string>>;
@@ -31,6 +31,7 @@ class Source {
   virtual ~Source() = default;
   // The LSNs from which a rebuild may start, best first. 0 stands for empty tables.
   virtual std::vector<Lsn> bases() const = 0;
+  virtual std::uint64_t bytes_of(std::size_t /*index*/) const { return 0; }  // 0: unknown
   // Adds the snapshot bases()[index] to `into`. Error: corrupt, if another should be tried.
   virtual Result<void> fetch(std::size_t index, tables::Snapshots& into) = 0;
   // Consecutive records that start at `from`; none, if the source ends before it.
@@ -43,6 +44,8 @@ struct RebuildTarget {
   // Replaces the highest seq that the partition has received from these senders. A sender that has
   // lost records uses their seqs again, and its new messages must not be taken for duplicates.
   std::map<PartitionId, std::uint64_t> received = {};
+  // Whether the disk can spare this many more bytes. A running node must keep its reserve.
+  std::function<bool(std::uint64_t)> fits = {};
 };
 
 struct Rebuilt {
@@ -53,7 +56,8 @@ struct Rebuilt {
 };
 
 // On success, replaces the snapshots in `into`. Parks. Errors: corrupt, if no base is intact or
-// records are missing; invalid, for records of a newer release; those of the source and the disk.
+// records are missing; invalid, for records of a newer release; full, by RebuildTarget::fits; those
+// of the source and the disk.
 Result<Rebuilt> rebuild(io::World&, const processor::Owner&, Source&, const RebuildTarget&,
                         tables::Snapshots& into);
 

@@ -87,6 +87,12 @@ Result<void> open_archiver(Shard::Rooms& r) {
   TRY_VOID(backup::remove_leftovers(r.world, [&r](PartitionId partition) {
     return r.layout.shard_of(partition) == r.world.peers.self().shard;
   }));
+  // Replicas open before the disk is first measured, and a rebuild writes fast.
+  const auto fits = [&r](std::uint64_t bytes) {
+    cluster::DiskSpace space = r.state->disk();
+    space.free_bytes = r.world.disk.bytes_free().value_or(UINT64_MAX);
+    return space.fits(bytes);
+  };
   r.archiver =
       std::make_unique<backup::Archiver>(backup::Archiver::Parts{.world = r.world,
                                                                  .rpc = r.rpc,
@@ -94,7 +100,8 @@ Result<void> open_archiver(Shard::Rooms& r) {
                                                                  .layout = r.layout,
                                                                  .bucket = *r.bucket,
                                                                  .checkpointer = *r.checkpointer,
-                                                                 .features = r.options.features});
+                                                                 .features = r.options.features,
+                                                                 .fits = fits});
   return {};
 }
 
