@@ -5,6 +5,7 @@
 #include "engine/base/growth.h"
 #include "engine/base/knob.h"
 #include "engine/ingress/request.h"
+#include "engine/ingress/request_common.h"
 #include "engine/io/admission.h"
 #include "engine/io/media_type.h"
 #include "engine/io/memory.h"
@@ -90,8 +91,7 @@ Reply Request::shed(std::string message) const {
 
 Reply Request::shed_for_memory() const {
   const std::string service = needs_.largest_backlog ? needs_.largest_backlog() : "";
-  return shed("the server is short of memory, retry later" +
-              (service.empty() ? "" : backlog_of(service)));
+  return shed(memory_is_short + (service.empty() ? "" : backlog_of(service)));
 }
 
 }  // namespace perdure::ingress

@@ -10,6 +10,7 @@
 namespace perdure::ingress {
 
 inline constexpr std::string_view idempotency_key_header = "idempotency-key";
+inline constexpr const char* memory_is_short = "the server is short of memory, retry later";
 
 inline Refusal bad(std::string message) { return {.status = 400, .message = std::move(message)}; }
 
