@@ -14,6 +14,8 @@ namespace {
 constexpr Duration watch_timeout = std::chrono::minutes(10);
 constexpr Duration retry_interval = std::chrono::seconds(1);
 constexpr std::size_t actions_in_flight = 64;
+// An action costs about as much as a call, and would otherwise take half of a busy server.
+constexpr Duration action_interval = std::chrono::microseconds(400);
 // Each listing reads all unfinished invocations, so one listing serves many pages.
 constexpr std::size_t listing_size_max = 20'000, listing_size_min = 100;
 
@@ -178,9 +180,12 @@ std::vector<Outcome> Runner::act_on_page(const StoredJob& stored) {
   std::size_t finished = 0;
   io::Event progress(parts_.world.fibers);
   io::Group workers(parts_.world.fibers);
+  const Instant began = parts_.world.fibers.now();
   const auto work = [&] {
     while (next < ids.size() && !workers.cancelled()) {
       const std::size_t item = next++;
+      const Instant due = began + action_interval * static_cast<std::int64_t>(item);
+      if (due > parts_.world.fibers.now() && !parts_.world.fibers.sleep_until(due)) return;
       outcomes[item] = act_on(stored, ids[item]);
       ++finished;
       progress.notify_all();

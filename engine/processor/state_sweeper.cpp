@@ -20,7 +20,7 @@ constexpr milliseconds sweep_rest_min = std::chrono::seconds(1);
 // The wall clock may step while the sweeper rests.
 constexpr milliseconds sweep_rest_max = std::chrono::minutes(1);
 // Of a backlog of objects, in one partition.
-constexpr Duration object_interval = milliseconds(2);
+constexpr Duration object_interval = milliseconds(8);
 constexpr Duration sweep_retry_pause = milliseconds(200);
 constexpr Duration confirm_schema_within = std::chrono::seconds(5);
 // Of the objects in one record, whose keys may be long.
