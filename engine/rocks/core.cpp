@@ -77,8 +77,8 @@ rocksdb::ColumnFamilyOptions family_options_of(const Options& options) {
   family.level_compaction_dynamic_level_bytes = true;
   family.level0_file_num_compaction_trigger = level_0_files_max;
   // From here on an export waits for the compaction of level 0, and the next checkpoint for the
-  // export. That bounds the level, but the files that arrive during one compaction must fit.
-  family.level0_slowdown_writes_trigger = 4 * level_0_files_max;
+  // export. That bounds the level if ingest_delay() does not.
+  family.level0_slowdown_writes_trigger = 8 * level_0_files_max;
   family.level0_stop_writes_trigger = family.level0_slowdown_writes_trigger;
   family.target_file_size_base = options.file_bytes;
   family.max_bytes_for_level_base = options.file_bytes * 8;

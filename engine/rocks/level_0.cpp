@@ -2,10 +2,13 @@
 
 #include <rocksdb/db.h>
 
+#include <algorithm>
 #include <mutex>
 #include <numeric>
 #include <utility>
 #include <vector>
+
+#include "engine/base/number.h"
 
 namespace perdure::rocks {
 namespace {
@@ -94,6 +97,25 @@ struct Level0Merger::Job {
   Family family;
   std::string appended_from;
 };
+
+std::chrono::microseconds ingest_delay(std::size_t files, std::uint64_t run_bytes) {
+  // With n files too many, a family is written at 1/n of this rate.
+  constexpr std::uint64_t bytes_per_microsecond = 100, microseconds_max = 2'000'000;
+  const std::uint64_t excess = files - std::min(files, 2 * level_0_files_max);
+  return std::chrono::microseconds(
+      std::min(excess * run_bytes / bytes_per_microsecond, microseconds_max));
+}
+
+void wait_for_level_0(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+                      std::uint64_t run_bytes) {
+  constexpr std::chrono::microseconds step = std::chrono::milliseconds(20);
+  for (std::chrono::microseconds waited = step;; waited += step) {
+    std::string files;
+    db.GetProperty(family, rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &files);
+    if (ingest_delay(number_in(files).value_or(0), run_bytes) < waited) return;
+    db.GetEnv()->SleepForMicroseconds(static_cast<int>(step.count()));
+  }
+}
 
 Level0Merger::~Level0Merger() {
   constexpr int pause_microseconds = 1000;

@@ -7,6 +7,7 @@
 //     newest ── [1][1][1][1][1][1][1][8][9][10] ──►  [7][8][9][10]
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -28,6 +29,13 @@ inline constexpr std::size_t level_0_files_max = 12;
 
 // Returns how many of the newest files to merge, or 0. `sizes` are those of level 0, newest first.
 std::size_t newest_files_to_merge(std::span<const std::uint64_t> sizes, std::uint64_t bytes_below);
+
+// How long to hold back a run of this size, while level 0 has so many files. This slows writers
+// down step by step to what compaction sustains. RocksDB's own limit would stop them for seconds.
+std::chrono::microseconds ingest_delay(std::size_t files, std::uint64_t run_bytes);
+// Blocks for that long, or until level 0 has shrunk.
+void wait_for_level_0(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+                      std::uint64_t run_bytes);
 
 // Runs the merges on RocksDB's compaction thread. Any thread may call it.
 class Level0Merger {

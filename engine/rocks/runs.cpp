@@ -25,14 +25,14 @@ using rocksdb::Status;
 
 // Every read asks each file at level 0, and a filter in one piece answers much faster than a
 // partitioned one. The filter of such a small file is pinned in either case.
-bool is_small(const io::Run& run) {
-  constexpr std::size_t small_run_bytes = 1 << 20, row_cost = 32;
-  std::size_t bytes = 0;
-  for (const io::Change& change : run.changes) {
+constexpr std::uint64_t small_run_bytes = 1 << 20;
+
+std::uint64_t bytes_of(const io::Run& run) {
+  constexpr std::size_t row_cost = 32;
+  std::uint64_t bytes = 0;
+  for (const io::Change& change : run.changes)
     bytes += row_cost + change.key.size() + change.value.value_or("").size();
-    if (bytes > small_run_bytes) return false;
-  }
-  return true;
+  return bytes;
 }
 
 // Has the run no rows in the range that it erases?
@@ -80,9 +80,12 @@ Result<void> Core::ingest(Handle family, const io::Run& run, Digests* digests, E
 
 Result<void> Core::write_and_link(Handle family, const io::Run& run, Digests* digests,
                                   Erasure& erasure) {
+  const std::uint64_t run_bytes = bytes_of(run);
+  wait_for_level_0(*db_, family, run_bytes);
   RunWriter writer(*db_, family, run, options_.file_bytes);
   rocksdb::Options file_options(*database_options_, *family_options_);
-  if (is_small(run)) file_options.table_factory = table_factory_of({.data_folder = {}});
+  if (run_bytes <= small_run_bytes)
+    file_options.table_factory = table_factory_of({.data_folder = {}});
   Result<void> done = writer.write(file_options, run_path());
   const std::vector<std::string>& files = writer.paths();
   if (files.empty()) return done;  // The run only erases keys that are not stored.

@@ -25,6 +25,15 @@ TEST(Level0, MergesTheNewestFilesOfSimilarSize) {
   EXPECT_EQ(newest_files_to_merge(Sizes{10, 10, 10, 10, 10, 10, 10, 80, 90, 100}, 1000), 7U);
 }
 
+TEST(Level0, DelaysARunByItsSizeAndByTheFilesInExcess) {
+  using std::chrono::milliseconds;
+  EXPECT_EQ(ingest_delay(24, 4'000'000), milliseconds(0));
+  EXPECT_EQ(ingest_delay(25, 4'000'000), milliseconds(40));
+  EXPECT_EQ(ingest_delay(34, 4'000'000), milliseconds(400));
+  EXPECT_EQ(ingest_delay(34, 10'000), milliseconds(1));
+  EXPECT_EQ(ingest_delay(90, 64'000'000), milliseconds(2000));
+}
+
 TEST(Level0, LeavesALargeOrFullLevelToRocksDB) {
   EXPECT_EQ(newest_files_to_merge(Sizes(10, 10), 100), 0U);
   EXPECT_EQ(newest_files_to_merge(Sizes(level_0_files_max, 10), 1000), 0U);
