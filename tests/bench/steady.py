@@ -23,14 +23,14 @@ import time
 from collections.abc import Callable, Iterator
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "side_by_side"))
-import cloud_disk  # noqa: E402
-import machine  # noqa: E402
-import steady_chart  # noqa: E402
-from servers import DATA, Server, alone_on_the_machine, load, service  # noqa: E402
+import cloud_disk
+import machine
+import steady_chart
+from servers import DATA, Server, alone_on_the_machine, load, service
 
 WINDOW_SECONDS = 10
 IN_FLIGHT = 128
-RETENTION_HOURS = 2
+RETENTION_HOURS = 1
 CLOUD_READ_MS, CLOUD_SYNC_MS = 1, 2
 SLOW_SYNC_MS = 20
 SYNC_FLOORS = {"echo": 2, "steps": 5}
@@ -59,8 +59,9 @@ def checked_load(server: Server, scenario: str, in_flight: int, **options: objec
 
 
 def disk_mb(folder: str) -> float:
-    """Files that come and go make du complain, but it still prints a total."""
-    return int(subprocess.run(["du", "-sk", folder], capture_output=True, check=False).stdout.split()[0]) * 1024 / 1e6
+    """Without the file that holds the reserve. Files that come and go make du complain, but it still prints a total."""
+    total = subprocess.run(["du", "-sk", "--exclude=ballast", folder], capture_output=True, check=False).stdout
+    return int(total.split()[0]) * 1024 / 1e6
 
 
 def expiry_windows(server: Server, options: argparse.Namespace, rate: float = 0) -> list[Window]:
@@ -69,8 +70,9 @@ def expiry_windows(server: Server, options: argparse.Namespace, rate: float = 0)
     while time.monotonic() - began < options.seconds:
         result = checked_load(server, "echo", IN_FLIGHT, seconds=WINDOW_SECONDS, payload=options.payload, rate=rate)
         windows.append({"at": time.monotonic() - began, "disk_mb": disk_mb(server.folder)}
-                       | {name: result[name] for name in ("rps", "p99", "errors")})
-        print("  {at:4.0f} s {rps:7,.0f}/s  p99 {p99:6.1f} ms {disk_mb:7,.0f} MB".format(**windows[-1]), flush=True)
+                       | {name: result[name] for name in ("rps", "p99", "max", "errors")})
+        print("  {at:4.0f} s {rps:7,.0f}/s  p99 {p99:6.1f} ms, longest {max:5.0f} ms {disk_mb:7,.0f} MB"
+              .format(**windows[-1]), flush=True)
     return windows
 
 
@@ -82,6 +84,7 @@ def expiry_settings(run: str, options: argparse.Namespace) -> dict[str, str]:
     # With few partitions, the short hours are as full as real ones must be to exceed a sweep's minimum rate.
     return cloud_disk.environment(DATA, *delays, clock_speed=3600 // options.hour) | {
         "PERDURE_MEMORY": options.memory, "PERDURE_JOURNAL_RETENTION": f"{RETENTION_HOURS}h",
+        "PERDURE_IDEMPOTENCY_RETENTION": f"{RETENTION_HOURS}h",
         "PERDURE_MAX_CLOCK_OFFSET": "0s", "PERDURE_PARTITIONS": "4"}
 
 
@@ -89,6 +92,8 @@ def expiry(options: argparse.Namespace) -> None:
     names = {"local": "Perdure", "half": "Perdure at half load", "cloud": "Perdure on the imitated disk",
              "restate": "Restate"}
     first_expiry = RETENTION_HOURS * options.hour
+    # The hours before the first sweep are fuller than the server can sustain, and must have been swept too.
+    steady_from = 2 * (RETENTION_HOURS + 1) * options.hour
     runs: steady_chart.Runs = {}
     rows = []
     rate = options.rate
@@ -97,18 +102,18 @@ def expiry(options: argparse.Namespace) -> None:
         with started(expiry_settings(run, options), "reference" if run == "restate" else "perdure") as server:
             windows = runs[names[run]] = expiry_windows(server, options, rate / 2 if run == "half" else 0)
             peak = machine.peak_mb(server.process.pid)
-        before = [window for window in windows if window["at"] <= first_expiry] or windows
-        during = windows[len(before):] or windows
+        before = [window for window in windows if window["at"] <= first_expiry + 1] or windows
+        during = [window for window in windows if window["at"] > steady_from + WINDOW_SECONDS / 2] or windows
         mean = statistics.mean(window["rps"] for window in during)
         rate = mean if run == "local" else rate
         rows.append(f"| {names[run]} | {mean:,.0f} | {min(window['rps'] for window in during) / mean:.2f} "
                     f"| {statistics.median(window['p99'] for window in before):.1f} "
                     f"| {statistics.median(window['p99'] for window in during):.1f} "
-                    f"| {max(window['p99'] for window in during):.1f} "
+                    f"| {max(window['p99'] for window in during):.1f} | {max(window['max'] for window in during):,.0f} "
                     f"| {max(window['disk_mb'] for window in windows):,.0f} | {peak:,.0f} "
                     f"| {sum(window['errors'] for window in windows):.0f} |")
     print("\n| Run | Sustained requests/s | Slowest window | p99 ms before expiry | p99 ms afterwards | Its highest "
-          "| Peak disk MB | Peak RSS MB | Errors |\n" + "|---" * 9 + "|", *rows, sep="\n")
+          "| Longest call, ms | Peak disk MB | Peak RSS MB | Errors |\n" + "|---" * 10 + "|", *rows, sep="\n")
     pathlib.Path(DATA, "steady.json").write_text(json.dumps(runs, indent=1))
     runs.pop(names["half"], None)
     if runs:
@@ -131,7 +136,7 @@ def keys(options: argparse.Namespace) -> None:
         return {"rps": result["rps"], "reads": (read_calls(pid) - reads) / result["ok_total"],
                 "cpu_us": (sum(machine.cpu_seconds(pid)) - cpu) / result["ok_total"] * 1e6}
 
-    print("| Reads | Requests/s, empty | Filled | Ratio | CPU µs, empty | Filled | Read calls per add, empty | Filled |")
+    print("| Reads | Requests/s, empty | Filled | Ratio | CPU µs, empty | Filled | Reads per add, empty | Filled |")
     print("|---" * 8 + "|")
     with started(settings(0)) as filled:
         checked_load(filled, "add", IN_FLIGHT, requests=options.adds, seconds=3600, keys=options.keys, run_id="k")
@@ -183,7 +188,8 @@ TASKS = {
     "scrubbing": Task({"PERDURE_SCRUB_EVERY": "1s"}),
     "erasure": Task({"PERDURE_ERASE_WITHIN": "1m"}),
     "backup": Task({"PERDURE_SNAPSHOT_DESTINATION": f"file://{DATA}/steady-bucket"}),
-    "state-expiry": Task(run=lambda server, _: ask_admin(server, "PATCH", "/services/BenchObject", {"state_ttl": "1s"})),
+    "state-expiry": Task(run=lambda server, _: ask_admin(
+        server, "PATCH", "/services/BenchObject", {"state_ttl": "1s"})),
     "purge-job": Task(run=lambda server, _: ask_admin(
         server, "POST", "/jobs", {"action": "purge", "filter": "status = 'completed'"})),
     "sql-scans": Task(run=scan_repeatedly),
@@ -220,7 +226,8 @@ def tasks(options: argparse.Namespace) -> None:
         subprocess.run(["cp", "-a", server.folder, server.folder + ".filled"], check=True)
         print("| Task | Requests/s | Share of the rate | p99 ms at half load | Ratio |\n" + "|---" * 5 + "|")
         rate = p99 = 0.0
-        for name, task in {"none": Task(), **{name: TASKS[name] for name in options.tasks}, "none again": Task()}.items():
+        chosen = {"none": Task(), **{name: TASKS[name] for name in options.tasks}, "none again": Task()}
+        for name, task in chosen.items():
             full = beside(task, server, 0, options)
             rate = rate or full["rps"]
             half = beside(task, server, rate / 2, options)
@@ -237,7 +244,7 @@ def main() -> None:
     parser.add_argument("--runs", nargs="+", choices=["local", "half", "cloud", "restate"],
                         default=["local", "half", "cloud", "restate"], help="expiry: which to make")
     parser.add_argument("--rate", type=float, default=0, help="expiry: the full load, for `half` without `local`")
-    parser.add_argument("--seconds", type=int, default=240, help="expiry: the length of each run")
+    parser.add_argument("--seconds", type=int, default=280, help="expiry: the length of each run")
     parser.add_argument("--hour", type=int, default=40, help="expiry: real seconds in an hour of the wall clock")
     parser.add_argument("--payload", type=int, default=1024, help="expiry: bytes of each input and result")
     parser.add_argument("--adds", type=int, default=650_000, help="keys, tasks: how many fill the server")

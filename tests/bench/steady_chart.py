@@ -20,7 +20,7 @@ def panel(runs: Runs, measure: str, title: str, top: int, seconds: float) -> lis
     parts = [text(LEFT, top - 8, title), text(LEFT - 6, top + 10, f"{most:,.0f}", "end"),
              text(LEFT - 6, bottom, "0", "end"), text(RIGHT, bottom + 15, f"{seconds:.0f} s", "end"),
              f'<path d="M{LEFT} {top}V{bottom}H{RIGHT}" fill="none" stroke="{TEXT_COLOUR}"/>']
-    for colour, windows in zip(COLOURS, runs.values()):
+    for colour, windows in zip(COLOURS, runs.values(), strict=False):
         points = " ".join(f"{LEFT + window['at'] / seconds * (RIGHT - LEFT):.0f},"
                           f"{bottom - window[measure] / most * PANEL_HEIGHT:.0f}" for window in windows)
         parts.append(f'<polyline points="{points}" fill="none" stroke="{colour}" stroke-width="2"/>')
