@@ -58,10 +58,9 @@ def silent_deployment(accepts):
     def script(binary, folder):
         with Site(binary, folder) as site, contextlib.ExitStack() as stack:
             node, counter = small_server(site)
-            counter.close()
+            port = stack.enter_context(counter.die())
             if accepts:
-                port = int(counter.url.rstrip("/").rsplit(":", 1)[1])
-                stack.enter_context(socket.create_server(("127.0.0.1", port), backlog=4096))
+                port.listen(4096)
             refusals = send_all(node, "/Counter/k{}/add/send")
             yield f"every send is accepted: {refusals}", not refusals
             for when in ("at first", "after a restart"):
@@ -95,7 +94,7 @@ def many_scopes(binary, folder):
 def waiting_clients(binary, folder):
     with Site(binary, folder) as site, contextlib.ExitStack() as links:
         node, counter = small_server(site, "--concurrent-requests-max", "40")
-        counter.close()
+        links.enter_context(counter.die())
         for key in range(150):
             link = links.enter_context(socket.create_connection(("127.0.0.1", node.ports["ingress"])))
             link.sendall(f"POST /Counter/k{key}/add HTTP/1.1\r\nhost: a\r\ncontent-length: 0\r\n\r\n".encode())

@@ -5,7 +5,9 @@ State comes with the start message, so an attempt never waits for anything:
 
     start {state}  input  ──►  get eager state, set state, output, end
 """
+import contextlib
 import json
+import socket
 import sys
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -143,6 +145,25 @@ class Handler(BaseHTTPRequestHandler):
 class Server(ThreadingHTTPServer):
     daemon_threads = True
 
+    def __init__(self, *arguments):
+        self._connections = set()
+        super().__init__(*arguments)
+
+    def process_request(self, request, client_address):
+        self._connections.add(request)
+        super().process_request(request, client_address)
+
+    def close_request(self, request):
+        self._connections.discard(request)
+        super().close_request(request)
+
+    def server_close(self):
+        """Also ends the connections that clients keep alive, which would otherwise still be served."""
+        super().server_close()
+        for connection in self._connections.copy():
+            with contextlib.suppress(OSError):
+                connection.shutdown(socket.SHUT_RDWR)
+
     def handle_error(self, request, client_address):
         """A server that was killed resets its connections; anything else is for people."""
         if not isinstance(sys.exc_info()[1], OSError):
@@ -158,3 +179,11 @@ class Service:
     def close(self):
         self._server.shutdown()
         self._server.server_close()
+
+    def die(self):
+        """Closes, and returns a socket that refuses connections and keeps other tests from the port."""
+        self.close()
+        holder = socket.socket()
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        holder.bind(self._server.server_address)
+        return holder
