@@ -9,6 +9,9 @@ namespace {
 // members that are all behind.
 constexpr std::uint32_t hops_max = 2;
 constexpr Duration relay_kept_for = std::chrono::seconds(10);
+// For a member that is asked only in case it leads. A node that has just started knows nothing of
+// which members are dead, and would wait for each of them for the whole of Options::patience.
+constexpr Duration guess_timeout = std::chrono::milliseconds(250);
 
 // Whatever says that this member could not or would not answer; another may.
 bool goes_on(Code code) {
@@ -73,10 +76,16 @@ Result<std::string> MetadataClient::ask(MetadataQuestion question, Instant deadl
                                   ? io::never
                                   : fibers_.now() + options_.patience;
   std::uint32_t hops = 0;  // since the last pause
+  std::size_t guesses = 0;
   for (;;) {
     const std::optional<NodeId> to = whom();
     if (to) {
-      const Instant until = std::min(deadline, fibers_.now() + options_.patience);
+      // Only the first round is hurried, so that a distant or slow member is heard in the next.
+      const bool is_hurried =
+          !leader_ && relays_from != io::never && guesses++ < candidates_().size();
+      const Duration timeout =
+          is_hurried ? std::min(guess_timeout, options_.patience) : options_.patience;
+      const Instant until = std::min(deadline, fibers_.now() + timeout);
       question.may_relay = fibers_.now() >= relays_from;
       Result<std::string> answer = members_.ask(*to, wire::encode(question), until);
       if (answer) {

@@ -16,8 +16,9 @@ class Pretence final : public Members {
   using Answer = std::function<Result<std::string>(std::string_view question)>;
 
   void send(NodeId, std::string) override {}
-  Result<std::string> ask(NodeId to, std::string_view question, Instant) override {
+  Result<std::string> ask(NodeId to, std::string_view question, Instant deadline) override {
     asked.push_back(to.raw());
+    last_deadline = deadline;
     const auto found = answers.find(to);
     if (found == answers.end()) return fail(Code::not_found, "no such node");
     return found->second(question);
@@ -28,6 +29,7 @@ class Pretence final : public Members {
   std::set<NodeId> silent;
   std::map<NodeId, Answer> answers;
   std::vector<std::uint64_t> asked;
+  Instant last_deadline;
 };
 
 Pretence::Answer says(Code code, std::string detail) {
@@ -76,6 +78,29 @@ TEST(metadata_client, asks_the_next_when_one_is_silent_or_knows_nobody) {
   c.members.answers[NodeId(1)] = says(Code::timed_out, "no answer");
   ASSERT_TRUE(c.get());
   EXPECT_EQ(c.members.asked, (Asked{1, 2, 3}));
+}
+
+// Before a node has heard gossip, it does not know that a member is dead.
+TEST(metadata_client, waits_only_briefly_for_a_member_that_it_merely_tries) {
+  Client c;
+  c.members.answers[NodeId(1)] = [&c](std::string_view) -> Result<std::string> {
+    (void)c.loop.fibers.sleep_until(c.members.last_deadline);
+    return fail(Code::timed_out, "no answer");
+  };
+  EXPECT_TRUE(c.get(std::chrono::milliseconds(500)));
+}
+
+TEST(metadata_client, waits_for_a_slow_leader_in_the_second_round) {
+  Client c;
+  c.candidates = {NodeId(3)};
+  c.members.answers[NodeId(3)] = [&c](std::string_view question) -> Result<std::string> {
+    const Instant answers_at = c.loop.in(std::chrono::seconds(1));
+    (void)c.loop.fibers.sleep_until(std::min(answers_at, c.members.last_deadline));
+    if (c.members.last_deadline < answers_at) return fail(Code::timed_out, "no answer");
+    return has(7, "x")(question);
+  };
+  EXPECT_TRUE(c.get());
+  EXPECT_EQ(c.members.asked, (Asked{3, 3}));
 }
 
 TEST(metadata_client, skips_a_silent_member_although_it_responded_last) {
