@@ -39,7 +39,6 @@ Reader::~Reader() = default;
 
 void Reader::start() {
   group_.start("log.reader.chain", [this] { watch_chain(); });
-  group_.start("log.reader.tail", [this] { watch_tail(); });
   group_.start("log.reader.pump", [this] { pump(); });
 }
 
@@ -82,17 +81,31 @@ const Loglet* Reader::open_loglet() const {
 
 // --- what changes ---
 
+// A long poll for the tail of an ended loglet may never get a response, so each loglet gets its own
+// fiber for those.
 void Reader::watch_chain() {
   while (true) {
+    io::Group polling(parts_.fibers);
+    polling.start("log.reader.tail", [this] { watch_tail(); });
+    const Result<void> changed = wait_for_next_loglet();
+    polling.stop();
+    if (!changed) return;
+  }
+}
+
+Result<void> Reader::wait_for_next_loglet() {
+  const LogletId current = committed_of_;
+  while (committed_of_ == current) {
     auto newer = parts_.chains.wait_newer(parts_.partition, chain_.version,
                                           parts_.fibers.now() + chain_poll);
     if (newer) {
       take_chain(std::move(*newer));
       continue;
     }
-    if (newer.error().code == Code::cancelled) return;
-    if (!parts_.fibers.sleep_until(parts_.fibers.now() + pause)) return;
+    if (newer.error().code == Code::cancelled) return std::unexpected(newer.error());
+    TRY_VOID(parts_.fibers.sleep_until(parts_.fibers.now() + pause));
   }
+  return {};
 }
 
 void Reader::take_chain(VersionedChain chain) {

@@ -86,6 +86,7 @@ class Reader {
  private:
   void pump();
   void watch_chain();
+  Result<void> wait_for_next_loglet();  // Error: cancelled.
   void watch_tail();
   Result<void> ask_writer_without_copy();
   std::vector<Member> whom_to_ask(const Loglet& open, bool own_copy) const;

@@ -33,6 +33,26 @@ TEST(Reader, AReaderEndsALogletThatNobodyExtends) {
   }));
 }
 
+TEST(Reader, ALongPollOfTheOldWriterDoesNotDelayTheNextLoglet) {
+  LogNodes nodes(3);
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& old = *nodes.must_open(1);
+    ASSERT_TRUE(nodes.commits(old, "a"));
+    const auto reader = nodes.reader(3);
+    EXPECT_EQ(nodes.read_up_to(*reader, Lsn(1)), "a ");
+    ASSERT_TRUE(nodes.loop.fibers.sleep_until(nodes.loop.in(seconds(1))));
+    nodes.isolate(1);
+    Log& young = *nodes.must_open(2);
+    ASSERT_TRUE(nodes.commits(young, "b"));
+    const Instant committed = nodes.loop.fibers.now();
+    EXPECT_EQ(nodes.read_up_to(*reader, Lsn(2)), "b ");
+    EXPECT_LT(nodes.loop.fibers.now() - committed, milliseconds(500));
+    reader->stop();
+    old.stop(), young.stop();
+  }));
+}
+
 TEST(Reader, OnlyAWriterWithoutACopyKnowsWhatIsCommitted) {
   LogNodes nodes(4);
   nodes.members.erase(nodes.members.begin());  // Node 1 has no log role.
