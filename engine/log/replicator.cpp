@@ -131,6 +131,7 @@ void Replicator::keep_time(Link& link, Instant now) {
   if (!sequencer.awaits(link.node)) {
     link.hedge_at = link.resend_at = io::never;
     link.unsent.reset();
+    link.was_busy = false;
     return;
   }
   if (link.unsent && link.retry_at <= now) send_unsent(link);
@@ -159,6 +160,7 @@ Duration Replicator::transfer_time() const {
 // What a node holds and is not committed is sent again, all of it, in order.
 void Replicator::begin_again(Link& link) {
   ++link.round;
+  link.was_busy = false;
   link.unanswered.clear();
   link.unsent.reset();
   link.resend_at = io::never;  // and whoever is hedged against stays so: it is late already
@@ -167,6 +169,7 @@ void Replicator::begin_again(Link& link) {
 }
 
 void Replicator::lose(Link& link) {
+  link.was_busy = false;
   link.unanswered.clear();
   link.unsent.reset();
   link.hedge_at = link.resend_at = io::never;
@@ -295,6 +298,7 @@ void Replicator::stored(NodeId by, const Stored& stored) {
       break;
     case StoredStatus::busy:
       if (stored.round != link->round) break;
+      link->was_busy = true;
       link->resend_at =
           parts_.fibers.now() + busy_pause + transfer_time() / busy_tries_per_transfer;
       break;
@@ -316,11 +320,13 @@ void Replicator::answered(Link& link, Offset durable) {
     parts_.trace.took("log.replication", now - link.unanswered.front().at);
     link.unanswered.pop_front();
   }
-  link.hedge_at = link.resend_at = io::never;
-  if (parts_.sequencer.awaits(link.node)) {
-    link.hedge_at = now + link.patience.hedge_after() + transfer_time();
-    link.resend_at = now + link.patience.resend_after() + transfer_time();
+  if (!parts_.sequencer.awaits(link.node)) {
+    link.hedge_at = link.resend_at = io::never;
+    link.was_busy = false;
+    return;
   }
+  link.hedge_at = now + link.patience.hedge_after() + transfer_time();
+  if (!link.was_busy) link.resend_at = now + link.patience.resend_after() + transfer_time();
 }
 
 void Replicator::lost(NodeId node) {

@@ -84,6 +84,7 @@ class Replicator final : private StoreAnswers {
     Instant retry_at = io::never;  // of sending that
     Offset told_committed;
     bool gap_in_a_row = false;
+    bool was_busy = false;  // It has refused records of this round, and `resend_at` is for those.
     Patience patience;
     bool is_preferred = false;               // It was in the loglet's first copyset.
     std::array<Duration, 4> latencies = {};  // of its latest answers

@@ -103,5 +103,18 @@ TEST(SlowLink, ARepairPassesOverANodeWhoseDiskHangs) {
   }
 }
 
+TEST(BusyCopy, GetsTheRecordsThatItRefusedSoonAfterItHasSyncedTheOthers) {
+  LogNodes nodes(3);
+  nodes.members.erase(nodes.members.begin());  // The writer has no copy.
+  nodes.wal_options.unsynced_bytes_max = 4 << 10;
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& log = *nodes.must_open(1);
+    for (int i = 0; i < 8; ++i) ASSERT_TRUE(log.append(std::string(2500, 'x')));
+    EXPECT_TRUE(nodes.commits(log, "last", std::chrono::seconds(1)));
+    log.stop();
+  }));
+}
+
 }  // namespace
 }  // namespace perdure::log
