@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "engine/base/check.h"
 #include "engine/base/probe.h"
 #include "engine/cluster/capacity.h"
 #include "engine/cluster/removal.h"
@@ -22,6 +23,19 @@ constexpr Duration report_patience = std::chrono::seconds(1);
 
 const PlanLine& line_of(const Plan& plan, PartitionId partition) {
   return *std::ranges::find(plan.lines, partition, &PlanLine::partition);
+}
+
+void check_change(const Plan& before, const Plan& after, const membership::Nodes& nodes) {
+  CHECK(before.lines.size() <= after.lines.size());
+  for (std::size_t index = 0; index < before.lines.size(); ++index) {
+    const PlanLine &was = before.lines[index], &line = after.lines[index];
+    if (line == was) continue;
+    CHECK(line.partition == was.partition);
+    CHECK(line.frozen == was.frozen);
+    IMPLIES(line.leader, std::ranges::count(line.replicas, *line.leader) == 1);
+    // The leader vouches for the replicas that stay, so it does not change as one leaves.
+    IMPLIES(was.leader && removes_live_replica(was, line, nodes), line.leader == was.leader);
+  }
 }
 
 }  // namespace
@@ -108,6 +122,7 @@ Result<bool> Controller::improve_plan() {
   next = doable(plan, std::move(next), caught_up);
   const bool is_waiting = postpone_handovers(plan, next, placed);
   if (next == plan) return is_waiting;
+  check_change(plan, next, nodes);
   metadata::Proposal proposal = metadata::new_proposal(world_);
   proposal.writes.push_back(
       {.key = std::string(plan_key), .expected = plan_found.version, .value = wire::encode(next)});
@@ -170,7 +185,7 @@ Heirs Controller::heirs_in(const Plan& plan, const std::vector<PlacedNode>& node
       for (const PartitionId partition : partitions) {
         if (world_.clock.steady() >= deadline) return;
         const auto to = state_.shard_of(node, partition);
-        if (!to) continue;
+        if (!to || rpc_.is_silent(node)) continue;
         const Result<ReplicaProgress> there = ask_progress(rpc_, *to, partition, deadline);
         if (there) failover.report(partition, node, *there);
       }

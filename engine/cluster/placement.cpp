@@ -91,7 +91,10 @@ class Placing {
       unwanted = find_used(line, NodeUse::draining);
     if (unwanted != line.replicas.end()) {
       const bool is_gone = use(*unwanted) == NodeUse::gone;
-      if (line.replicas.size() > wish_.copies) return remove(line, *unwanted);
+      if (line.replicas.size() > wish_.copies) {
+        if (!is_heir(line, *unwanted)) remove(line, *unwanted);
+        return;
+      }
       if (add_best(line) || !is_gone) return;
       if (usable_of(line) > 0) remove(line, *unwanted);
       return;
@@ -221,8 +224,12 @@ class Placing {
 
   bool can_lead(const PlanLine& line, NodeId node) const {
     if (!has(line, node) || use(node) != NodeUse::usable) return false;
+    return !heirs_.contains(line.partition) || is_heir(line, node);
+  }
+
+  bool is_heir(const PlanLine& line, NodeId node) const {
     const auto heirs = heirs_.find(line.partition);
-    return heirs == heirs_.end() || std::ranges::find(heirs->second, node) != heirs->second.end();
+    return heirs != heirs_.end() && std::ranges::count(heirs->second, node) > 0;
   }
 
   void appoint(PlanLine& line, std::optional<NodeId> leader) {
@@ -238,6 +245,13 @@ class Placing {
     std::optional<NodeId> best;
     for (const NodeId replica : line.replicas) {
       if (may_lead(line, replica) && (!best || leads_[replica] < leads_[*best])) best = replica;
+    }
+    // A draining heir serves at once, and a newcomer only after it has fetched a snapshot.
+    if (!best) {
+      if (line.leader && is_heir(line, *line.leader)) return;
+      const auto heir =
+          std::ranges::find_if(line.replicas, [&](NodeId node) { return is_heir(line, node); });
+      if (heir != line.replicas.end()) best = *heir;
     }
     // Without a leader, nothing could be purged.
     if (!best && (!line.leader || use(*line.leader) != NodeUse::draining)) {

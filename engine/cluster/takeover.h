@@ -5,7 +5,8 @@
 // the log and replays it before it serves.
 //
 //     failover   the leader is unavailable or draining: usable replicas that can continue without
-//                fetching a snapshot (able_to_go_on in plan.h); all usable ones if none answers
+//                fetching a snapshot (able_to_go_on in plan.h), or else draining ones that can;
+//                all usable ones if none answers
 //     handover   the leader is serving: only a replica that has nearly caught up with it
 //
 // Fixtures: tests/engine/cluster/takeover.
@@ -30,10 +31,12 @@ class Failover {
   // The replicas whose progress matters: those of partitions with more than one candidate.
   const std::map<NodeId, std::vector<PartitionId>>& to_ask() const { return to_ask_; }
   void report(PartitionId partition, NodeId node, const ReplicaProgress& progress);
-  // For each partition that needs a new leader and has a usable replica.
+  // For each partition that needs a new leader and has a candidate.
   Heirs candidates() const;
 
  private:
+  bool is_usable(PartitionId partition, NodeId node) const;
+
   Heirs usable_;
   std::map<NodeId, std::vector<PartitionId>> to_ask_;
   std::map<PartitionId, std::vector<Reached>> reported_;

@@ -41,6 +41,8 @@ class Driver {
                         .frozen = tests::has_word(c, "frozen")};
     std::vector<PlacedNode> nodes;
     for (const NodeId node : tests::numbers<NodeId>(c, "usable")) nodes.push_back({.id = node});
+    for (const NodeId node : tests::numbers<NodeId>(c, "draining"))
+      nodes.push_back({.id = node, .use = NodeUse::draining});
     Failover failover({.lines = {line}}, nodes);
     std::string text = "asks";
     for (const auto& [node, partitions] : failover.to_ask()) {
