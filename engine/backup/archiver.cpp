@@ -223,6 +223,9 @@ Result<void> Archiver::upload_segment(PartitionId id, PartitionState& here) {
   }
   if (body.records.empty()) return {};
   const Segment segment{.first = first, .last = next.prev()};
+  CHECK(segment.last <= target);
+  CHECK(segment.last <= log->committed());
+  CHECK(segment.first + body.records.size() == next);
   const std::string encoded = wire::encode(std::exchange(body, {}));
   TRY_VOID(repository_.put(keys_.segment(id, segment), encoded));
   if (catalog_id == catalog_id_) here.state.log_uploaded(segment.first, segment.last, bytes);

@@ -497,6 +497,10 @@ Result<void> Coordinator::publish(Point point, const Now& began,
     parts_.world.trace.event(io::Level::debug, "backup.write.delayed");
     TRY_VOID(parts_.world.fibers.sleep_until(parts_.world.clock.steady() + busy_pause));
   }
+  CHECK(next.cluster == stored_->catalog.cluster);
+  CHECK(next.generation > stored_->catalog.generation);
+  CHECK(next.latest.has_value());
+  CHECK(next.latest->cut.size() == next.partitions());
   // A write that fails may have taken effect, so the catalog must then be read again.
   const std::string etag = std::exchange(stored_, std::nullopt)->etag;
   const Result<std::string> new_etag = repository_.put_catalog(next, etag);

@@ -119,6 +119,12 @@ Result<LogletStore::Taken> LogletStore::offer(LogletId loglet, const Offer& offe
   // A sealed copy takes nothing from the sequencer, and only a sealed one takes a repair.
   CHECK(offer.repair == (held && held->sealed));
   const Offset trim_point = held ? held->trim_point : Offset(0);
+  const Entry& known = entry(loglet);
+  CHECK(offer.repair == known.closed);
+  // A hole lies at or below a committed offset, which find_tail() relies on.
+  const Offset last_held = held ? held->last : Offset(0);
+  IMPLIES(!records.empty(), offer.first.prev() <= std::max({last_held, trim_point, known.committed,
+                                                            offer.committed}));
   const auto admission = offer.repair ? wal::Admission::repairing : wal::Admission::finishing;
   for (std::size_t i = 0; i < records.size(); ++i) {
     const Offset at = offer.first + i;
@@ -147,6 +153,8 @@ Result<wal::Position> LogletStore::begin_seal(LogletId loglet) {
   if (held && held->sealed) return known.seal_at;
   TRY(position, wal_.seal(loglet));
   known.seal_at = position;
+  CHECK(known.closed);
+  CHECK(position >= wal_.durable());
   trace_.event(io::Level::info, "log.copy.sealed",
                {{"loglet", loglet.raw()}, {"last", known.durable_last.raw()}});
   return position;

@@ -206,6 +206,9 @@ class Opening {
     for (std::size_t i = 0; i < found.size(); ++i) {
       if (is_ours(found[i].chain)) continue;
       TRY(chain, extend(partitions_[i], std::move(found[i].chain), tails_[i]));
+      CHECK(chain.sealed_tail == Lsn(0));
+      CHECK(chain.loglets.back().sequencer == options_.node);
+      IMPLIES(tails_[i] != Lsn(0), chain.loglets.back().base == tails_[i]);
       changes.push_back({.partition = partitions_[i],
                          .expected_version = found[i].version,
                          .chain = std::move(chain)});
@@ -232,6 +235,7 @@ class Opening {
                 .incarnation = options_.incarnation};
     proposed_[next.id] = next;
     if (chain.loglets.empty()) return begun(std::move(chain), std::move(next));
+    CHECK(tail != Lsn(0));  // The last loglet has been sealed.
     const Loglet last = chain.loglets.back();
     // What an earlier proposal of ours would have replaced, if that lost, is still in the chain.
     replaced_.erase(partition);
@@ -251,6 +255,7 @@ class Opening {
   Result<std::vector<std::unique_ptr<Log>>> open(std::vector<VersionedChain> found) {
     std::vector<std::unique_ptr<Log>> logs;
     for (std::size_t i = 0; i < found.size(); ++i) {
+      CHECK(is_ours(found[i].chain));
       TRY_VOID(drop_strays(places_[i], found[i].chain));
     }
     for (std::size_t i = 0; i < found.size(); ++i) {

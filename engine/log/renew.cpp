@@ -68,6 +68,8 @@ Result<void> Log::continue_with(VersionedChain chain, const Options& options,
   }
   if (base == open().base)
     forget_elsewhere(open().id, open().nodeset, chain.chain.loglets.back().id);
+  CHECK(chain.chain.loglets.back().id > open().id);
+  CHECK(committed_.next() + in_flight.size() == next_);
   const std::size_t kept = base - committed_.next();
   PROBE_IF(kept > 0, "log.committed_by_renewal");
   PROBE_IF(kept < in_flight.size(), "log.appended_again");

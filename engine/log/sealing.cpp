@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "engine/base/check.h"
 #include "engine/base/knob.h"
 #include "engine/base/match.h"
 #include "engine/base/probe.h"
@@ -56,6 +57,17 @@ class Journey {
   Result<SealedLoglet> seal(Instant uses_spares_from, std::function<Replication()> required = {}) {
     required_ = std::move(required);
     uses_spares_from_ = uses_spares_from;
+    const std::uint64_t partition = partition_of(loglet_.id).raw();
+    trace_.event(io::Level::debug, "log.seal.started",
+                 {{"partition", partition}, {"loglet", loglet_.id.raw()}});
+    TRY(sealed, find_and_repair_tail());
+    trace_.event(
+        io::Level::debug, "log.seal.done",
+        {{"partition", partition}, {"loglet", loglet_.id.raw()}, {"last", sealed.last.raw()}});
+    return sealed;
+  }
+
+  Result<SealedLoglet> find_and_repair_tail() {
     while (true) {
       TRY(decision,
           ask_tails([this](NodeId node) { return reach_.seal(node, loglet_.id, soon()); }));
@@ -86,6 +98,8 @@ class Journey {
       TRY(plan, plan_of({.first = first, .last = end, .aim = Aim::copies}));
       scrubbed.records += end - first + 1;
       for (const CopyOrder& order : plan.orders) {
+        CHECK(first <= order.first);
+        CHECK(order.last <= end);
         // All of it is committed, so every node may take it in any order.
         Result<void> copied = carry_out(order, order.last);
         // The timeout has grown meanwhile, and the next scrub would start with a short one again.
@@ -184,6 +198,8 @@ class Journey {
   }
 
   Result<SealedLoglet> relocate(const Relocation& relocation) {
+    CHECK(relocation.first <= relocation.last);
+    CHECK(relocation.to.size() >= relocation.replication.copies);
     PROBE("log.tail_relocated");
     PROBE_IF(relocation.replication != placement().replication, "log.replication_lowered");
     TRY_VOID(carry_out({.first = relocation.first,
@@ -196,6 +212,7 @@ class Journey {
   }
 
   Result<SealedLoglet> repair(const Repair& repair) {
+    CHECK(repair.first <= repair.last);
     trace_.event(
         io::Level::info, "log.repair.started",
         {{"loglet", loglet_.id.raw()}, {"first", repair.first.raw()}, {"last", repair.last.raw()}});
@@ -206,6 +223,9 @@ class Journey {
     TRY(plan, plan_of({.first = first, .last = repair.last, .aim = Aim::tail}));
     Offset committed = plan.committed;
     for (const CopyOrder& order : plan.orders) {
+      // Oldest first, so that no copy gets a hole above what is committed.
+      CHECK(order.first > committed);
+      CHECK(order.last <= repair.last);
       TRY_VOID(carry_out(order, std::max(committed, order.first.prev())));
       committed = order.last;
     }
@@ -289,9 +309,12 @@ class Journey {
 
   // Oldest first; `committed` lets the first in where there is a hole before it.
   Result<void> carry_out(const CopyOrder& order, Offset committed) {
+    CHECK(order.first <= order.last);
+    CHECK(!order.from.empty());
     Offset first = order.first;
     while (first <= order.last) {
       TRY(records, read(order, first));
+      CHECK(!records.empty());
       const Offset last = first + (records.size() - 1);
       for (const NodeId to : order.to) {
         const auto write = [&](Instant deadline) {

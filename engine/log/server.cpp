@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/check.h"
 #include "engine/base/knob.h"
 #include "engine/base/match.h"
 
@@ -47,6 +48,7 @@ Result<std::string> repair(LogletStore& store, const RepairAsk& ask, Instant dea
   if (taken.verdict != Verdict::take) {
     return fail(Code::conflict, "the repair was rejected: " + std::string(name_of(taken.verdict)));
   }
+  CHECK(store.copy(ask.loglet).sealed);
   TRY_VOID(store.wal().wait_durable(taken.at, deadline));
   if (!all_durable(store, ask)) {  // another staged some of them just now
     TRY_VOID(store.wal().wait_durable(store.wal().head().prev(), deadline));

@@ -105,6 +105,8 @@ Result<void> RaftMetadata::pay(raft::Effects& effects) {
     IMPLIES(ballot_at_ != wal::Position(), ballot_at_ < needs_.wal.durable());
     tell_promises(effects.send);
     for (const raft::Envelope& envelope : effects.send) {
+      CHECK(envelope.from == options_.self);
+      CHECK(envelope.term <= raft_.term());
       std::string message;
       put_be(message, options_.group);
       wire::encode_to(message, envelope);
@@ -123,6 +125,7 @@ Result<void> RaftMetadata::pay(raft::Effects& effects) {
   for (const raft::Entry& entry : effects.apply) TRY_VOID(apply(entry));
   for (const raft::Read& read : effects.reads) {
     const auto waiting = reads_.find(read.id);
+    CHECK(read.index <= raft_.commit());
     if (waiting != reads_.end()) waiting->second = read.index;
   }
   compact_if_due();
@@ -159,6 +162,7 @@ Result<void> RaftMetadata::write(raft::Effects& effects) {
     // One by one: of what finds no room together, nothing is to be written again and again.
     Term after = effects.append_after;
     for (const raft::Entry& entry : effects.append) {
+      CHECK(entry.term >= after);
       TRY(at, with_patience([&] { return storage_.append(after, {entry}); }));
       after = entry.term;
       last = at;

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/cluster/joining.h"
 #include "engine/cluster/reconfigure.h"
@@ -266,6 +267,7 @@ Result<std::string> Operations::change_node(std::uint64_t id, std::string_view s
     if (state == membership::NodeState::draining) TRY_VOID(see_enough(*store, after, deadline));
     if (state == membership::NodeState::gone)
       TRY_VOID(see_drained(*store, after, NodeId(id), deadline));
+    CHECK(after.find(NodeId(id)) != nullptr);
     // Its vote first: who is gone ends at once, and one that is left of two could decide nothing,
     // not even that the other one votes no more.
     if (lost || state == membership::NodeState::gone)

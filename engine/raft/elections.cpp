@@ -93,6 +93,7 @@ bool Raft::State::is_protected() const {
 
 // The term stays: who is cut off and comes back has disturbed nobody (T9.6).
 void Raft::State::ask_before_campaign() {
+  CHECK(role != Role::leader);
   role = Role::pre_candidate;
   leader.reset();
   votes = {options.self};
@@ -102,6 +103,8 @@ void Raft::State::ask_before_campaign() {
 }
 
 void Raft::State::campaign(bool appointed) {
+  CHECK(role != Role::leader);
+  CHECK(log.last_term() <= ballot.term);
   follow(ballot.term.next(), std::nullopt);
   ballot.vote = options.self;
   role = Role::candidate;
@@ -112,6 +115,9 @@ void Raft::State::campaign(bool appointed) {
 }
 
 void Raft::State::request_votes(bool pre, bool appointed) {
+  CHECK(role == (pre ? Role::pre_candidate : Role::candidate));
+  IMPLIES(!pre, ballot.vote == options.self);
+  IMPLIES(!pre, log.last_term() < ballot.term);
   for (const NodeId voter : log.configuration().voters) {
     if (voter == options.self) continue;
     send(voter,
@@ -124,6 +130,7 @@ void Raft::State::request_votes(bool pre, bool appointed) {
 void Raft::State::lead() {
   CHECK(role == Role::candidate);
   CHECK(ballot.vote == options.self);
+  CHECK(peers.empty());  // What members held in an earlier term may have been overwritten since.
   CHECK(is_majority([this](NodeId voter) { return votes.contains(voter); }));
   role = Role::leader;
   leader = options.self;
@@ -136,6 +143,8 @@ void Raft::State::lead() {
   meet_peers();
   append_own(EntryKind::nothing, {});
   first_own = log.last();
+  CHECK(log.term_of(first_own) == ballot.term);
+  CHECK(log.term_of(first_own.prev()) != ballot.term);
 }
 
 void Raft::State::follow(Term term, std::optional<NodeId> of) {
@@ -160,6 +169,8 @@ void Raft::State::follow(Term term, std::optional<NodeId> of) {
 // --- leading on ---
 
 void Raft::State::lead_on() {
+  CHECK(role == Role::leader);
+  CHECK(log.last_term() == ballot.term);
   if (giving_way && now >= giving_way->until) giving_way.reset();
   if (!hears_a_quorum()) return follow(ballot.term, std::nullopt);
   if (now < heartbeat_at) return;
@@ -209,6 +220,7 @@ void Raft::State::on(const Envelope& e, const VoteRequest& request) {
 void Raft::State::on(const Envelope& e, const VoteReply& reply) {
   const Role asking = reply.pre ? Role::pre_candidate : Role::candidate;
   if (role != asking || !reply.granted) return;
+  IMPLIES(!reply.pre, e.term == ballot.term);
   votes.insert(e.from);
   if (!is_quorum(votes)) return;
   if (reply.pre) return campaign(false);

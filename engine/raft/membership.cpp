@@ -38,6 +38,7 @@ Result<Index> Raft::State::change(Configuration wanted) {
   append_own(EntryKind::configuration, wire::encode(next));
   meet_peers();
   advance_commit();
+  CHECK(log.configured_at() == log.last());
   return log.last();
 }
 
@@ -59,6 +60,9 @@ void Raft::State::meet_peers() {
 
 // We are out, and that is committed: whoever holds most goes on at once (T4.2.2).
 void Raft::State::retire() {
+  CHECK(role == Role::leader);
+  CHECK(!log.configuration().is_voter(options.self));
+  CHECK(log.configured_at() <= commit);
   const auto best = std::ranges::max_element(log.configuration().voters, {},
                                              [&](NodeId voter) { return peers.at(voter).match; });
   send(*best, LeadNow());
@@ -82,6 +86,7 @@ void Raft::State::give_way_if_ready() {
   if (!giving_way || giving_way->told) return;
   const auto peer = peers.find(giving_way->to);
   if (peer == peers.end() || peer->second.match < log.last()) return;
+  CHECK(role == Role::leader);
   giving_way->told = true;
   send(giving_way->to, LeadNow());
 }
@@ -107,6 +112,11 @@ void Raft::State::send_part(NodeId node, Peer& peer) {
   if (peer.snapshot_last != snapshot->last) begin_snapshot(peer);  // a newer one: from its start
   peer.waits = true;
   peer.owed = false;
+  CHECK(peer.mode == Peer::Mode::snapshot);
+  CHECK(peer.snapshot_at <= snapshot->bytes.size());
+  // The snapshot holds only what is committed, and the log continues it without a gap.
+  CHECK(snapshot->last <= commit);
+  CHECK(snapshot->last >= log.base());
   send(node, SnapshotPart{.part = {.last = snapshot->last,
                                    .term = snapshot->term,
                                    .configuration = snapshot->configuration,
@@ -142,6 +152,7 @@ void Raft::State::compact(Snapshot taken) {
   if (snapshot && taken.last <= snapshot->last) return;
   const Index last = taken.last;
   CHECK(taken.configuration == log.configuration_at(last));
+  CHECK(log.term_of(last) == taken.term);
   on_disk = std::max(on_disk, last);  // it stands for all before it
   snapshot = std::move(taken);
   const std::uint64_t behind =
@@ -150,6 +161,7 @@ void Raft::State::compact(Snapshot taken) {
   while (log.base() < last && log.bytes() > options.log_bytes_max / 4) {
     log.forget_to(log.base().next());
   }
+  CHECK(log.base() <= snapshot->last);
 }
 
 // --- snapshots, the follower's side ---
@@ -176,6 +188,8 @@ void Raft::State::on(const Envelope& e, const SnapshotPart& message) {
   }
   PROBE_IF(message.at != incoming->part.bytes.size(), "raft.snapshot_part_out_of_order");
   if (message.at == incoming->part.bytes.size()) incoming->part.bytes += part.bytes;
+  CHECK(incoming->part.last == part.last);
+  CHECK(incoming->part.bytes.size() <= message.size);
   send(e.from, SnapshotReply{.last = part.last, .bytes = incoming->part.bytes.size()});
   if (incoming->part.bytes.size() == message.size) {
     install(std::move(std::exchange(incoming, std::nullopt)->part));
@@ -192,6 +206,8 @@ void Raft::State::install(Snapshot received) {
   for (Write& write : writes) write.last = Index(0);
   snapshot = received;
   to_install = std::move(received);
+  CHECK(log.last() == commit);
+  CHECK(log.configuration() == snapshot->configuration);
 }
 
 }  // namespace perdure::raft

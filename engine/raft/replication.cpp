@@ -45,6 +45,7 @@ bool Raft::State::makes_sense(const Envelope& e, const Append& append) const {
 void Raft::State::on(const Envelope& e, const Append& append) {
   if (!makes_sense(e, append)) return void(++nonsense);
   if (!hear_leader(e.from)) return;
+  CHECK(e.term == ballot.term);
   round_heard = std::max(round_heard, append.round);
   const std::optional<Term> ours = log.term_of(append.previous);
   // What lies before our base is committed, so it is the leader's as well.
@@ -90,6 +91,8 @@ void Raft::State::refuse(const Envelope& e, Index previous) {
 }
 
 void Raft::State::agree() {
+  CHECK(role == Role::follower);
+  CHECK(leader.has_value());
   send(*leader, AppendReply{.agrees = true,
                             .matched = matched,
                             .durable = std::min(matched, on_disk),
@@ -104,6 +107,7 @@ void Raft::State::on(const Envelope& e, const AppendReply& reply) {
   if (reply.round > round || reply.matched > log.last() || reply.durable > reply.matched) {
     return void(++nonsense);
   }
+  CHECK(e.term == ballot.term);  // A reply of another term speaks of another log.
   Peer& peer = found->second;
   peer.heard_at = now;
   peer.round = std::max(peer.round, reply.round);
@@ -140,6 +144,7 @@ void Raft::State::go_on(Peer& peer, const AppendReply& reply) {
     peer.next = Index(0).next();
   }
   peer.next = std::max({peer.next, reply.matched.next(), peer.match.next()});
+  CHECK(peer.match <= log.last());
 }
 
 // --- the leader commits ---
@@ -229,6 +234,10 @@ bool Raft::State::window_is_open(const Peer& peer) const {
 
 // Entries from `next` to `last`, as many as one message takes.
 void Raft::State::send_append(NodeId node, Peer& peer, Index last) {
+  CHECK(role == Role::leader);
+  CHECK(peer.mode != Peer::Mode::snapshot);
+  CHECK(peer.match < peer.next);
+  CHECK(peer.next <= log.last().next());
   Append append{.previous = peer.next.prev(),
                 .previous_term = *log.term_of(peer.next.prev()),
                 .entries = log.slice(peer.next, last, options.batch_bytes),

@@ -96,6 +96,12 @@ Result<void> Replica::open_log() {
       log::open_logs({{.partition = id_, .store = needs_.loglets_of(id_)}}, needs_.chains,
                      needs_.world.fibers, needs_.world.trace, log_options(), &needs_.cluster));
   standing_->log = std::move(logs.front());
+  // No record is in the new loglet yet, and only this process can put one there.
+  const log::Loglet& open = standing_->log->chain().loglets.back();
+  CHECK(open.sequencer == needs_.layout.node);
+  CHECK(open.incarnation == log::Incarnation(needs_.layout.incarnation));
+  CHECK(standing_->log->tail() == open.base);
+  CHECK(standing_->log->committed().next() == open.base);
   return {};
 }
 
@@ -112,6 +118,8 @@ Result<void> Replica::lead() {
     if (role() != Role::leader) return {};
   }
   leads_since_ = needs_.world.clock.steady();
+  needs_.world.trace.event(io::Level::debug, "node.replica.takeover_started",
+                           {{"partition", id_.raw()}});
   TRY(epoch, mint_epoch());
   if (Result<void> opened = open_log(); !opened)
     return opened.error().code == Code::fenced && role() != Role::leader ? Result<void>() : opened;

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "engine/base/bytes.h"
+#include "engine/base/check.h"
 #include "engine/base/probe.h"
 #include "engine/cluster/progress.h"
 #include "engine/io/clock.h"
@@ -97,6 +98,7 @@ Result<void> fetch_from(const ReplicaNeeds& needs, PartitionId partition, NodeId
   }
   TRY_VOID(needs.world.tables.verify_export(folder));  // or the rot of one disk would spread
   TRY_VOID(into.received(manifest));
+  CHECK(into.kept().back().applied > applied);
   needs.world.trace.event(
       io::Level::info, "node.snapshot.fetched",
       {{"partition", partition.raw()}, {"from", from.raw()}, {"applied", manifest.applied.raw()}});

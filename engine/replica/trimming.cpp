@@ -44,6 +44,8 @@ Result<void> Replica::trim(Lsn last) {
   if (!needs_trim(safe, log->trim_point(), log->chain())) return {};
   CHECK(safe <= last);
   IMPLIES(waits_for_archive(facts), safe <= *facts.archived);
+  IMPLIES(facts.copies > 1 && safe > facts.in_bucket,
+          std::ranges::any_of(facts.checkpoints, [safe](Lsn other) { return other >= safe; }));
   return log->trim(safe);
 }
 

@@ -190,11 +190,14 @@ Result<std::vector<SnapshotFile>> Snapshots::look_at_new(const io::Family& famil
 }
 
 Result<void> Snapshots::keep(const SnapshotManifest& snapshot, bool replaces_all) {
+  CHECK(snapshot.partition == partition_);
+  CHECK(std::ranges::count(kept_, snapshot.number, &SnapshotManifest::number) == 0);
   TRY_VOID(write_manifest(snapshot));
   while (replaces_all && !kept_.empty()) distrust(kept_.back());
   std::erase(leftovers_, folder_of(snapshot));
   insert(snapshot);
   forget_old();
+  CHECK(kept_.back().applied >= snapshot.applied);
   return {};
 }
 

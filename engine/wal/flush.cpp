@@ -77,12 +77,17 @@ Result<void> Wal::flush_one() {
 
   Segment* const segment = segments_.find(segment_of(begin));
   CHECK(segment != nullptr);
+  CHECK(begin >= durable_);  // No acknowledged byte is written again.
+  CHECK(from + size <= segment->capacity);
   // From here on others append; the front batch stays where and as it is.
   const Instant begun = fibers_.now();
   TRY_VOID(write(*segment, from, std::span(bytes, size)));
   trace_.took("wal.sync", fibers_.now() - begun);
   note_sync(fibers_.now() - begun, size, records);
 
+  CHECK(batches_.front().begin == begin);
+  CHECK(batches_.front().end == from + used);
+  CHECK(unsynced_bytes_ >= used);
   const bool crossed = segment_of(durable_) != segment_of(begin);
   durable_ = begin + size;
   unsynced_bytes_ -= used;

@@ -255,6 +255,9 @@ Result<void> Segments::sweep() {
 // before anything is appended.
 Result<void> Segments::finish(std::unique_ptr<io::File> file, const std::string& raw,
                               std::uint32_t number, std::uint32_t capacity, std::uint32_t written) {
+  // Recovery reads the segments in the order of their numbers.
+  IMPLIES(!segments_.empty(), segments_.back()->number < number);
+  CHECK(written <= capacity);
   const SegmentHead head{.number = number, .capacity = capacity, .stream_id = options_.stream_id};
   TRY_VOID(file->write(capacity - segment_head_bytes, as_bytes(encode_head(head))));
   TRY_VOID(file->write_and_sync(0, as_bytes(encode_head(head))));
@@ -286,6 +289,8 @@ Result<void> Segments::retire_oldest(std::optional<Instant> surplus_until) {
   // Not there: a call before this one failed after it had its effect.
   if (!gone && gone.error().code != Code::not_found) return gone;
   TRY_VOID(disk_.sync_folder(options_.folder));
+  CHECK(segments_.front()->number == number);
+  CHECK(in_use_ > 1);
   segments_.pop_front();
   --in_use_;
   if (gone && worth_keeping) spares_.push_back(spare);

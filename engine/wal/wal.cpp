@@ -344,11 +344,15 @@ void Wal::pad(Batch& batch) {
 void Wal::roll() {
   if (is_fresh() && fits_here(0)) tell_all();
   const std::uint32_t next = segments_.next_ready().number;
+  CHECK(next > segments_.current().number);
+  CHECK(segment_of(head_) == segments_.current().number);
   put_here({.kind = Kind::end, .offset = Offset(next)});
   close_batch(batches_.back());
   note_segment_ended();
   segments_.take_ready();
   head_ = position_of(next, segment_head_bytes);
+  CHECK(segments_.current().number == next);
+  CHECK(head_ > durable_);
   house_.notify_all();
   trace_.event(io::Level::debug, "wal.segment.begun", {{"number", next}});
 }
