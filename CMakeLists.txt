@@ -17,10 +17,10 @@ set(COLD_CODE
   engine/migration engine/registry engine/s3 engine/schedule engine/scrub engine/serverless faults
   net net/client net/config net/dev net/migration net/orchestration net/processes net/serverless net/tools net/verbs
   net/runner sim sim/framework sim/framework/api sim/framework/bucket sim/framework/cli sim/framework/selftest
-  sim/framework/shrink sim/framework/trace
+  sim/framework/shrink sim/framework/sweep sim/framework/trace
   sim/perdure sim/perdure/cluster sim/perdure/contract sim/perdure/fakes/kafka sim/perdure/fakes/s3 sim/perdure/fakes/serverless
   sim/perdure/workloads sim/perdure/workloads/backup sim/perdure/workloads/components sim/perdure/workloads/flow
-  sim/perdure/workloads/generator sim/perdure/workloads/races sim/perdure/workloads/rehearsal sim/perdure/workloads/scripts
+  sim/perdure/workloads/generator sim/perdure/workloads/procedures sim/perdure/workloads/races sim/perdure/workloads/rehearsal sim/perdure/workloads/scripts
   sim/tools/mutation sim/tools/service_test sim/tools/upgrade_check host/input tests/support)
 
 # What the server and the simulation framework share. It needs nothing of either.

@@ -62,4 +62,10 @@ const Entry* find(std::string_view name) {
   return nullptr;
 }
 
+std::set<Kind> all_kinds() {
+  std::set<Kind> kinds;
+  for (const Entry& each : entries) kinds.insert(each.kind);
+  return kinds;
+}
+
 }  // namespace perdure::faults

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <span>
 #include <string_view>
 
@@ -30,5 +31,6 @@ struct Entry {
 std::span<const Entry> catalogue();  // in the order of Kind
 const Entry& entry(Kind kind);
 const Entry* find(std::string_view name);
+std::set<Kind> all_kinds();
 
 }  // namespace perdure::faults

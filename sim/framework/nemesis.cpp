@@ -83,13 +83,14 @@ void Nemesis::begin() {
     if (misfortune.on_mark == faults::at_rest) continue;
     if (misfortune.on_event > 0) {
       universe_.loop.break_at(misfortune.on_event, [this, &misfortune, healed = healed_] {
-        if (!*healed) after(misfortune.at, [this, &misfortune] { happen(misfortune.fault); });
+        if (!*healed)
+          after(misfortune.at, [this, &misfortune] { happen_as_scheduled(misfortune.fault); });
       });
     } else if (!misfortune.on_mark.empty()) {
       on_marks_.push_back(
           {.misfortune = &misfortune, .hits_left = std::max<std::uint64_t>(misfortune.nth, 1)});
     } else {
-      after(misfortune.at, [this, &misfortune] { happen(misfortune.fault); });
+      after(misfortune.at, [this, &misfortune] { happen_as_scheduled(misfortune.fault); });
     }
   }
   if (on_marks_.empty()) return;
@@ -106,6 +107,7 @@ void Nemesis::marked(std::string_view host, std::string_view mark) {
     if (--waiting.hits_left > 0) continue;
     const faults::Misfortune& misfortune = *waiting.misfortune;
     if (misfortune.at.count() == 0 && crashes_self(misfortune.fault)) {
+      if (is_left_out_after_reseed()) continue;
       const auto* power = std::get_if<faults::PowerLoss>(&misfortune.fault);
       const Duration back = power != nullptr
                                 ? power->restart_after
@@ -117,7 +119,8 @@ void Nemesis::marked(std::string_view host, std::string_view mark) {
                                     nanos(back));
       continue;
     }
-    after(misfortune.at, [this, fault = with_self(misfortune.fault, host)] { happen(fault); });
+    after(misfortune.at,
+          [this, fault = with_self(misfortune.fault, host)] { happen_as_scheduled(fault); });
   }
 }
 
@@ -147,6 +150,19 @@ void Nemesis::after(Duration lasts, Loop::Action action) {
                        [healed = healed_, action = std::move(action)]() mutable {
                          if (!*healed) action();
                        });
+}
+
+bool Nemesis::is_left_out_after_reseed() {
+  return universe_.salt() != 0 && universe_.dice("reseed.left_out", ++varied_).chance(0.5);
+}
+
+// After a reseed, the faults that have not begun are as uncertain as everything else. Those that
+// last for ever stay, because scenarios have phases around them.
+void Nemesis::happen_as_scheduled(const faults::Fault& fault) {
+  if (universe_.salt() == 0 || lasts_for_ever(fault)) return happen(fault);
+  if (is_left_out_after_reseed()) return;
+  const Nanos delay = universe_.dice("reseed.delay", varied_).log_between(microsecond, second);
+  after(Duration(delay), [this, fault] { happen(fault); });
 }
 
 void Nemesis::happen(const faults::Fault& fault) {

@@ -54,6 +54,8 @@ class Nemesis {
 
  private:
   void marked(std::string_view host, std::string_view mark);
+  void happen_as_scheduled(const faults::Fault& fault);
+  bool is_left_out_after_reseed();
   void happen(const faults::Fault& fault);
   void tell(const faults::Fault& fault);
   void inflict(const faults::Fault& fault);
@@ -86,7 +88,7 @@ class Nemesis {
   };
   std::vector<Waiting> on_marks_;
   std::shared_ptr<bool> healed_ = std::make_shared<bool>(false);
-  std::uint64_t inflicted_ = 0;
+  std::uint64_t inflicted_ = 0, varied_ = 0;
   FaultHooks hooks_;
   Nanos begun_at_ = 0;
   std::vector<faults::Fault> lasting_;

@@ -39,6 +39,12 @@ std::optional<Pick> pick_named(std::string_view name) {
   return std::nullopt;
 }
 
+Plan with_branch(Plan plan, Plan::Branch branch) {
+  plan.branch = std::move(branch);
+  plan.no_chance = true;
+  return plan;
+}
+
 Plan settle(Plan plan, std::uint64_t seed) {
   for (const auto& [name, range] : plan.ranges) {
     Dice dice(seed, "setting." + name);

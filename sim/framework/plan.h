@@ -56,6 +56,13 @@ struct Plan {
   std::vector<std::string> skipped;                    // operations left out: "c1-4"
   // The workload of the kind "generated": a serialized Application of scenario.proto.
   std::optional<std::string> application = {};
+  // One path of a sweep (sweep/sweep.h). Without a fault, it is the trunk.
+  struct Branch {
+    std::string step = {};  // its description; if empty, `nth` counts all steps
+    std::uint64_t nth = 0;
+    std::string fault = {};  // such as "power_loss:n2"
+  };
+  std::optional<Branch> branch = {};
 
   std::size_t size() const {  // what a shrinker makes smaller
     return misfortunes.size() + (mishaps ? mishaps->size() : 0) + weather.size();
@@ -65,6 +72,8 @@ struct Plan {
 std::string_view name_of(Pick pick);
 std::optional<Pick> pick_named(std::string_view name);
 
+// A sweep draws no random faults.
+Plan with_branch(Plan plan, Plan::Branch branch);
 // Ranges become settings.
 Plan settle(Plan plan, std::uint64_t seed);
 // The weather with the plan's own values in it.  Error: invalid, an unknown name.

@@ -10,6 +10,8 @@
 #include "engine/base/check.h"
 #include "sim/framework/focus.h"
 #include "sim/framework/old_names.h"
+#include "sim/framework/sweep/fault_phase.h"
+#include "sim/framework/sweep/sweep.h"
 #include "sim/framework/system.h"
 #include "sim/framework/world/choices.h"
 #include "sim/framework/world/knobs.h"
@@ -133,7 +135,14 @@ Experiment::Experiment(const Config& config, const std::set<faults::Kind>& forbi
   if (config.plan.mishaps) universe_->mishaps.only(*config.plan.mishaps);
   if (config.keep_plan) universe_->mishaps.keep(mishaps_kept);
   universe_->loop.stop_after(config.folds_max);
-  if (config.story != nullptr) universe_->recorder.tell_into(config.story);
+  if (config.story != nullptr) {
+    universe_->recorder.tell_into(config.story);
+    universe_->mishaps.on_listed([this](const faults::Mishap& fault) {
+      universe_->recorder.tell_fault(Life(), faults::entry(fault.kind).name, show(fault), 0);
+    });
+  }
+  if (system.frame_namer != nullptr) universe_->name_frame = system.frame_namer();
+  if (config.plan.branch) (void)sweep();  // It learns the routine steps from the start.
   if (config.reseed_at) {
     universe_->loop.at(*config.reseed_at, Life(), Kind::nemesis, 0,
                        [this] { universe_->reseed(config_.reseed_salt); });
@@ -235,10 +244,33 @@ faults::Schedule Experiment::draw_triggered(const faults::Victims& victims) cons
   return schedule;
 }
 
+Sweep& Experiment::sweep() {
+  if (sweep_) return *sweep_;
+  sweep_ = std::make_shared<Sweep>(*this, config_, [this] {
+    if (config_.planned) config_.planned(resolved(/*with_mishaps=*/false));
+  });
+  return *sweep_;
+}
+
 bool Experiment::chaos(const faults::Victims& victims, Duration lasts) {
-  CHECK(nemesis_ == nullptr);
   if (universe_->loop.stopped()) return false;
   lasts = setting_ms("time.chaos_ms", lasts);
+  if (config_.plan.branch && !config_.plan.seed && named_faults().empty()) {
+    added_ = draw_first_fault(universe_->dice("sweep.first_fault"), victims.nodes, lasts);
+    std::erase_if(added_, [this](const auto& each) { return forbids(kind_of(each.fault)); });
+  }
+  if (!begin_faults(victims, lasts)) return false;
+  if (config_.plan.branch)
+    return sweep_fault_phase(*this, victims.nodes, nemesis_->schedule(), lasts);
+  const Recorder::Marks before = universe_->recorder.marks();
+  universe_->loop.run(universe_->loop.now() + nanos(lasts));
+  if (triggers_) count_triggers(universe_->recorder, before);
+  return !universe_->loop.stopped();
+}
+
+bool Experiment::begin_faults(const faults::Victims& victims, Duration lasts) {
+  CHECK(nemesis_ == nullptr);
+  if (universe_->loop.stopped()) return false;
   for (const auto& [name, value] : config_.plan.settings) {
     const bool asked = asked_.contains(name);
     if (!asked)
@@ -261,6 +293,8 @@ bool Experiment::chaos(const faults::Victims& victims, Duration lasts) {
     std::ranges::move(draw_triggered(victims), std::back_inserter(schedule));
   }
   std::ranges::move(named_faults(), std::back_inserter(schedule));
+  if (sweep_ && !hooks_.repaired_after)
+    hooks_.repaired_after = [this](const faults::Fault&) { return sweep_->repair_time(); };
   nemesis_ = std::make_unique<Nemesis>(*universe_, budget_, std::move(schedule));
   if (const Result<void> prepared = nemesis_->prepare(hooks_); !prepared) {
     report({.check = "harness.plan", .subject = "file", .detail = prepared.error().detail});
@@ -270,11 +304,9 @@ bool Experiment::chaos(const faults::Victims& victims, Duration lasts) {
   for (const faults::Misfortune& misfortune : nemesis_->schedule()) {
     if (config_.story != nullptr) universe_->recorder.tell_schedule(show(misfortune));
   }
+  universe_->recorder.forget_warnings();  // Those of the start explain nothing that follows.
   nemesis_->begin();
-  const Recorder::Marks before = universe_->recorder.marks();
-  universe_->loop.run(universe_->loop.now() + nanos(lasts));
-  if (triggers_) count_triggers(universe_->recorder, before);
-  return !universe_->loop.stopped();
+  return true;
 }
 
 void Experiment::have_fair_weather(bool fair) {
@@ -328,12 +360,19 @@ Plan Experiment::resolved(bool with_mishaps) const {
   if (system_under_test().http != nullptr) plan.framed_http = universe_->http_over_streams();
   plan.no_chance = true;
   plan.rules = {};
+  if (sweep_) plan.branch = sweep_->branch();
   plan.weather = what_is_unfair(weather_);
   plan.misfortunes = nemesis_ != nullptr ? nemesis_->schedule() : named_faults();
   if (with_mishaps && universe_->mishaps.happened().size() < mishaps_kept) {
     plan.mishaps = universe_->mishaps.happened();
   }
   return plan;
+}
+
+void Experiment::diagnose(Finding& finding) const {
+  for (const auto& add : diagnoses_) add(finding);
+  if (const std::string warnings = universe_->recorder.last_warnings(); !warnings.empty())
+    finding.context += "last warnings:\n" + warnings;
 }
 
 Verdict Experiment::verdict() const {
@@ -352,6 +391,7 @@ Verdict Experiment::verdict() const {
   // What was counted is a mark as well: "fault.pause", "client.add.answered", "wal.syncs".
   for (const auto& [name, hits] : universe_->recorder.counters()) verdict.marks[name] += hits;
   verdict.choices = choices_->made_by_chance();
+  if (verdict.finding) diagnose(*verdict.finding);
   if (config_.keep_plan) verdict.plan = resolved(/*with_mishaps=*/true);
   return verdict;
 }

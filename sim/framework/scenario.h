@@ -32,6 +32,8 @@
 namespace perdure::sim {
 
 class Choices;
+class Sweep;
+struct SweptStep;
 
 struct Config {
   std::uint64_t seed = 0;
@@ -48,6 +50,19 @@ struct Config {
   std::optional<Nanos> reseed_at;            // from then on all is drawn anew, from ...
   std::uint64_t reseed_salt = 0;             // ... this
   std::optional<Variant> variant;            // of `seed`; run() sets it
+  // Chooses the branch instead of the plan: it returns a second fault for that step, or nothing.
+  std::function<std::string(const SweptStep&)> at_step = {};
+};
+
+// What a sweep checks in a scenario that has no procedure of its own.
+struct SweepRules {
+  struct Goal {
+    std::string check;
+    Duration within = {};
+    std::function<std::string()> missing;  // empty: the goal is met
+  };
+  std::vector<Goal> goals;
+  bool tolerates_lasting_fault = false;  // one dead node, or one broken link
 };
 
 struct Verdict {
@@ -132,6 +147,11 @@ class Experiment {
   void have_fair_weather(bool fair);
   // Everything that happens to these, in the next `lasts`.  False: something was found.
   bool chaos(const faults::Victims& victims, Duration lasts);
+  // Instead of chaos(), for a scenario that runs a procedure through sweep(). Returns at once.
+  bool begin_faults(const faults::Victims& victims, Duration lasts = {});
+  Sweep& sweep();
+  SweepRules& sweep_rules() { return sweep_rules_; }
+  bool forbids(faults::Kind kind) const { return forbidden_.contains(kind); }
   // Ends all faults that do not last for ever, as heal() does first. An event may call it while
   // chaos() runs.
   void end_faults();
@@ -142,9 +162,14 @@ class Experiment {
   // ever ahead.  Else a finding: liveness.stuck.
   bool heal(Duration within, const std::function<bool()>& done);
   void report(Finding finding) { universe_->loop.report(std::move(finding)); }
+  // verdict() calls it for a finding, to which it adds Finding::context and Finding::stuck.
+  void add_diagnosis(std::function<void(Finding&)> diagnose) {
+    diagnoses_.push_back(std::move(diagnose));
+  }
   Verdict verdict() const;
 
  private:
+  void diagnose(Finding& finding) const;
   Plan resolved(bool with_mishaps) const;
   faults::Schedule draw_triggered(const faults::Victims& victims) const;
 
@@ -155,6 +180,9 @@ class Experiment {
   Settings asked_;                // every setting that somebody asked for
   std::optional<std::string> application_;
   Budget budget_;
+  // These two outlive the fibers, whose last calls they may see.
+  std::shared_ptr<Sweep> sweep_;
+  std::vector<std::function<void(Finding&)>> diagnoses_;
   std::unique_ptr<Universe> universe_;
   std::unique_ptr<Nemesis> nemesis_;
   faults::Weather weather_;  // at the beginning
@@ -163,6 +191,7 @@ class Experiment {
   std::set<std::string, std::less<>> aliases_;
   faults::Schedule added_;
   FaultHooks hooks_;
+  SweepRules sweep_rules_;
 };
 
 }  // namespace perdure::sim

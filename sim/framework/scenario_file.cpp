@@ -10,6 +10,7 @@
 #include <iterator>
 
 #include "engine/base/check.h"
+#include "engine/base/number.h"
 #include "engine/base/text_file.h"
 #include "faults/catalogue.h"
 #include "sim/framework/fault_text.h"
@@ -215,7 +216,13 @@ Result<Plan> plan_of(const text::Scenario& scenario) {
                                .ordinal = mishap.ordinal()});
     }
   }
-  return plan;
+  if (!scenario.has_branch()) return plan;
+  const text::Branch& branch = scenario.branch();
+  if (branch.fault().empty() != (branch.nth() == 0) ||
+      (branch.nth() == 0 && !branch.step().empty()))
+    return fail(Code::invalid, "'branch' needs both 'nth', which starts at 1, and 'fault'");
+  return with_branch(std::move(plan),
+                     {.step = branch.step(), .nth = branch.nth(), .fault = branch.fault()});
 }
 
 void give_settings(const Plan& plan, text::Scenario& scenario) {
@@ -299,7 +306,30 @@ text::Scenario scenario_of(const Plan& plan) {
     }
     (void)scenario.mutable_point_faults();  // present although empty
   }
+  if (plan.branch) {
+    text::Branch& branch = *scenario.mutable_branch();
+    branch.set_step(plan.branch->step);
+    branch.set_nth(plan.branch->nth);
+    branch.set_fault(plan.branch->fault);
+  }
   return scenario;
+}
+
+// SCENARIO@STEP:FAULT, or SCENARIO@0 for the trunk.
+Result<Plan> open_branch(const std::string& name) {
+  const std::size_t at = name.rfind('@');
+  TRY(plan, open_plan(name.substr(0, at)));
+  const std::string_view branch = std::string_view(name).substr(at + 1);
+  const std::size_t colon = std::min(branch.find(':'), branch.size());
+  const auto step = number_in(branch.substr(0, colon));
+  const std::string fault(branch.substr(std::min(colon + 1, branch.size())));
+  if (!step || fault.empty() != (*step == 0)) {
+    return fail(
+        Code::invalid,
+        fmt::format("invalid branch '{}'; expected STEP:FAULT, such as 41:power_loss:n2", branch));
+  }
+  plan.name += name.substr(at);
+  return with_branch(std::move(plan), {.nth = *step, .fault = fault});
 }
 
 }  // namespace
@@ -360,6 +390,7 @@ Result<Plan> open_plan(const std::string& name) {
     }
   }
   std::ifstream file(name);
+  if (!file && name.contains('@')) return open_branch(name);
   if (!file) {
     return fail(Code::not_found, fmt::format("'{}' is neither a scenario nor a readable file; `run "
                                              "--scenario list` prints the scenarios",

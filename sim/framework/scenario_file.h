@@ -22,7 +22,8 @@ Result<Plan> plan_of_text(std::string name, std::string_view text);
 std::string text_of_plan(const Plan& plan);
 
 // By the name of a scenario in code, of one in scenarios/ ("log/torn_tail"), or the path
-// of a file.  Errors: not_found, invalid.
+// of a file. A suffix such as "@41:power_loss:n2" names a branch of its sweep. Errors: not_found,
+// invalid.
 Result<Plan> open_plan(const std::string& name);
 std::vector<Plan> all_plans();  // those in code that hide no bug, and those in scenarios/
 

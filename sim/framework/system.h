@@ -69,6 +69,10 @@ struct SystemUnderTest {
   // The versions of the libraries that can change a run, such as "RocksDB 7.8.3, zstd 1.5.4".
   // Replay tokens carry a hash of this text, unless it is empty.
   std::string libraries;
+
+  std::span<const std::string_view> procedures;  // the scenarios that `sweep` runs by default
+  // Makes a Universe::name_frame for one run. It may be null.
+  std::function<std::string(std::string_view frame)> (*frame_namer)() = nullptr;
 };
 
 const SystemUnderTest& system_under_test();

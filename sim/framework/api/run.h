@@ -36,6 +36,7 @@ struct Simulation::Run {
   void add(std::string name, Role role, io::Main main);
   void start(Role role);
   bool run_phases();
+  void diagnose_clients();  // names those that a liveness failure waits for
 
   const Scenario& scenario;
   const sim::Plan& plan;

@@ -1,6 +1,7 @@
 #include "sim/framework/api/simulation.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <ranges>
@@ -133,6 +134,20 @@ bool Simulation::Run::run_phases() {
   return experiment.heal(scenario.finish_within, finished);
 }
 
+void Simulation::Run::diagnose_clients() {
+  const std::optional<sim::Finding>& finding = universe().loop.finding();
+  if (!finding || !finding->check.starts_with("liveness.") || finding->subject == "bound") return;
+  std::vector<std::string> names;
+  for (const Member& member : members) {
+    if (unfinished.contains(member.host)) names.push_back(member.name);
+  }
+  if (names.empty()) return;
+  experiment.add_diagnosis([names](sim::Finding& stuck) {
+    stuck.context += fmt::format("stuck: {}\n", fmt::join(names, ", "));
+    stuck.stuck = names.front();
+  });
+}
+
 void Simulation::add_node(std::string name, io::Main main) {
   if (run_.is_setting_up("add_node")) run_.add(std::move(name), Role::node, std::move(main));
 }
@@ -167,12 +182,30 @@ void Simulation::allow_lost_disks(std::uint32_t nodes) {
   if (run_.is_setting_up("allow_lost_disks")) run_.disks_to_lose = nodes;
 }
 
+void Simulation::add_sweep_goal(std::string check, Duration within,
+                                std::function<std::optional<std::string>()> missing) {
+  if (!run_.is_setting_up("add_sweep_goal")) return;
+  if (!missing || within <= Duration())
+    return run_.misuse(fmt::format("the goal '{}' needs a function and a positive bound", check));
+  run_.experiment.sweep_rules().goals.push_back(
+      {.check = std::move(check), .within = within, .missing = [missing = std::move(missing)] {
+         const std::optional<std::string> text = missing();
+         return text && text->empty() ? "the goal is not met" : text.value_or("");
+       }});
+}
+
+void Simulation::allow_lasting_fault_in_sweeps() {
+  if (run_.is_setting_up("allow_lasting_fault_in_sweeps"))
+    run_.experiment.sweep_rules().tolerates_lasting_fault = true;
+}
+
 void Simulation::allow_real(std::string function) { run_.guard.allow(std::move(function)); }
 
 bool Simulation::run() {
   if (!run_.is_setting_up("run")) return false;
   run_.has_run = true;
   const bool passed = run_.run_phases();
+  if (!passed) run_.diagnose_clients();
   // The fibers may use variables of the caller.
   for (const auto& host : std::views::reverse(run_.universe().hosts())) host->shut_down();
   return passed && !run_.universe().loop.stopped();

@@ -75,6 +75,13 @@ class Simulation {
   std::uint64_t setting(std::string_view name, std::uint64_t low, std::uint64_t high);
   // Lets faults wipe or corrupt the disks of up to `nodes` nodes. By default synced data is safe.
   void allow_lost_disks(std::uint32_t nodes);
+  // For `sweep`. Once the faults of a branch have ended, `missing` may report what the system still
+  // lacks, such as a leader, for at most `within` at a time. It must not wait or change anything.
+  void add_sweep_goal(std::string check, Duration within,
+                      std::function<std::optional<std::string>()> missing);
+  // Lets `sweep` take a node down, or cut a link, until the fault phase ends. The goals must be met
+  // meanwhile.
+  void allow_lasting_fault_in_sweeps();
   // A call of the real clock or of real randomness fails the seed. This permits one such function,
   // by the name in the report, for code whose result cannot affect the run, such as a logger.
   void allow_real(std::string function);
@@ -105,8 +112,8 @@ struct Scenario {
   std::string must_find = {};
 };
 
-// The main function of a simulation program, with the subcommands `run`, `replay`, `shrink`,
-// `trace` and others. `run` uses the first scenario by default. Its workers are further processes
+// The main function of a simulation program, with the subcommands `run`, `sweep`, `replay`,
+// `shrink` and others. `run` uses the first scenario by default. Its workers are further processes
 // of this program, so whatever main() does before this call happens in each of them.
 int run_program(int argc, char** argv, std::vector<Scenario> scenarios);
 

@@ -2,6 +2,7 @@
 
 #include "engine/base/bytes.h"
 #include "sim/framework/world/host.h"
+#include "sim/framework/world/io_step.h"
 #include "sim/framework/world/universe.h"
 
 namespace perdure::sim {
@@ -53,7 +54,8 @@ void Bucket::damage(std::string_view key) {
 // One trip to the bucket and back.  What is borrowed by `effect` must be its own copy:
 // the request goes on when the fiber or its process has gone.
 template <class T>
-Result<T> SimObjects::request(std::uint64_t payload, Instant deadline,
+Result<T> SimObjects::request(std::string_view operation, std::string_view key,
+                              std::uint64_t payload, Instant deadline,
                               std::move_only_function<Result<T>(Bucket&, Nanos)> effect) {
   if (shard_.dead()) return fail(Code::cancelled, "the process is gone");
   Universe& universe = shard_.universe();
@@ -78,6 +80,12 @@ Result<T> SimObjects::request(std::uint64_t payload, Instant deadline,
   const auto trip = std::make_shared<Trip>();
   const io::FiberId fiber = shard_.fibers().self();
   const Life life = shard_.life();
+  if (universe.step_watcher != nullptr) {
+    universe.step_watcher->expect(universe.loop.now() + there, {.type = IoStep::Type::bucket,
+                                                                .host = &shard_.host(),
+                                                                .operation = std::string(operation),
+                                                                .path = std::string(key)});
+  }
   universe.loop.after(there, Life(), Kind::objects, payload,
                       [trip, &universe, shard = &shard_, life, fiber, back, fails_before,
                        fails_after, effect = std::move(effect)]() mutable {
@@ -86,7 +94,7 @@ Result<T> SimObjects::request(std::uint64_t payload, Instant deadline,
                           trip->answer.emplace(fail(Code::failed, "bucket: service unavailable"));
                         } else {
                           trip->answer.emplace(effect(universe.bucket(), now));
-                          if (fails_after)
+                          if (universe.bucket().take_lost_response() || fails_after)
                             trip->answer.emplace(fail(Code::failed, "bucket: connection reset"));
                         }
                         universe.loop.after(back, life, Kind::objects, 0, [trip, shard, fiber] {
@@ -109,7 +117,7 @@ Result<T> SimObjects::request(std::uint64_t payload, Instant deadline,
 Result<std::string> SimObjects::put(std::string_view key, std::string_view bytes, io::PutIf when,
                                     Instant deadline) {
   return request<std::string>(
-      hash64(key, hash64(bytes)), deadline,
+      "put object", key, hash64(key, hash64(bytes)), deadline,
       [key = std::string(key), bytes = std::string(bytes), when](Bucket& bucket, Nanos now) {
         return bucket.put(now, key, bytes, when);
       });
@@ -117,7 +125,7 @@ Result<std::string> SimObjects::put(std::string_view key, std::string_view bytes
 
 Result<io::Object> SimObjects::get(std::string_view key, Instant deadline) {
   return request<io::Object>(
-      hash64(key), deadline,
+      "get object", key, hash64(key), deadline,
       [key = std::string(key)](Bucket& bucket, Nanos) { return bucket.get(key); });
 }
 
@@ -125,7 +133,7 @@ Result<std::vector<std::string>> SimObjects::list(std::string_view prefix, Insta
   const Nanos lag_max = nanos(shard_.universe().weather.bucket_list_lag);
   const Nanos lag = lag_max == 0 ? 0 : shard_.dice("bucket.lag").below(lag_max);
   return request<std::vector<std::string>>(
-      hash64(prefix), deadline,
+      "list objects", prefix, hash64(prefix), deadline,
       [prefix = std::string(prefix), lag](Bucket& bucket,
                                           Nanos now) -> Result<std::vector<std::string>> {
         return bucket.list(prefix, now - std::min(now, lag));
@@ -155,7 +163,7 @@ Result<io::Objects::Page> SimObjects::list_page(std::string_view prefix, std::st
 }
 
 Result<void> SimObjects::remove(std::string_view key, Instant deadline) {
-  return request<void>(hash64(key), deadline,
+  return request<void>("delete object", key, hash64(key), deadline,
                        [key = std::string(key)](Bucket& bucket, Nanos) -> Result<void> {
                          bucket.remove(key);
                          return {};

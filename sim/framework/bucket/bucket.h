@@ -11,6 +11,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/io/objects.h"
@@ -35,6 +36,9 @@ class Bucket {
 
   void out_until(Nanos t) { out_until_ = t; }
   bool out(Nanos now) const { return now < out_until_; }
+  // The next request takes effect, but its caller gets an error.
+  void lose_next_response() { loses_response_ = true; }
+  bool take_lost_response() { return std::exchange(loses_response_, false); }
   // As on a hung mount, requests wait until then whatever their deadline is.
   void hang_until(Nanos t) { hangs_until_ = t; }
   Nanos hangs_until() const { return hangs_until_; }
@@ -47,6 +51,7 @@ class Bucket {
   std::map<std::string, Stored, std::less<>> objects_;
   std::uint64_t versions_ = 0;
   Nanos out_until_ = 0, hangs_until_ = 0;
+  bool loses_response_ = false;
   Watcher watcher_;
 };
 
@@ -64,8 +69,8 @@ class SimObjects final : public io::Objects {
 
  private:
   template <class T>
-  Result<T> request(std::uint64_t payload, Instant deadline,
-                    std::move_only_function<Result<T>(Bucket&, Nanos)> effect);
+  Result<T> request(std::string_view operation, std::string_view key, std::uint64_t payload,
+                    Instant deadline, std::move_only_function<Result<T>(Bucket&, Nanos)> effect);
 
   Shard& shard_;
 };

@@ -10,6 +10,7 @@
 #include <array>
 #include <cerrno>
 #include <csignal>
+#include <cstdio>
 #include <iostream>
 #include <string>
 
@@ -45,18 +46,17 @@ std::string read_all(int fd) {
   }
 }
 
-std::map<std::string, std::string, std::less<>> pieces_of(std::string_view rest) {
-  std::map<std::string, std::string, std::less<>> pieces;
-  while (!rest.empty()) {
-    const std::size_t space = rest.find(' '), line = rest.find('\n');
-    if (space == rest.npos || line == rest.npos || space > line) break;
-    const std::size_t size = std::stoul(std::string(rest.substr(space + 1, line - space - 1)));
-    const std::string_view text = rest.substr(line + 1, size);
-    if (text.size() < size) break;  // it died while speaking
-    pieces[std::string(rest.substr(0, space))] = text;
-    rest.remove_prefix(line + 1 + size);
+// A piece is dropped if the process died in the middle of it.
+void read_pieces(int fd, const Say& hear) {
+  FILE* const stream = ::fdopen(fd, "r");
+  CHECK(stream != nullptr);
+  char name[32];
+  for (std::size_t size = 0; std::fscanf(stream, "%31s %zu", name, &size) == 2;) {
+    std::string text(size, '\0');
+    if (std::fgetc(stream) != '\n' || std::fread(text.data(), 1, size, stream) != size) break;
+    hear(name, text);
   }
-  return pieces;
+  std::fclose(stream);
 }
 
 std::function<void()>& last_act() {
@@ -81,6 +81,15 @@ void act_and_die(int signal) {
 }  // namespace
 
 Heard in_child(std::uint32_t seconds, const std::function<void(const Say&)>& act) {
+  decltype(Heard::pieces) pieces;
+  Heard heard = in_child(seconds, act, [&pieces](std::string_view name, std::string_view text) {
+    pieces[std::string(name)] = text;
+  });
+  heard.pieces = std::move(pieces);
+  return heard;
+}
+
+Heard in_child(std::uint32_t seconds, const std::function<void(const Say&)>& act, const Say& hear) {
   int ends[2];
   CHECK(::pipe2(ends, O_CLOEXEC) == 0);
   const int errors = ::memfd_create("stderr", MFD_CLOEXEC);
@@ -89,14 +98,15 @@ Heard in_child(std::uint32_t seconds, const std::function<void(const Say&)>& act
   const pid_t child = ::fork();
   CHECK(child >= 0);
   if (child == 0) {
+    ::close(ends[0]);  // Otherwise it would outlive a parent that has been killed.
     ::dup2(errors, STDERR_FILENO);
     limit_this_process(seconds);
     act([fd = ends[1]](std::string_view name, std::string_view text) { put(fd, name, text); });
     ::_exit(0);
   }
   ::close(ends[1]);
-  Heard heard = {.pieces = pieces_of(read_all(ends[0]))};
-  ::close(ends[0]);
+  read_pieces(ends[0], hear);
+  Heard heard;
   ::waitpid(child, &heard.status, 0);
   ::lseek(errors, 0, SEEK_SET);
   heard.errors = read_all(errors);

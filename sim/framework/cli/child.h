@@ -29,6 +29,8 @@ struct Heard {
 };
 // The child is limited as a worker's seed is, to so many seconds of processor time.
 Heard in_child(std::uint32_t seconds, const std::function<void(const Say&)>& act);
+// The same, but each piece goes to `hear` as it arrives, and is not kept.
+Heard in_child(std::uint32_t seconds, const std::function<void(const Say&)>& act, const Say& hear);
 // For one that did not end by itself.
 SeedResult result_of_death(std::uint64_t seed, const Heard& heard);
 

@@ -24,6 +24,7 @@ constexpr std::string_view overview =
 
 Examples:
   perdure-sim run --seeds 100 --jobs 2   search for a failure
+  perdure-sim sweep --branches 50        try a second fault at single steps
   perdure-sim replay TOKEN               repeat one, by the token that `run` printed
   perdure-sim shrink TOKEN               reduce it to a few faults
 )";

@@ -73,8 +73,8 @@ int print_verdict(const trace::About& about) {
     std::cout << "passed\n1 passed, 0 failed\n";
     return all_passed;
   }
-  std::cout << fmt::format("failed: {} ({})\n{}\n0 passed, 1 failed\n", about.check, about.subject,
-                           about.detail);
+  std::cout << fmt::format("failed: {} ({})\n{}\n{}{}0 passed, 1 failed\n", about.check,
+                           about.subject, about.detail, about.context, about.departure);
   return exit_code_of(about);
 }
 

@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "sim/framework/cli/last_fault.h"
 #include "sim/framework/cli/report.h"
 #include "sim/framework/cli/self.h"
 #include "sim/framework/cli/told.h"
@@ -56,6 +57,7 @@ class Replay final : public Verb {
     std::string history;
     config.history = &history;
     const auto story = break_at_.empty() ? tell(*seed, config) : tell_here(*seed, config);
+    if (break_at_.empty()) compare_without_last_fault(*seed, *story);
     if (!story->about.passed() && !verbose_) print_finding(*story);
     if (verbose_) print_tail(*story);
     const bool is_compiled_in =
@@ -82,7 +84,7 @@ class Replay final : public Verb {
   }
 
   void print_finding(const trace::Story& story) const {
-    constexpr std::size_t detail_lines_max = 5, causes_max = 5, faults_max = 3;
+    constexpr std::size_t detail_lines_max = 5, causes_max = 5, faults_max = 5;
     const trace::About& about = story.about;
     std::cout << fmt::format("failed: {} ({})\n", about.check, about.subject);
     std::istringstream detail(about.detail);
@@ -91,6 +93,7 @@ class Replay final : public Verb {
       if (++lines <= detail_lines_max) std::cout << line << "\n";
     }
     if (lines > detail_lines_max) std::cout << "(" << lines - detail_lines_max << " more lines)\n";
+    if (!about.context.empty()) std::cout << "\n" << about.context;
     const bool colour = ::isatty(STDOUT_FILENO) != 0;
     const auto faults = trace::chosen(story, {.kinds = {trace::What::fault}});
     const std::size_t shown = std::min(faults.size(), faults_max);
@@ -98,10 +101,11 @@ class Replay final : public Verb {
     for (const std::uint64_t number : std::span(faults).last(shown)) {
       std::cout << trace::line_of(story, number, colour) << "\n";
     }
-    // A deadline that passed has no cause in the trace.
-    const std::uint64_t found = trace::face_of_event(story, about.found_at_event);
-    if (found != 0 && !about.check.starts_with("liveness.")) {
-      std::cout << "\nevents that led to it, latest first:\n";
+    if (!about.departure.empty()) std::cout << "\n" << about.departure;
+    if (const std::uint64_t found = trace::origin_of_failure(story); found != 0) {
+      std::cout << (about.check.starts_with("liveness.")
+                        ? "\nthe last event of what is stuck, and its causes:\n"
+                        : "\nevents that led to it, latest first:\n");
       std::istringstream causes(trace::why(story, found, causes_max, /*all=*/false, colour));
       for (std::string line; std::getline(causes, line);) {
         if (!line.starts_with('(')) std::cout << line << "\n";  // the notes name flags of `why`

@@ -43,7 +43,8 @@ void print_failure(const SeedResult& result) {
 std::string xml_escaped(std::string_view text) { return escaped(text); }
 
 Token token_of(const SeedResult& result) {
-  return Token::of_run(result.scenario, result.seed, result.digest);
+  return Token::of_run(result.scenario + (result.branch.empty() ? "" : "@" + result.branch),
+                       result.seed, result.digest);
 }
 
 ExitCode exit_code_of(const std::vector<SeedResult>& results) {
@@ -88,6 +89,10 @@ void Report::add(const SeedResult& result) {
   }
   for (const auto& [mark, hits] : result.marks) {
     marks_[mark] += hits;
+    if (constexpr std::string_view prefix = "sweep.wait_ms."; passed && mark.starts_with(prefix)) {
+      std::uint64_t& longest = longest_waits_ms_[result.scenario][mark.substr(prefix.size())];
+      longest = std::max(longest, hits);
+    }
     if (!mark.starts_with("property.")) continue;
     ++properties_[mark].applicable;
     properties_[mark].evaluated += hits > 0 ? 1 : 0;
@@ -98,7 +103,11 @@ void Report::add(const SeedResult& result) {
     if (options_.recording_of) return;
     if (options_.progress) std::cerr << "\r\033[K";
     // The first of each kind in full, the others counted.
-    if (++by_identity_[identity_of(result) + " in " + result.scenario] <= 3) print_failure(result);
+    if (++by_identity_[identity_of(result) + " in " + result.scenario] <= 3) {
+      print_failure(result);
+    } else if (options_.counts_branches) {
+      std::cout << fmt::format("also {}: {}\n", result.check, token_of(result).text());
+    }
   }
   if (options_.progress) print_progress(result);
 }
@@ -112,8 +121,9 @@ bool Report::has_reached_all() const {
 
 void Report::print_progress(const SeedResult& last) const {
   const bool of_many = last.scenario != options_.scenario;
-  std::cerr << fmt::format("\r\033[K{} of {} seeds, {} failed, {:.0f} simulated seconds{}",
-                           all_.passed + all_.failed, options_.seeds, all_.failed,
+  const std::string total = options_.counts_branches ? "" : fmt::format(" of {}", options_.seeds);
+  std::cerr << fmt::format("\r\033[K{}{} {}, {} failed, {:.0f} simulated seconds{}",
+                           all_.passed + all_.failed, total, units(), all_.failed,
                            static_cast<double>(all_.sim_ms) / 1000,
                            of_many ? "; last: " + last.scenario : "")
             << std::flush;
@@ -124,13 +134,23 @@ void Report::print_sums(double wall_seconds) const {
     std::cout << fmt::format("{}: evaluated in {} of {} seeds\n", property, seeds.evaluated,
                              seeds.applicable);
   }
+  for (const auto& [scenario, waits] : longest_waits_ms_) {
+    std::string list;
+    for (const auto& [check, wait] : waits)
+      list += fmt::format("{}{} {} ms", list.empty() ? "" : ", ", check, wait);
+    std::cout << fmt::format("{}: longest waits: {}\n", scenario, list);
+  }
   if (by_scenario_.size() > 1) {
     for (const auto& [scenario, sums] : by_scenario_) {
-      std::cout << fmt::format("{}: {} seeds, {} failed, {:.0f} simulated seconds in {:.1f} s\n",
-                               scenario, sums.passed + sums.failed, sums.failed,
+      std::cout << fmt::format("{}: {} {}, {} failed, {:.0f} simulated seconds in {:.1f} s\n",
+                               scenario, sums.passed + sums.failed, units(), sums.failed,
                                static_cast<double>(sums.sim_ms) / 1000,
                                static_cast<double>(sums.wall_us) / 1e6);
     }
+  }
+  if (options_.counts_branches) {  // The events before a fork would count many times.
+    std::cout << fmt::format("{} branches in {:.1f} s\n", all_.passed + all_.failed, wall_seconds);
+    return;
   }
   std::cout << fmt::format("{}: {} events, {:.0f} simulated seconds in {:.1f} s, {:.0f} events/s\n",
                            options_.scenario, all_.events, static_cast<double>(all_.sim_ms) / 1000,
@@ -142,8 +162,8 @@ ExitCode Report::finish(double wall_seconds) {
   if (options_.progress) std::cerr << "\r\033[K";
   for (const auto& [identity, count] : by_identity_) {
     if (count > 3)
-      std::cout << fmt::format("{}: {} seeds failed; the first 3 are shown above\n", identity,
-                               count);
+      std::cout << fmt::format("{}: {} {} failed; the first 3 are shown above\n", identity, count,
+                               units());
   }
   std::vector<std::string> missed;
   for (const auto& [mark, hits_min] : options_.marks) {
@@ -189,9 +209,10 @@ void Report::write_suite(std::ostream& out, const std::string& scenario, const S
   for (const SeedResult& failure : failures_) {
     if (failure.scenario != scenario) continue;
     out << fmt::format(
-        "<testcase classname=\"{}\" name=\"seed {}\"><failure type=\"{}\" message=\"{}\">"
+        "<testcase classname=\"{}\" name=\"seed {}{}\"><failure type=\"{}\" message=\"{}\">"
         "{}\n{}\n{}\n</failure></testcase>\n",
-        escaped(scenario), failure.seed, escaped(failure.check),
+        escaped(scenario), failure.seed,
+        failure.branch.empty() ? "" : ", branch " + escaped(failure.branch), escaped(failure.check),
         escaped(failure.check + ": " + first_line(failure.detail)),
         escaped(command_text({"replay", options_.recording_of ? options_.recording_of(failure)
                                                               : token_of(failure).text()})),

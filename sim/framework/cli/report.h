@@ -47,6 +47,7 @@ class Report {
     bool progress = false;                       // on a terminal
     // If set, it names the file that replays a failure, and the caller prints failures itself.
     std::function<std::string(const SeedResult&)> recording_of = {};
+    bool counts_branches = false;  // of a sweep, instead of seeds
   };
   explicit Report(Options options);
 
@@ -65,6 +66,7 @@ class Report {
     std::uint64_t passed = 0, failed = 0, events = 0, sim_ms = 0, wall_us = 0;
   };
 
+  std::string_view units() const { return options_.counts_branches ? "branches" : "seeds"; }
   void print_progress(const SeedResult& last) const;
   void print_sums(double wall_seconds) const;
   void write_junit();
@@ -82,6 +84,7 @@ class Report {
     std::uint64_t applicable = 0, evaluated = 0;
   };
   std::map<std::string, PropertySeeds> properties_;
+  std::map<std::string, std::map<std::string, std::uint64_t>> longest_waits_ms_;  // by scenario
 };
 
 }  // namespace perdure::sim::cli

@@ -89,6 +89,7 @@ std::string to_json(const SeedResult& result) {
                                  {"wall_us", result.wall_us}, {"digest", result.digest},
                                  {"drawn", result.drawn},     {"marks", result.marks}};
   if (!result.scenario.empty()) json["scenario"] = result.scenario;
+  if (!result.branch.empty()) json["branch"] = result.branch;
   if (!result.choices.empty()) json["choices"] = result.choices;
   if (!result.blocks.empty()) json["blocks"] = result.blocks;
   if (result.outcome != Outcome::passed) {
@@ -115,7 +116,8 @@ Result<SeedResult> from_json(std::string_view line) {
                        .sim_ms = json.value("sim_ms", std::uint64_t{0}),
                        .wall_us = json.value("wall_us", std::uint64_t{0}),
                        .marks = json.value("marks", std::map<std::string, std::uint64_t>()),
-                       .choices = json.value("choices", std::map<std::string, std::uint64_t>())};
+                       .choices = json.value("choices", std::map<std::string, std::uint64_t>()),
+                       .branch = json.value("branch", "")};
   const std::string outcome = json.value("outcome", "");
   for (const Outcome each : {Outcome::passed, Outcome::failed, Outcome::harness,
                              Outcome::nondeterminism, Outcome::unknown}) {

@@ -28,6 +28,7 @@ struct SeedResult {
   std::uint64_t events = 0, sim_ms = 0, wall_us = 0;
   std::map<std::string, std::uint64_t> marks;
   std::map<std::string, std::uint64_t> choices;  // see Verdict::choices
+  std::string branch = {};                       // in a sweep: STEP:FAULT, or "0" for the trunk
 };
 
 // Of a process that ended with that status of waitpid() and those last words.  A failed

@@ -5,13 +5,12 @@
 #include <chrono>
 #include <iostream>
 #include <numeric>
-#include <sstream>
 
 #include <fmt/format.h>
 
-#include "engine/base/bytes.h"
 #include "sim/framework/cli/corpus.h"
 #include "sim/framework/cli/report.h"
+#include "sim/framework/cli/seed_options.h"
 #include "sim/framework/cli/shrink.h"
 #include "sim/framework/cli/token.h"
 #include "sim/framework/cli/verbs.h"
@@ -33,32 +32,12 @@ class Run final : public Verb {
     command.add_option("--schedule", schedule_, "Run this schedule once, with its own seed")
         ->type_name("FILE")
         ->excludes(scenario);
-    auto* seeds = command.add_option("--seeds", seeds_, "Run seeds 1 to N")
-                      ->type_name("N")
-                      ->capture_default_str();
-    command.add_option("--seed-range", range_, "Run these seeds instead; 100:200 means 100 to 199")
-        ->type_name("RANGE")
-        ->excludes(seeds);
+    options_.add_to(command, "seed");
     command
         .add_option("--variants", variants_,
                     "Then repeat seeds that reached rare marks, N times with new faults there")
         ->type_name("N")
         ->check(CLI::Range(0, 1'000'000));
-    command.add_option("--from-commit", commit_, "Derive the first seed from this commit hash")
-        ->type_name("HASH");
-    command
-        .add_option("--time-budget", budget_,
-                    "Start no new seed after this time, such as 90s, 10m or 2h")
-        ->type_name("TIME")
-        ->transform(CLI::AsNumberWithUnit(
-            std::map<std::string, std::uint64_t>{{"s", 1}, {"m", 60}, {"h", 3600}},
-            CLI::AsNumberWithUnit::CASE_INSENSITIVE, "TIME"));
-    command.add_option("--jobs", jobs_, "Number of worker processes, 1 to 64")
-        ->type_name("N")
-        ->check(CLI::Range(1, 64))
-        ->capture_default_str();
-    command.add_option("--junit", junit_, "Write a JUnit XML report")->type_name("FILE");
-    command.add_option("--json", json_, "Write one line of JSON for each seed")->type_name("FILE");
     command.add_option("--require", marks_, "Exit with code 5 unless some seed reaches each mark")
         ->type_name("MARK...");
     command
@@ -71,15 +50,12 @@ class Run final : public Verb {
         ->type_name("N")
         ->capture_default_str();
     command.add_flag("--shrink", shrink_, "Shrink the first failure after all seeds have run");
-    command.add_flag("--keep-going,!--fail-fast", keep_going_,
-                     "Continue after a failure (the default), or stop at the first");
   }
 
   int run() override {
     auto seeds = numbers();
     if (!seeds) {
-      std::cerr << "invalid --seed-range '" << range_
-                << "'; give FIRST:END with FIRST <= END, for example 100:200\n";
+      std::cerr << seeds.error().detail << "\n";
       return bad_usage;
     }
     if (scenario_ == "list") return list();
@@ -98,8 +74,8 @@ class Run final : public Verb {
     for (const std::string& mark : marks_) marks[mark] = 1;
     Report report({.scenario = plan->name,
                    .seeds = seeds->size() + variants_,
-                   .junit = junit_,
-                   .json = json_,
+                   .junit = options_.junit,
+                   .json = options_.json,
                    .marks = marks,
                    .progress = ::isatty(STDERR_FILENO) != 0});
     if (!report.can_write()) {
@@ -107,14 +83,13 @@ class Run final : public Verb {
       return harness_error;
     }
     const auto start = std::chrono::steady_clock::now();
-    std::optional<std::chrono::steady_clock::time_point> until;
-    if (budget_ > 0) until = start + std::chrono::seconds(budget_);
+    const auto until = options_.deadline();
     WorkOrder order = {.scenario = plan->name,
                        .seeds = *seeds,
-                       .jobs = jobs_,
+                       .jobs = options_.jobs,
                        .twins_one_in = twins_one_in_,
                        .until = until,
-                       .fail_fast = !keep_going_};
+                       .fail_fast = !options_.keep_going};
     // Variants get a quarter of the time, however many seeds were asked for.
     if (until && variants_ > 0) order.until = start + (*until - start) * 3 / 4;
     Corpus corpus;
@@ -127,11 +102,11 @@ class Run final : public Verb {
                                               report.failed() == 0 && !report.has_reached_all();
          count += order.seeds.size()) {
       if (until && std::chrono::steady_clock::now() >= *order.until) break;
-      order.seeds.resize(std::min<std::uint64_t>(jobs_, seeds_max_ - count));
+      order.seeds.resize(std::min<std::uint64_t>(options_.jobs, seeds_max_ - count));
       std::iota(order.seeds.begin(), order.seeds.end(), seeds->front() + count);
       run_seeds(order, [&report](const SeedResult& result) { report.add(result); });
     }
-    if (variants_ > 0 && (keep_going_ || report.failed() == 0)) {
+    if (variants_ > 0 && (options_.keep_going || report.failed() == 0)) {
       order.seeds = corpus.variants(variants_);
       order.until = until;
       if (order.seeds.empty()) {
@@ -157,32 +132,20 @@ class Run final : public Verb {
     return all_passed;
   }
 
-  std::optional<std::vector<std::uint64_t>> numbers() const {
-    // Of a commit: others for each, but the same for all who run it.
-    const std::uint64_t from_commit = commit_.empty() ? 0 : hash64(commit_) >> 24;
-    std::uint64_t from = 1 + from_commit, to = from + seeds_;
-    if (!range_.empty()) {
-      char colon = 0, rest = 0;
-      std::istringstream text(range_);
-      if (!(text >> from >> colon >> to) || colon != ':' || text >> rest || to < from) {
-        return std::nullopt;
-      }
-    }
-    std::vector<std::uint64_t> seeds;
-    for (std::uint64_t seed = from; seed < to; ++seed) seeds.push_back(seed);
+  Result<std::vector<std::uint64_t>> numbers() const {
+    TRY(range, options_.seed_range());
+    std::vector<std::uint64_t> seeds(range.end - range.first);
+    std::iota(seeds.begin(), seeds.end(), range.first);
     return seeds;
   }
 
   std::string scenario_ = std::string(default_scenario());
-  std::uint64_t seeds_ = 1000, variants_ = 0, seeds_max_ = 0;
-  std::string range_;  // "A:B", B not included
-  std::string schedule_, commit_;
-  std::uint64_t budget_ = 0;  // seconds; 0: none
-  std::uint32_t jobs_ = 1;
-  std::string junit_, json_;
+  SeedOptions options_{.seeds = 1000};
+  std::uint64_t variants_ = 0, seeds_max_ = 0;
+  std::string schedule_;
   std::vector<std::string> marks_;
   std::uint32_t twins_one_in_ = 20;
-  bool keep_going_ = true, shrink_ = false;
+  bool shrink_ = false;
 };
 
 }  // namespace

@@ -7,10 +7,12 @@
 #include <fmt/format.h>
 
 #include "sim/framework/cli/child.h"
+#include "sim/framework/cli/last_fault.h"
 #include "sim/framework/cli/one_seed.h"
 #include "sim/framework/cli/report.h"
 #include "sim/framework/cli/self.h"
 #include "sim/framework/cli/shrink.h"
+#include "sim/framework/cli/told.h"
 #include "sim/framework/cli/verbs.h"
 #include "sim/framework/scenario.pb.h"
 #include "sim/framework/scenario_file.h"
@@ -35,7 +37,8 @@ std::string sizes(const Plan& plan) {
     return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
   };
   return fmt::format(
-      "{}, {}, {}, {}", counted(plan.misfortunes.size(), "scheduled fault"),
+      "{}{}, {}, {}, {}", plan.branch && !plan.branch->fault.empty() ? "a second fault, " : "",
+      counted(plan.misfortunes.size(), "scheduled fault"),
       counted(plan.mishaps ? plan.mishaps->size() : 0, "point fault"),
       plan.weather.empty() ? "no background faults"
                            : counted(plan.weather.size(), "background fault rate"),
@@ -99,6 +102,7 @@ class Shrinking {
     std::string file = options_.out;
     if (file.empty()) {
       std::string name = seed_.plan.name.substr(seed_.plan.name.rfind('/') + 1);
+      name = name.substr(0, name.find('@'));
       if (name.ends_with(".txtpb")) name.resize(name.size() - 6);
       file = fmt::format("fail-{}-{}.txtpb", name, seed_.token.seed);
     }
@@ -120,11 +124,14 @@ class Shrinking {
                 << "; check that its directory exists, is writable and has free space\n";
       return harness_error;
     }
+    const OneSeed shrunk{.token = seed_.token, .plan = small};
+    const auto story = tell(shrunk);
+    compare_without_last_fault(shrunk, *story);
     std::cout << fmt::format(
-        "after:  {}\n"
+        "after:  {}\n{}"
         "wrote {} after {} runs; inspect it with\n"
         "  {}\n",
-        sizes(small), file, tries_, command_text({"replay", file}));
+        sizes(small), story->about.departure, file, tries_, command_text({"replay", file}));
     if (!scenario_texts().empty()) {
       std::cout << "to keep it as a regression test, edit its description, name a probe in "
                    "`reaches`, and move it to scenarios/found\n";

@@ -5,6 +5,7 @@
 #include "engine/base/number.h"
 #include "sim/framework/cli/child.h"
 #include "sim/framework/cli/extension.h"
+#include "sim/framework/cli/last_fault.h"
 #include "sim/framework/cli/workers.h"
 #include "sim/framework/trace/story_file.h"
 
@@ -37,6 +38,8 @@ void tell_into(trace::Story& story, const OneSeed& seed, Config config) {
   about.check = verdict.finding->check;
   about.subject = verdict.finding->subject;
   about.detail = verdict.finding->detail;
+  about.context = verdict.finding->context;
+  about.stuck = verdict.finding->stuck;
 }
 
 // What the run could no longer say itself.
@@ -100,7 +103,9 @@ Result<std::unique_ptr<trace::Story>> find_story(const std::string& token_or_fil
     }
   }
   TRY(seed, find_seed(token_or_file, force));
-  return tell(seed);
+  auto story = tell(seed);
+  compare_without_last_fault(seed, *story);
+  return story;
 }
 
 Result<std::uint64_t> event_number(const std::string& text) {

@@ -13,6 +13,13 @@ std::span<const VerbEntry> verbs() {
                 "  perdure-sim run --seeds 100 --jobs 2\n"
                 "  perdure-sim run --scenario list\n"
                 "  perdure-sim run --scenario log/torn_tail --seed-range 500:600 --shrink"},
+      VerbEntry{"sweep", "Try each second fault at each step of a procedure, such as a failover.",
+                make_sweep,
+                "A step is a message or a storage operation. The run forks there, and each branch\n"
+                "gets one fault. It must stay safe, and recover within the scenario's bounds.",
+                "  perdure-sim sweep --branches 50 --jobs 2\n"
+                "  perdure-sim sweep --scenario list\n"
+                "  perdure-sim sweep --list-steps"},
       VerbEntry{
           "replay", "Run one seed again and print what failed and why.", make_replay,
           "A token names a commit and the digest of its run. Any build of that commit repeats\n"
@@ -39,7 +46,8 @@ std::span<const VerbEntry> verbs() {
       VerbEntry{
           "blame", "Find the simulated time at which a failure became inevitable.", make_blame,
           "Repeats the run with new random choices from some time on, and bisects on that time.\n"
-          "Once the bug has happened, new choices no longer avoid the failure.",
+          "Once the bug has happened, new choices no longer avoid the failure. Exits with\n"
+          "code 2 if the runs show no such time.",
           "  perdure-sim blame TOKEN"},
       VerbEntry{"expand", "Print the settings and faults of one seed as an editable schedule.",
                 make_expand,

@@ -10,6 +10,7 @@
 namespace perdure::sim::cli {
 
 std::unique_ptr<Verb> make_run(CLI::App& command);       // run.cpp
+std::unique_ptr<Verb> make_sweep(CLI::App& command);     // sweep.cpp
 std::unique_ptr<Verb> make_replay(CLI::App& command);    // replay.cpp
 std::unique_ptr<Verb> make_expand(CLI::App& command);    // expand.cpp
 std::unique_ptr<Verb> make_shrink(CLI::App& command);    // shrink.cpp

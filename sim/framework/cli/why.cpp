@@ -53,11 +53,15 @@ class Why final : public Verb {
                   "the run passed, so there is no failure to explain; name an event, as event:N");
     }
     const std::uint64_t moment =
-        trace::face_of_event(*story, event.value_or(story->about.found_at_event));
-    if (moment == 0) {
+        event ? trace::face_of_event(*story, *event) : trace::origin_of_failure(*story);
+    if (moment == 0 && !event) {
       return fail(Code::invalid,
-                  fmt::format("event {} does not exist; the run has {} events",
-                              event.value_or(story->about.found_at_event), story->about.events));
+                  "a deadline has passed, and no event of the trace belongs to what is stuck; "
+                  "`replay` shows the state at that time, or name an event, as event:N");
+    }
+    if (moment == 0) {
+      return fail(Code::invalid, fmt::format("event {} does not exist; the run has {} events",
+                                             *event, story->about.events));
     }
     std::cout << fmt::format("{:>12} {:>8}  {}\n", "time (s)", "event",
                              "what happened, latest first");

@@ -5,6 +5,7 @@
 #include "engine/base/bytes.h"
 #include "sim/framework/world/failing_sites.h"
 #include "sim/framework/world/host.h"
+#include "sim/framework/world/io_step.h"
 #include "sim/framework/world/universe.h"
 
 namespace perdure::sim {
@@ -19,7 +20,8 @@ using Operation = DiskStore::Operation;
 // What the calls of disk and files have in common.
 class Calls {
  public:
-  explicit Calls(Shard& shard) : shard_(shard) {}
+  explicit Calls(Shard& shard, std::optional<DiskStore::Inode> file = {})
+      : shard_(shard), file_(file) {}
 
   DiskStore& store() {
     DiskStore& store = shard_.host().disk();
@@ -45,6 +47,23 @@ class Calls {
     const Nanos stall = store().stalled_until() > now ? store().stalled_until() - now : 0;
     return stall + std::min(once * store().slow(), stall_max);
   }
+  void expect_step(std::string_view what, std::string_view path, Nanos latency,
+                   std::uint64_t offset = 0, std::uint64_t bytes = 0) {
+    IoStepWatcher* const steps = shard_.universe().step_watcher;
+    if (steps == nullptr || shard_.dead()) return;
+    std::string name(path);
+    if (file_) {  // It may have been renamed since it was opened.
+      for (DiskStore::Entry& entry : store().all_entries()) {
+        if (entry.inode == *file_) name = std::move(entry.path);
+      }
+    }
+    steps->expect(shard_.loop().now() + latency, {.type = IoStep::Type::disk,
+                                                  .host = &shard_.host(),
+                                                  .operation = std::string(what),
+                                                  .path = std::move(name),
+                                                  .offset = offset,
+                                                  .bytes = bytes});
+  }
   // `what` is done to `path`; both are for whoever reads the story.
   template <class T, class Effect>
   Result<T> perform(std::string_view what, std::string_view path, std::uint64_t payload,
@@ -52,6 +71,7 @@ class Calls {
     // The caller parks at once, so nothing else is caused by this.
     if (shard_.telling()) shard_.loop().caused_by(shard_.tell(trace::What::disk, what, path));
     const Result<void> works = draw_site_error(shard_, what, path);
+    if (what != "read" && what != "query free space") expect_step(what, path, latency);
     Result<T> result = shard_.perform<T>(Kind::disk, payload, latency, [&]() -> Result<T> {
       TRY_VOID(works);
       return effect();
@@ -91,6 +111,7 @@ class Calls {
 
  private:
   Shard& shard_;
+  const std::optional<DiskStore::Inode> file_;
 };
 
 std::string_view text(std::span<const std::byte> bytes) {
@@ -100,11 +121,12 @@ std::string_view text(std::span<const std::byte> bytes) {
 class SimFile final : public io::File {
  public:
   SimFile(Shard& shard, DiskStore::Inode inode, std::string_view path)
-      : store_(shard.host().disk()), calls_(shard), inode_(inode), path_(path) {}
+      : store_(shard.host().disk()), calls_(shard, inode), inode_(inode), path_(path) {}
   ~SimFile() override { store_.release(inode_); }
 
   Result<std::size_t> read(std::uint64_t at, std::span<std::byte> into) override {
     const Nanos latency = calls_.takes(calls_.weather().disk_read, into.size());
+    calls_.expect_step("read", path_, latency, at, into.size());
     return calls_.perform<std::size_t>(
         Operation::read, "read", path_, at, latency, [&]() -> Result<std::size_t> {
           if (calls_.store().take_read_failure() ||

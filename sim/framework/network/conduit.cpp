@@ -6,6 +6,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/check.h"
+#include "sim/framework/world/io_step.h"
 #include "sim/framework/world/universe.h"
 
 namespace perdure::sim {
@@ -65,6 +66,14 @@ void Conduit::send(Side from, std::string_view what, std::size_t bytes, std::uin
       std::max(network_.arrival(host_of(from), host_of(other(from))), end.last_arrival);
   end.last_arrival = when;
   const CauseHere cause(loop, tell_send(from, what, bytes));
+  IoStepWatcher* const steps = network_.universe().step_watcher;
+  if (steps != nullptr && what != "window update") {
+    // The target of an HTTP request may differ each time, so only its method names the step.
+    const std::string_view kind = what == "bytes" ? "data" : what.substr(0, what.find(' '));
+    steps->expect(
+        when,
+        {.host = &host_of(other(from)), .sender = &host_of(from), .operation = std::string(kind)});
+  }
   loop.at(when, Life(), Kind::arrive,
           hash64({}, id_ * 2 + static_cast<std::uint64_t>(from)) ^ payload,
           [&network = network_, id = id_, arrive = std::move(arrive)]() mutable {

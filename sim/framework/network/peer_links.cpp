@@ -9,6 +9,7 @@
 #include "engine/io/trace.h"
 #include "sim/framework/network/peers.h"
 #include "sim/framework/world/host.h"
+#include "sim/framework/world/io_step.h"
 #include "sim/framework/world/universe.h"
 
 namespace perdure::sim {
@@ -332,11 +333,15 @@ Result<void> PeerLinks::transmit(End& end, io::ShardAddress, std::string frame) 
   }
   if (observer_) observer_(frame);
   const Place& to = wire.ends[1 - sender];
+  IoStepWatcher* const steps = universe().step_watcher;
+  const bool is_named =
+      universe().name_frame && (steps != nullptr || universe().recorder.telling());
+  const std::string name = is_named ? universe().name_frame(frame) : "frame";
   const double loss = universe().weather.frame_loss;
   if (loss > 0 && universe().mishaps.befalls(faults::Kind::frame_loss,
                                              link_name(*end.at.host, *to.host), loss)) {
     universe().recorder.count("mishap.frame_loss", 1);
-    alive(end.at)->tell(trace::What::drop, "frame", {}, to.host->number(), frame.size());
+    alive(end.at)->tell(trace::What::drop, name, {}, to.host->number(), frame.size());
     cut_wire(end.wire, "connection was reset");
     return {};
   }
@@ -346,9 +351,11 @@ Result<void> PeerLinks::transmit(End& end, io::ShardAddress, std::string frame) 
   alive(end.at)->handle_bytes(frame.size());
   wire.in_flight[sender] += frame.size();
   const std::uint64_t payload = hash64(frame, to.shard);
-  const CauseHere cause(universe().loop, alive(end.at)->tell(trace::What::send, "frame", {},
+  const CauseHere cause(universe().loop, alive(end.at)->tell(trace::What::send, name, {},
                                                              to.host->number(), frame.size()));
   maybe_duplicate(wire.ends[sender], to, last, frame);
+  if (steps != nullptr)
+    steps->expect(last, {.host = to.host, .sender = end.at.host, .operation = name});
   universe().loop.at(last, Life(), Kind::arrive, payload,
                      [this, id = end.wire, sender, frame = std::move(frame)]() mutable {
                        arrived(id, sender, std::move(frame));

@@ -40,6 +40,8 @@ Plan Shrinker::shrink() {
 
 // Whole kinds at once: most of them have nothing to do with it.
 void Shrinker::drop_kinds() {
+  if (plan_.branch && !plan_.branch->fault.empty())
+    accept("without the second fault", with_branch(plan_, {}));
   Plan bare = plan_;
   bare.misfortunes.clear();
   if (!plan_.misfortunes.empty()) accept("without scheduled faults", bare);

@@ -6,6 +6,7 @@
 #include "sim/framework/disk/disk_store.h"
 #include "sim/framework/world/failing_sites.h"
 #include "sim/framework/world/host.h"
+#include "sim/framework/world/io_step.h"
 #include "sim/framework/world/universe.h"
 
 namespace perdure::sim {
@@ -196,6 +197,13 @@ class MemFamily final : public io::Family {
                      tables_.shard_.host().disk().slow(),
                  20 * second);
     const bool fails = one_write_fails() || !draw_site_error(tables_.shard_, "ingest");
+    Universe& universe = tables_.shard_.universe();
+    if (universe.step_watcher != nullptr && !tables_.shard_.dead()) {
+      universe.step_watcher->expect(universe.loop.now() + latency,
+                                    {.type = IoStep::Type::tables,
+                                     .host = &tables_.shard_.host(),
+                                     .operation = "write to the tables"});
+    }
     auto done = perform<void>(hash_of(run), latency, [&]() -> Result<void> {
       if (fails) return fail(Code::failed, "ingest failed: input/output error");
       store().ingest(name_, run);

@@ -123,14 +123,15 @@ class PageData {
     for (const Moment& moment : story_.moments()) {
       if (moment.what == What::check) found_at = moment.at;
     }
-    return {{"token", about.token},   {"replay", replay_command_},
-            {"build", about.build},   {"scenario", about.scenario},
-            {"tale", about.tale},     {"seed", about.seed},
-            {"drawn", about.drawn},   {"schedule", about.schedule},
-            {"check", about.check},   {"subject", about.subject},
-            {"detail", about.detail}, {"found_at_event", about.found_at_event},
-            {"found_at", found_at},   {"events", about.events},
-            {"time", about.time}};
+    return {{"token", about.token},         {"replay", replay_command_},
+            {"build", about.build},         {"scenario", about.scenario},
+            {"tale", about.tale},           {"seed", about.seed},
+            {"drawn", about.drawn},         {"schedule", about.schedule},
+            {"check", about.check},         {"subject", about.subject},
+            {"detail", about.detail},       {"found_at_event", about.found_at_event},
+            {"found_at", found_at},         {"events", about.events},
+            {"time", about.time},           {"context", about.context},
+            {"departure", about.departure}, {"departs_at", about.departs_at}};
   }
 
   Json hosts() const {

@@ -19,6 +19,8 @@ const signOf = (i) => (SIGNS[D.kinds[what[i]]] || ['·'])[0];
     ['run', `seed ${a.seed}, ${a.events.toLocaleString('en')} events, ${(a.time / 1e9).toFixed(3)} simulated seconds${failed ? `; failed at event ${a.found_at_event} (${fmtTime(a.found_at)})` : ''}`],
     ['replay', `<code id="replay">${esc(a.replay)}</code> <button class="quiet" id="copy">copy</button>`],
   ];
+  if (a.context) facts.push(['state', `<details><summary>at the failure</summary><pre>${esc(a.context)}</pre></details>`]);
+  if (a.departure) facts.push(['last fault', `<details id="departure"><summary>${a.departs_at ? `the run first departs from the one without it at ${fmtTime(a.departs_at)}` : 'the run without it'}</summary><pre>${esc(a.departure)}</pre></details>`]);
   if (a.schedule.length) facts.push(['scheduled faults', `<details><summary>show all ${a.schedule.length}</summary><ol>${a.schedule.map((s) => `<li>${esc(s)}</li>`).join('')}</ol></details>`]);
   $('facts').innerHTML = facts.map(([k, v]) => `<dt>${k}</dt><dd>${v}</dd>`).join('');
   $('facts').addEventListener('toggle', () => resize(), true);

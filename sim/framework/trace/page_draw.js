@@ -260,6 +260,11 @@ function drawFaults(g) {
     g.strokeStyle = C.good; g.setLineDash([5, 4]); g.beginPath(); g.moveTo(x(t), AXIS); g.lineTo(x(t), H); g.stroke(); g.setLineDash([]);
     label(g, 'faults stop', x(t), x(t) + 70, lane ? lane.y + lane.h - 8 : AXIS + 8, C.good);
   }
+  const departs = D.about.departs_at;
+  if (departs && departs >= from && departs <= to) {
+    g.strokeStyle = C.bad; g.setLineDash([2, 3]); g.beginPath(); g.moveTo(x(departs), AXIS); g.lineTo(x(departs), H); g.stroke(); g.setLineDash([]);
+    label(g, 'departs', x(departs), x(departs) + 70, H - 10, C.bad);
+  }
 }
 
 function drawRoles(g) {

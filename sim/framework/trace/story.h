@@ -106,6 +106,9 @@ struct About {
   std::string check, subject, detail;  // of what was found; empty: the run passed
   std::uint64_t found_at_event = 0, events = 0, time = 0;
   std::string digest;
+  std::string context = {}, stuck = {};  // as in Finding
+  std::string departure = {};            // see departure.h; in whole lines
+  std::uint64_t departs_at = 0;          // ns; 0: unknown
   bool passed() const { return check.empty(); }
   friend bool operator==(const About&, const About&) = default;
 };

@@ -57,6 +57,10 @@ Head head_of(const Story& story) {
   head.set_events(about.events);
   head.set_time(about.time);
   head.set_digest(about.digest);
+  head.set_context(about.context);
+  head.set_stuck(about.stuck);
+  head.set_departure(about.departure);
+  head.set_departs_at(about.departs_at);
   for (const std::string& line : about.schedule) head.add_schedule(line);
   for (const StoryHost& host : story.hosts) {
     Head::Host& added = *head.add_hosts();
@@ -81,7 +85,11 @@ void take_head(const Head& head, Story& story) {
                  .found_at_event = head.found_at_event(),
                  .events = head.events(),
                  .time = head.time(),
-                 .digest = head.digest()};
+                 .digest = head.digest(),
+                 .context = head.context(),
+                 .stuck = head.stuck(),
+                 .departure = head.departure(),
+                 .departs_at = head.departs_at()};
   story.hosts.clear();
   for (const Head::Host& host : head.hosts()) {
     story.hosts.push_back({.name = host.name(), .shards = host.shards(), .helper = host.helper()});

@@ -315,8 +315,8 @@ std::string verdict_of(const Story& story) {
   std::string text = fmt::format("{} events, {:.3f} simulated seconds, digest {}\n", about.events,
                                  static_cast<double>(about.time) / 1e9, about.digest);
   if (about.passed()) return text + "passed\n";
-  return text + fmt::format("failed: {} ({}) at event {}\n{}\n", about.check, about.subject,
-                            about.found_at_event, about.detail);
+  return text + fmt::format("failed: {} ({}) at event {}\n{}\n{}{}", about.check, about.subject,
+                            about.found_at_event, about.detail, about.context, about.departure);
 }
 
 }  // namespace perdure::sim::trace

@@ -2,6 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <iterator>
+#include <sstream>
+
 #include "sim/framework/trace/view.h"
 
 namespace perdure::sim::trace {
@@ -25,7 +29,34 @@ bool idle_link(const Story& story, std::uint64_t number, std::uint64_t effect) {
   }
 }
 
+bool has_word(std::string_view text, std::string_view word) {
+  for (std::size_t at = text.find(word); at != text.npos; at = text.find(word, at + 1)) {
+    const std::size_t end = at + word.size();
+    if ((at == 0 || text[at - 1] == ' ' || text[at - 1] == '=') &&
+        (end == text.size() || text[end] == ' '))
+      return true;
+  }
+  return false;
+}
+
 }  // namespace
+
+std::uint64_t origin_of_failure(const Story& story) {
+  const About& about = story.about;
+  if (!about.check.starts_with("liveness.")) return face_of_event(story, about.found_at_event);
+  std::istringstream stuck(about.stuck);
+  const std::vector<std::string> words(std::istream_iterator<std::string>(stuck), {});
+  for (std::uint64_t number = words.empty() ? 0 : story.size(); number > 0; --number) {
+    const Moment& moment = story.moment(number);
+    const auto fits = [&](const std::string& word) {
+      return word == story.host_name(place_of(story, moment)) || word == story.text(moment.name) ||
+             has_word(story.text(moment.detail), word);
+    };
+    const bool is_action = moment.what != What::check && !idle_link(story, number, number);
+    if (is_action && std::ranges::all_of(words, fits)) return number;
+  }
+  return 0;
+}
 
 std::vector<std::uint64_t> causes_of(const Story& story, std::uint64_t number) {
   std::vector<std::uint64_t> chain;

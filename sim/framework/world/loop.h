@@ -66,6 +66,11 @@ struct Finding {
   std::string check;
   std::string subject;
   std::string detail;
+  // The state of the system when the run ended, in whole lines. Experiment::verdict() adds it.
+  std::string context = {};
+  // Of a liveness failure: words that select the stuck thing's entries in a trace, such as
+  // "n2 partition=1". Each is a host's name, or a word of the entry.
+  std::string stuck = {};
 };
 
 struct LoopLimits {

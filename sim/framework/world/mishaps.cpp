@@ -22,6 +22,10 @@ std::optional<Dice> Mishaps::befalls(faults::Kind kind, std::string_view where, 
       only_ ? only_->contains({.kind = kind, .where = found->first.where, .ordinal = ordinal})
             : by_chance;
   if (!happens) return std::nullopt;
+  // After a reseed, a listed fault is as uncertain as everything else.
+  if (only_ && universe_.salt() != 0 && dice.chance(0.5)) return std::nullopt;
+  if (only_ && on_listed_)
+    on_listed_({.kind = kind, .where = found->first.where, .ordinal = ordinal});
   if (happened_.size() < keep_) {
     happened_.push_back({.kind = kind, .where = found->first.where, .ordinal = ordinal});
   }

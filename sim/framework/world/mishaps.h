@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -38,6 +39,10 @@ class Mishaps {
   bool fails(std::string_view site);
 
   void only(const std::vector<faults::Mishap>& these) { only_.emplace(these.begin(), these.end()); }
+  // Called when a fault of that list occurs.
+  void on_listed(std::function<void(const faults::Mishap&)> observer) {
+    on_listed_ = std::move(observer);
+  }
   // Keeps what happens from now on, so many at most.
   void keep(std::size_t most) { keep_ = most; }
   const std::vector<faults::Mishap>& happened() const { return happened_; }
@@ -63,6 +68,7 @@ class Mishaps {
   const Universe& universe_;
   std::map<Place, std::uint64_t, Before> counts_;
   std::optional<std::set<faults::Mishap>> only_;
+  std::function<void(const faults::Mishap&)> on_listed_;
   std::size_t keep_ = 0;
   std::vector<faults::Mishap> happened_;
 };

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "engine/base/bytes.h"
 #include "engine/base/match.h"
 
@@ -188,7 +190,36 @@ void Recorder::event(const TraceEvent& event) {
   }
   if (event.level == io::Level::debug) return;
   loop_.note(event.life, Kind::trace, hash_of(event));
+  if (event.level != io::Level::info) keep_warning(event);
   for (const Observer& observer : observers_) observer(event);
+}
+
+void Recorder::keep_warning(const TraceEvent& event) {
+  constexpr std::size_t warnings_max = 8;
+  Warning warning{.at = event.at,
+                  .host = std::string(event.host),
+                  .name = std::string(event.name),
+                  .fields = show_fields(event)};
+  const auto earlier = std::ranges::find_if(warnings_, [&](const Warning& each) {
+    return each.host == event.host && each.name == event.name;
+  });
+  if (earlier != warnings_.end()) {
+    warning.times += earlier->times;
+    warnings_.erase(earlier);
+  } else if (warnings_.size() == warnings_max) {
+    warnings_.erase(warnings_.begin());
+  }
+  warnings_.push_back(std::move(warning));
+}
+
+std::string Recorder::last_warnings() const {
+  std::string text;
+  for (const Warning& each : warnings_) {
+    text += fmt::format("{:>12.6f}  {:<8} {}  {}{}\n", static_cast<double>(each.at) / 1e9,
+                        each.host, each.name, each.fields.substr(0, each.fields.find('\n')),
+                        each.times > 1 ? fmt::format(" (the last of {})", each.times) : "");
+  }
+  return text;
 }
 
 void Recorder::count(std::string_view name, std::uint64_t by) { add(counters_, name, by); }

@@ -80,10 +80,14 @@ class Recorder final : private LoopWatch {
   const Marks& marks() const { return marks_; }        // events by name
   const Marks& counters() const { return counters_; }  // Trace::count
   std::uint64_t hits(std::string_view mark) const;
+  // The latest warnings and errors, a line each. A host's repeated warning has only one line.
+  std::string last_warnings() const;
+  void forget_warnings() { warnings_.clear(); }
 
  private:
   std::uint64_t runs(const Happened& happened) override;
   void found(const Finding& finding) override;
+  void keep_warning(const TraceEvent& event);
   void tell_digest();
   void tell_ends(Nanos until);
 
@@ -100,6 +104,12 @@ class Recorder final : private LoopWatch {
   };
   std::multimap<Nanos, FaultEnd> fault_ends_;
   Marks marks_, counters_;
+  struct Warning {
+    Nanos at = 0;
+    std::string host, name, fields;
+    std::uint64_t times = 1;
+  };
+  std::vector<Warning> warnings_;  // oldest first
 };
 
 }  // namespace perdure::sim

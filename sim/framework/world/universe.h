@@ -30,6 +30,7 @@ namespace perdure::sim {
 
 class Bucket;
 class Choices;
+class IoStepWatcher;
 class Network;
 
 // Which of a shard's ready fibers runs next.
@@ -94,6 +95,10 @@ class Universe {
   bool helpers_trigger_faults = true;  // False: only the marks that nodes reach can start a fault.
   std::uint64_t held_fibers_percent = 0;    // of the names of fibers; see held_fibers.h
   std::uint64_t failing_sites_percent = 0;  // see failing_sites.h
+  IoStepWatcher* step_watcher = nullptr;    // in a sweep
+  // Names a frame of io::Peers in traces and sweeps. If one of those is on, it sees every frame
+  // between hosts, in the order of their sending.
+  std::function<std::string(std::string_view frame)> name_frame;
 
   Network& network() { return *network_; }
   Bucket& bucket() { return *bucket_; }
