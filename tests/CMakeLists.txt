@@ -60,6 +60,7 @@ set(real_processes LABELS e2e COST 1000 RESOURCE_GROUPS servers:1)
 # Gates over the tree and the archives.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME gate/layers COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/layers.py)
+add_test(NAME gate/marks COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/sim/marks.py)
 add_test(NAME gate/tidy COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/tidy/tidy.py)
 add_test(NAME gate/headers COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/install/headers.py)
 add_test(NAME gate/templates COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/tidy/new.py --self-test
@@ -198,6 +199,8 @@ if(TEST cluster/sick_nodes)  # It runs 24 servers that judge each other's speed.
   set_tests_properties(cluster/sick_nodes PROPERTIES RUN_SERIAL ON)
 endif()
 add_test(NAME sim/arguments COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/cluster/arguments.py $<TARGET_FILE:perdure-sim>)
+add_test(NAME sim/explanations COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/sim/explanations.py $<TARGET_FILE:perdure-sim>)
+add_test(NAME sim/sweeps COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/sim/sweeps.py $<TARGET_FILE:perdure-sim>)
 add_test(NAME sim/saved_files COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/sim/saved_files.py $<TARGET_FILE:perdure-sim>)
 set_tests_properties(cluster/names PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(cluster/shards PROPERTIES ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/compat)

@@ -13,6 +13,7 @@
 #include "sim/perdure/workloads/components/table_store.h"
 #include "sim/perdure/workloads/flow/flow_control.h"
 #include "sim/perdure/workloads/generator/workload.h"
+#include "sim/perdure/workloads/procedures/procedures.h"
 #include "sim/perdure/workloads/rehearsal/features.h"
 #include "sim/perdure/workloads/scripts/bad_deployment.h"
 #include "sim/perdure/workloads/scripts/bulk_jobs.h"
@@ -43,15 +44,16 @@ struct Share {
   std::int64_t seeds = 0;
 };
 
-// The generated workload combines the features on a cluster, so it gets the most.
+// These numbers share out CPU time: docs/user/simulator.md gives the shares. A seed of a component
+// costs a fifth of a seed of a cluster or less, and has many more failovers.
 constexpr auto shares = std::to_array<Share>(
-    {{"generated", 37},   {"contract", 10},      {"cluster", 9},          {"single_node", 5},
-     {"log_cluster", 7},  {"raft_cluster", 5},   {"backup", 5},           {"follower_reads", 2},
+    {{"generated", 36},   {"contract", 10},      {"cluster", 6},          {"single_node", 5},
+     {"log_cluster", 56}, {"raft_cluster", 45},  {"backup", 5},           {"follower_reads", 2},
      {"flow_control", 3}, {"bad_deployment", 3}, {"handler_features", 1}, {"s3_client", 1},
      {"table_store", 3},  {"canary", 1},         {"schedules", 1},        {"kafka", 2},
      {"serverless", 1},   {"bulk_jobs", 1},      {"traced_calls", 1},     {"failover", 1},
-     {"stateful_set", 1}});
-constexpr std::size_t period = 100;
+     {"stateful_set", 1}, {"placement", 15}});
+constexpr std::size_t period = 200;
 
 // Smooth weighted round robin, so that every short range of seeds has about the same mix.
 constexpr std::array<std::string_view, period> server_of_seed = [] {
@@ -72,6 +74,14 @@ static_assert(std::ranges::all_of(shares, [](const Share& share) {
 }  // namespace
 
 std::span<const std::string_view> default_mix() { return server_of_seed; }
+
+std::span<const std::string_view> swept_procedures() {
+  static constexpr auto names = std::to_array<std::string_view>(
+      {"seal", "repair", "wal_rollover", "election", "raft_snapshot", "raft_membership", "takeover",
+       "handover", "move_replica", "remove_node", "replace_node", "replace_disk", "trim",
+       "restore_point", "cold_start"});
+  return names;
+}
 
 std::span<const Scenario> built_in_scenarios() {
   static constexpr std::array built_in = {
@@ -147,6 +157,42 @@ std::span<const Scenario> built_in_scenarios() {
                failover},
       Scenario{"s3_client", "The S3 client reports what a faulty service has really done.",
                s3_client},
+      Scenario{"placement",
+               "Replicas and leaders move, and nodes are removed, under faults and a light load.",
+               placement},
+      Scenario{"takeover", "Another node takes over when a leader dies, freezes or is cut off.",
+               procedure_scenario<ClusterProcedure::takeover>},
+      Scenario{"handover", "A leader hands over on SIGTERM, or at an operator's command.",
+               procedure_scenario<ClusterProcedure::handover>},
+      Scenario{"move_replica",
+               "Replicas start from snapshots when a node is drained or the replication rises.",
+               procedure_scenario<ClusterProcedure::move_replica>},
+      Scenario{"remove_node", "A node is drained and removed, and joins again with an empty disk.",
+               procedure_scenario<ClusterProcedure::remove_node>},
+      Scenario{"replace_node", "The replicas of a dead node are replaced on other nodes.",
+               procedure_scenario<ClusterProcedure::replace_node>},
+      Scenario{"replace_disk",
+               "A node that has lost its disk joins again, and the lost copies are restored.",
+               procedure_scenario<ClusterProcedure::replace_disk>},
+      Scenario{"trim", "Replicas take checkpoints and snapshots, and the log is trimmed.",
+               procedure_scenario<ClusterProcedure::trim>},
+      Scenario{"restore_point", "Logs and snapshots are uploaded, and become a restore point.",
+               procedure_scenario<ClusterProcedure::restore_point>},
+      Scenario{"cold_start", "All nodes recover after they have lost power at once.",
+               procedure_scenario<ClusterProcedure::cold_start>},
+      Scenario{"seal", "A new writer seals the log of a failed one, and repairs its tail.",
+               procedure_scenario<LogProcedure::seal>},
+      Scenario{"repair", "The records of a lost disk are copied to other nodes.",
+               procedure_scenario<LogProcedure::repair>},
+      Scenario{"wal_rollover", "The WAL begins new segments, and retires those that are trimmed.",
+               procedure_scenario<LogProcedure::wal_rollover>},
+      Scenario{"election", "The metadata group replaces a failed leader.",
+               procedure_scenario<RaftProcedure::election>},
+      Scenario{"raft_snapshot", "A member that is behind the compacted log receives a snapshot.",
+               procedure_scenario<RaftProcedure::snapshot>},
+      Scenario{"raft_membership",
+               "The metadata group adds or removes a member, or transfers its leadership.",
+               procedure_scenario<RaftProcedure::membership>},
       Scenario{"journal",
                "Simulator self-test: a minimal journal server keeps every acknowledged value.",
                journal<Bug::none>},

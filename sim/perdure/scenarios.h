@@ -10,6 +10,7 @@
 namespace perdure::sim {
 
 std::span<const Scenario> built_in_scenarios();
+std::span<const std::string_view> swept_procedures();  // some of those scenarios
 std::span<const std::string_view> default_mix();
 std::string_view focus_table();
 std::span<const ScenarioText> embedded_scenario_files();  // cmake/texts.cmake generates this

@@ -5,6 +5,7 @@
 
 #include "build_info/build_info.h"
 #include "sim/perdure/check/segment_frames.h"
+#include "sim/perdure/cluster/frame_names.h"
 #include "sim/perdure/http/shard_http.h"
 #include "sim/perdure/libraries.h"
 #include "sim/perdure/rocks/machine.h"
@@ -107,6 +108,8 @@ extern "C" void perdure_describe_system(SystemUnderTest& system) {
   system.scenarios = built_in_scenarios();
   system.scenario_files = embedded_scenario_files();
   system.mix = default_mix();
+  system.procedures = swept_procedures();
+  system.frame_namer = rpc_frame_namer;
   system.focus_table = focus_table();
   system.scenario_of_files = "single_node";
   for (std::size_t verb = 0; verb < verbs_of_workload; ++verb) {

@@ -7,8 +7,8 @@ from pathlib import Path
 
 from run import ROOT, Failure, Run
 
-SEEDS = 300          # those of CI
-PROBE_SEEDS = 3000
+SEEDS = 400          # those of CI
+PROBE_SEEDS = 6000
 # The default seeds hardly ever reach these probes. CI does, with the scenarios in scenarios/found that name them.
 REACHED_BY_REGRESSIONS = ("probe.backup.trimmed_records_were_archived", "probe.replica.tables_still_closing",
                           "probe.replica.trim_point_from_other_node", "probe.rocks.compaction_widened",
@@ -77,7 +77,7 @@ def require_property_shares(report: str) -> None:
 
 
 def probes(run: Run) -> str:
-    """Run 3,000 new seeds, once, and fail if none reaches some probe, or too few evaluate some property."""
+    """Run 6,000 new seeds, once, and fail if none reaches some probe, or too few evaluate some property."""
     results, first = run.directory / "seeds.jsonl", run.seed * 1000
     simulator = run.build / "perdure-sim"
     require_property_shares(run.require("seeds", simulator, "run", "--seed-range", f"{first}:{first + PROBE_SEEDS}",

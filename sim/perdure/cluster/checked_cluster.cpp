@@ -1,8 +1,10 @@
 #include "sim/perdure/cluster/checked_cluster.h"
 
+#include <memory>
 #include <utility>
 
 #include "sim/perdure/cluster/close_trace.h"
+#include "sim/perdure/cluster/diagnosis.h"
 #include "sim/perdure/cluster/serving.h"
 
 namespace perdure::sim {
@@ -30,6 +32,11 @@ CheckedCluster::CheckedCluster(Experiment& experiment, FleetShape shape, Cluster
 void CheckedCluster::start(const node::Options& options, const Fleet::Prepare& prepare) {
   CHECK(!fleet_);
   fleet_.emplace(experiment_, shape_, options, replicas_, group_, prepare);
+  const auto events = std::make_shared<PartitionEvents>(experiment_.universe().recorder);
+  experiment_.add_diagnosis([this, events](Finding& finding) {
+    if (!is_abandoned_)
+      diagnose_cluster(finding, fleet_->hosts(), timeline_ ? &*timeline_ : nullptr, *events);
+  });
   if (!leaders_) return;
   for (Host* host : fleet_->hosts()) keep_looking_inside(experiment_.universe(), *host, &*leaders_);
 }

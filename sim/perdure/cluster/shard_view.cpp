@@ -67,4 +67,17 @@ std::vector<ShardView> shards_on(Host& host) {
   return shards;
 }
 
+const cluster::ClusterState* latest_cluster_state(const std::vector<Host*>& hosts) {
+  const auto changes = [](const cluster::ClusterState* state) {
+    return state == nullptr ? 0 : state->nodes_version() + state->plan_version();
+  };
+  const cluster::ClusterState* latest = nullptr;
+  for (Host* host : hosts) {
+    const std::vector<ShardView> shards = shards_on(*host);
+    if (!shards.empty() && shards[0].is_serving() && changes(shards[0].state()) > changes(latest))
+      latest = shards[0].state();
+  }
+  return latest;
+}
+
 }  // namespace perdure::sim

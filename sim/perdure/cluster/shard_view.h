@@ -63,5 +63,7 @@ class ShardView {
 
 // Empty if no server runs on the host.
 std::vector<ShardView> shards_on(Host& host);
+// Of the server that has seen the most changes of the metadata. Null if none is serving.
+const cluster::ClusterState* latest_cluster_state(const std::vector<Host*>& hosts);
 
 }  // namespace perdure::sim

@@ -40,6 +40,7 @@ class Timeline final : public HandlerWatch {
   std::span<const InvocationState> states_since(const Id& id, Nanos from) const;
   const InvocationState& state_at(const Id& id, Lsn applied) const;
   const std::set<Id>& live_in(PartitionId partition) { return partitions_[partition].live; }
+  const std::string& service_of(const Id& id) const { return invocations_.at(id).service; }
   std::vector<Id> all_of(std::string_view service) const;  // that ever existed
   // When the requests with this command, such as "Kill", took effect on `id`.
   std::span<const Nanos> requests(const Id& id, std::string_view command) const;

@@ -54,6 +54,12 @@ void DiskLosses::lose_one() {
   host.restart_after(dice_.below(soon ? second : 5 * second));
 }
 
+void DiskLosses::replace_disk(Host& host, Duration restart_after) {
+  host.crash(Death::power_loss);
+  wipe(host);
+  host.restart_after(nanos(restart_after));
+}
+
 void DiskLosses::wipe(Host& host) {
   DiskStore& disk = host.disk();
   for (const std::string& name : disk.list("").value_or(std::vector<std::string>())) {

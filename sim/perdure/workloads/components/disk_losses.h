@@ -29,6 +29,7 @@ class DiskLosses {
 
   // So many within that time from now; fewer where the budget says no.
   void plan(std::uint64_t count, Duration chaos);
+  void replace_disk(Host& host, Duration restart_after);  // now, whatever the budget says
 
  private:
   void lose_one();

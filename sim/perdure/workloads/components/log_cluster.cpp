@@ -5,10 +5,8 @@
 #include <algorithm>
 #include <map>
 
-#include "engine/base/check.h"
-#include "sim/framework/disk/disk_store.h"
 #include "sim/perdure/workloads/components/disk_losses.h"
-#include "sim/perdure/workloads/components/log_node.h"
+#include "sim/perdure/workloads/components/log_hosts.h"
 #include "sim/perdure/workloads/components/one_copy_away.h"
 
 namespace perdure::sim {
@@ -20,70 +18,6 @@ using std::chrono::seconds;
 constexpr Duration chaos_usual = seconds(50);
 constexpr Duration heal_usual = seconds(180);
 constexpr std::uint64_t events_of_an_idle_host = 300;  // in a second
-
-wal::Options draw_wal(Dice dice) {
-  wal::Options options;
-  // Not smaller: a segment begins with a line for each loglet, and nothing may be trimmed.
-  options.segment_bytes = (64u << 10) << dice.below(3);
-  options.first_segment_bytes = options.segment_bytes / 2;
-  options.bytes_max = 16 << 20;
-  options.batch_bytes_max = (2u << 10) << dice.below(4);
-  // Often less than what a turn brings: then records are refused in the middle of it.
-  options.unsynced_bytes_max = (4u << 10) << dice.below(5);
-  options.memory_bytes = (8u << 10) << dice.below(4);
-  options.read_window_bytes = 4 << 10;
-  options.read_windows = 2;
-  options.retry_prepare = milliseconds(50);
-  // Within the workload's range of rates, so that small and whole segments alternate.
-  options.whole_segments_from_rate = dice.below(4) == 0 ? 0 : (2u << 10) << dice.below(8);
-  options.burst_memory = milliseconds(50 << dice.below(8));
-  return options;
-}
-
-const DiskStore& disk_of(const Universe& universe, NodeId node) {
-  const auto& hosts = universe.hosts();
-  const auto host = std::ranges::find(hosts, node, [](const auto& h) { return h->node(); });
-  CHECK(host != hosts.end());
-  return (*host)->disk();
-}
-
-// Looks for records on disks.  What is looked for lies mostly a little behind what was found
-// last, so that is looked at first; the answer is the same wherever one begins.
-class OnDisks {
- public:
-  explicit OnDisks(Universe& universe) : universe_(universe) {}
-
-  bool durably_on(NodeId node, std::string_view bytes) {
-    const DiskStore& disk = disk_of(universe_, node);
-    Found& last = last_[node];
-    if (is_in(disk, last, bytes, last.at)) return true;
-    const auto names = disk.list(folder);
-    if (!names) return false;
-    return std::ranges::any_of(*names, [&](const std::string& name) {
-      Found found{.path = std::string(folder) + "/" + name};
-      if (!is_in(disk, found, bytes, 0)) return false;
-      last = std::move(found);
-      return true;
-    });
-  }
-
- private:
-  static constexpr std::string_view folder = "wal/0";
-  struct Found {
-    std::string path;
-    std::size_t at = 0;
-  };
-
-  static bool is_in(const DiskStore& disk, Found& found, std::string_view bytes, std::size_t from) {
-    const std::string* const content = disk.durable(found.path);
-    const std::size_t at = content == nullptr ? std::string::npos : content->find(bytes, from);
-    if (at != std::string::npos) found.at = at;
-    return at != std::string::npos;
-  }
-
-  Universe& universe_;
-  std::map<NodeId, Found> last_;
-};
 
 // How long writers write and rest, and how late the metadata store answers them.
 void draw_terms(Experiment& experiment, LogArena& arena) {
@@ -111,7 +45,7 @@ void draw_arena(Experiment& experiment, LogArena& arena, std::uint64_t hosts) {
   arena.replication.zones =
       std::clamp(setting("limit.zones", in_zones ? 2 : 1), 1u, std::min(3u, copies));
   arena.nodeset_size = setting("limit.nodeset_size", dice.below(hosts + 1));
-  arena.wal = draw_wal(experiment.dice("log_cluster.wal"));
+  arena.wal = draw_wal_options(experiment.dice("log_cluster.wal"));
   arena.window_records = setting("limit.window_records", 4 + dice.below(60));
   arena.trims = 0.03 * setting("limit.trims", dice.below(3) == 0 ? 0 : 1);
   // Down to nothing now and then: what is left in a file are seals and ends.
@@ -217,59 +151,37 @@ bool all_arrive(Experiment& experiment, LogArena& arena, const std::vector<Host*
 }  // namespace
 
 Verdict log_cluster(const Config& config) {
-  // These outlive the fibers that know them.
-  std::optional<Experiment> experiment(std::in_place, config);
-  Universe& universe = experiment->universe();
-  OnDisks disks(universe);
-  LogHistory history(
-      [&](Finding finding) { experiment->report(std::move(finding)); },
-      [&disks](NodeId node, std::string_view bytes) { return disks.durably_on(node, bytes); });
-  DiskMemory memory([&](Finding finding) { experiment->report(std::move(finding)); });
-  CopyWords words([&](Finding finding) { experiment->report(std::move(finding)); },
-                  [&universe](NodeId node) -> const DiskStore& { return disk_of(universe, node); },
-                  [&history](LogletId loglet) { return history.settled_in(loglet); });
-  LogRegisters registers{.history = history};
-  LogArena arena{.history = history, .disks = memory, .words = words, .registers = registers};
+  LogHosts log(config);
+  Experiment& experiment = log.experiment();
+  Universe& universe = experiment.universe();
+  LogArena& arena = log.arena();
   const std::uint64_t count = std::clamp<std::uint64_t>(
-      experiment->setting("cluster.nodes", 3 + experiment->dice("log_cluster.hosts").below(5)), 1,
+      experiment.setting("cluster.nodes", 3 + experiment.dice("log_cluster.hosts").below(5)), 1,
       20);
   const Duration chaos =
-      experiment->setting_ms("time.chaos_ms", chaos_usual * (experiment->explores() ? 2 : 1));
-  experiment->explore_races(Trigger::Where::cluster);
-  const Duration heal = experiment->setting_ms("time.heal_ms", heal_usual);
-  const Duration idle = experiment->setting_ms("time.idle_ms", Duration(0));
-  draw_arena(*experiment, arena, count);
+      experiment.setting_ms("time.chaos_ms", chaos_usual * (experiment.explores() ? 2 : 1));
+  experiment.explore_races(Trigger::Where::cluster);
+  const Duration heal = experiment.setting_ms("time.heal_ms", heal_usual);
+  const Duration idle = experiment.setting_ms("time.idle_ms", Duration(0));
+  draw_arena(experiment, arena, count);
 
   // Across three zones nearly any set of nodes spans two, which would leave the zone rule untested.
   const bool two_zones =
-      experiment->extra("limit.two_zones", count >= 4 && arena.replication.zones == 2) != 0;
+      experiment.extra("limit.two_zones", count >= 4 && arena.replication.zones == 2) != 0;
 
-  std::vector<std::string> names;
-  std::vector<Host*> hosts;
-  for (std::uint64_t i = 1; i <= count; ++i) {
-    names.push_back(fmt::format("n{}", i));
-    hosts.push_back(&universe.add_host({.name = names.back()}));
-    registers.nodes[hosts.back()->node()] = {
-        .member = {.node = hosts.back()->node(),
-                   .zone = fmt::format("z{}", i % (two_zones ? 2 : 3)),
-                   .region = {}}};
-  }
-  registers.seems_alive = [&hosts](NodeId node) {
-    return std::ranges::any_of(
-        hosts, [node](const Host* host) { return host->node() == node && host->up(); });
-  };
-  for (Host* host : hosts) host->start(log_node(*host, arena));
-  DiskLosses losses(universe, arena, names, experiment->dice("log_cluster.losses"));
-  losses.plan(
-      experiment->setting("limit.lost_disks", experiment->dice("log_cluster.wipes").below(4)),
-      chaos);
+  log.start(count, two_zones ? 2 : 3);
+  const std::vector<std::string>& names = log.names();
+  const std::vector<Host*>& hosts = log.hosts();
+  DiskLosses losses(universe, arena, names, experiment.dice("log_cluster.losses"));
+  losses.plan(experiment.setting("limit.lost_disks", experiment.dice("log_cluster.wipes").below(4)),
+              chaos);
 
-  if (experiment->chaos({.nodes = names, .helpers = {}}, chaos)) {
+  if (experiment.chaos({.nodes = names, .helpers = {}}, chaos)) {
     arena.calm = true;
-    arena.heir = hosts[experiment->dice("log_cluster.heir").below(count)]->node();
-    registers.lose_answers = 0;
-    registers.delay_most = milliseconds(5);
-    if (all_arrive(*experiment, arena, hosts, heal)) {
+    arena.heir = hosts[experiment.dice("log_cluster.heir").below(count)]->node();
+    arena.registers.lose_answers = 0;
+    arena.registers.delay_most = milliseconds(5);
+    if (all_arrive(experiment, arena, hosts, heal)) {
       // A last start, so that nothing is only in memory; all read anew, of a writer who says no
       // more than he must.
       for (Host* host : hosts) host->crash(Death::power_loss);
@@ -277,17 +189,15 @@ Verdict log_cluster(const Config& config) {
       arena.probes.clear();
       arena.read_up_to.clear();
       for (Host* host : hosts) host->restart();
-      if (all_arrive(*experiment, arena, hosts, heal)) {
+      if (all_arrive(experiment, arena, hosts, heal)) {
         arena.quiet = false;
-        if (!arena.may_be_full) OneCopyAway(*experiment, arena).run();
-        check_what_is_kept(*experiment, arena);
-        rest(*experiment, arena, count, idle);
+        if (!arena.may_be_full) OneCopyAway(experiment, arena).run();
+        check_what_is_kept(experiment, arena);
+        rest(experiment, arena, count, idle);
       }
     }
   }
-  const Verdict verdict = experiment->verdict();
-  experiment.reset();  // before what its fibers know
-  return verdict;
+  return experiment.verdict();
 }
 
 }  // namespace perdure::sim

@@ -105,7 +105,8 @@ class LogNode final : public Guest, private wal::Listener {
                                                .id = world_.random.draw("storage_id")}));
     log::Candidate& me = arena_.registers.nodes.at(host_.node());
     const bool held_something = me.state != log::StorageState::provisioning;
-    if (marker.fresh && held_something) {
+    // A process may have died between writing a new marker and saying so.
+    if ((marker.fresh && held_something) || me.state == log::StorageState::gone) {
       me.state = log::StorageState::data_loss;
       arena_.history.returned(host_.node());
       arena_.scrubbed[host_.node()].clear();
@@ -231,7 +232,10 @@ class LogNode final : public Guest, private wal::Listener {
                           {"loglet", log.chain().loglets.back().id.raw()},
                           {"tail", log.tail().raw()}});
       Writing writing(arena_, log);
+      io::Group scrubbing(world_.fibers);
+      if (arena_.is_prompt) scrubbing.start("scrubber", [&] { scrub_when_needed(log); });
       write_until_it_ends(log, writing);
+      scrubbing.stop();
       if (!log.ended() && chance("writer.drains", 0.5)) {
         (void)log.drain(world_.fibers.now() + seconds(1));
       }
@@ -241,9 +245,10 @@ class LogNode final : public Guest, private wal::Listener {
 
   void write_until_it_ends(log::Log& log, Writing& writing) {
     const Instant until = world_.fibers.now() + draw("writer.term", arena_.term_most);
-    bool scrubbed = false;
-    while (!log.ended() && may_write()) {
+    bool scrubbed = arena_.is_prompt;  // Then another fiber does that.
+    while (!log.ended() && (may_write() || arena_.is_prompt)) {
       if (!arena_.calm && world_.fibers.now() >= until) return;
+      if (arena_.is_prompt && may_write() && has_member_without_data(log)) return;
       if (arena_.resting) {
         if (!pause(seconds(1))) return;
         continue;
@@ -275,7 +280,7 @@ class LogNode final : public Guest, private wal::Listener {
       std::string bytes = fmt::format("[{} of {}.{} for {}]", token, host_.name(), incarnation_,
                                       log.partition().raw());
       const std::uint64_t size_most =
-          chance("writer.large", 0.02) ? arena_.large_record_bytes : 300;
+          chance("writer.large", 0.02) ? arena_.large_record_bytes : arena_.small_record_bytes;
       bytes.append(world_.random.below("writer.size", size_most), 'x');
       const auto at = writing.append(std::move(bytes));
       if (!at) {
@@ -288,7 +293,7 @@ class LogNode final : public Guest, private wal::Listener {
     if (arena_.in_flight) arena_.in_flight(log.chain().loglets.back(), last);
     if (!arena_.calm && !chance("writer.waits", 0.5)) return;
     const auto committed = log.wait_committed(last, world_.fibers.now() + seconds(10));
-    if (committed && arena_.calm) arena_.probes.try_emplace(log.partition(), last);
+    if (committed && arena_.calm && may_write()) arena_.probes.try_emplace(log.partition(), last);
   }
 
   void trim(log::Log& log) {
@@ -318,6 +323,18 @@ class LogNode final : public Guest, private wal::Listener {
       if (candidate.state == log::StorageState::data_loss) return true;
     }
     return false;
+  }
+
+  bool has_member_without_data(const log::Log& log) const {
+    return std::ranges::any_of(log.chain().loglets.back().nodeset, [this](const auto& member) {
+      return arena_.registers.nodes.at(member.node).state == log::StorageState::data_loss;
+    });
+  }
+
+  void scrub_when_needed(log::Log& log) {
+    while (pause(milliseconds(50)) && !log.ended()) {
+      if (somebody_lost_data() && scrub(log)) return;
+    }
   }
 
   // This log was opened when they had lost it already: its own loglet is not on their disks.
@@ -385,7 +402,7 @@ class LogNode final : public Guest, private wal::Listener {
         }
       }
       arena_.read_up_to[{host_.node(), partition}] = reader.cursor();
-      if (!chance("reader.dawdles", 0.05)) continue;
+      if (arena_.is_prompt || !chance("reader.dawdles", 0.05)) continue;
       const Duration sleep = draw("reader.pause", seconds(1));
       arena_.slept[number] += sleep;
       if (!pause(sleep)) return false;

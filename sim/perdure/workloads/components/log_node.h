@@ -58,6 +58,11 @@ struct LogArena {
   std::function<void(const log::Loglet&, const Error& why)> ended = {};
   std::uint64_t next_reader = 1, next_token = 1;
   std::map<std::uint64_t, Duration> slept = {};  // by each reader, between its batches
+  // For a sweep, hosts act as whole nodes do: readers do not dawdle, a writer leaves a loglet whose
+  // member has lost its disk and scrubs beside its writes, and a replaced writer goes on until its
+  // log has ended.
+  bool is_prompt = false;
+  std::uint32_t small_record_bytes = 300;  // at most
 };
 
 Factory log_node(Host& host, LogArena& arena);

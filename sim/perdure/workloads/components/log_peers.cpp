@@ -41,10 +41,22 @@ Result<std::string> LogPeers::ask(NodeId node, PartitionId, std::string_view que
   pending_[number] = {.to = node, .done = &done, .answer = &answer};
   Result<void> asked =
       world_.peers.send({.node = node, .shard = 0}, framed(Said::question, number, question));
-  if (asked) asked = done.wait(deadline);
+  if (asked) asked = wait_unless_silent(pending_[number], deadline);
   pending_.erase(number);
   if (!asked) return std::unexpected(asked.error());
   return answer;
+}
+
+Result<void> LogPeers::wait_unless_silent(const Pending& asked, Instant deadline) {
+  if (!registers_.is_silent) return asked.done->wait(deadline);
+  constexpr Duration look_every = std::chrono::milliseconds(50);
+  while (true) {
+    const Instant until = std::min(deadline, world_.fibers.now() + look_every);
+    const Result<void> woken = asked.done->wait(until);
+    if (woken || woken.error().code != Code::timed_out) return woken;
+    if (asked.has_ended) return {};
+    if (until == deadline || registers_.is_silent(asked.to)) return woken;
+  }
 }
 
 Result<void> LogPeers::tell(NodeId node, PartitionId, std::string frame) {
@@ -68,6 +80,7 @@ void LogPeers::on_link(const io::Link& link) {
   for (auto& [number, asked] : pending_) {
     if (asked.to != link.peer.node) continue;
     *asked.answer = fail(Code::timed_out, "the link went down");
+    asked.has_ended = true;
     asked.done->notify_all();
   }
   server_->lost(link.peer.node);
@@ -93,6 +106,7 @@ void LogPeers::on_frame(io::ShardAddress from, const std::string& frame) {
   } else {
     *asked->second.answer = fail(Code::failed, std::move(body));
   }
+  asked->second.has_ended = true;
   asked->second.done->notify_all();
 }
 

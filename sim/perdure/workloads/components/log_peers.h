@@ -41,7 +41,9 @@ class LogPeers final : public log::Servers {
     NodeId to;
     io::Event* done;
     Result<std::string>* answer;
+    bool has_ended = false;
   };
+  Result<void> wait_unless_silent(const Pending& asked, Instant deadline);
   void on_frame(io::ShardAddress from, const std::string& frame);
   void on_link(const io::Link& link);
   void answer(NodeId to, std::uint64_t number, const Result<std::string>& answer);

@@ -24,6 +24,8 @@ struct LogRegisters {
   std::map<NodeId, log::Candidate> nodes = {};
   std::map<NodeId, std::uint64_t> incarnations = {};
   std::function<bool(NodeId)> seems_alive = {};
+  // If set, it plays the failure detector: a request to a silent node fails early, as in Rpc.
+  std::function<bool(NodeId)> is_silent = {};
 
   // All or none; the new versions.
   Result<std::vector<std::uint64_t>> swap(const std::vector<log::ChainChange>& changes);

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
 
 #include "engine/io/random.h"
 #include "faults/catalogue.h"
@@ -18,12 +17,6 @@ namespace {
 constexpr Duration condition_timeout = std::chrono::minutes(2);
 constexpr Duration condition_poll = std::chrono::milliseconds(50);
 constexpr Duration add_timeout = std::chrono::seconds(30);
-
-std::set<faults::Kind> every_fault_kind() {
-  std::set<faults::Kind> kinds;
-  for (const faults::Entry& entry : faults::catalogue()) kinds.insert(entry.kind);
-  return kinds;
-}
 
 node::Options server_defaults(const LoadedCluster::Shape& shape) {
   node::Options options;
@@ -44,7 +37,7 @@ bool leads_metadata(Host* host) {
 }  // namespace
 
 LoadedCluster::LoadedCluster(const Config& config)
-    : experiment_(std::in_place, config, every_fault_kind()),
+    : experiment_(std::in_place, config, faults::all_kinds()),
       journals_([this](Finding finding) { experiment_->report(std::move(finding)); }) {}
 
 // The experiment's fibers use the other members.
