@@ -5,9 +5,12 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <atomic>
 #include <fstream>
 #include <iostream>
+#include <mutex>
 #include <set>
+#include <thread>
 
 #include "sim/framework/cli/report.h"
 #include "sim/framework/cli/token.h"
@@ -17,6 +20,7 @@
 #include "sim/tools/mutation/exam.h"
 #include "sim/tools/mutation/examiner.h"
 #include "sim/tools/mutation/survey.h"
+#include "sim/tools/mutation/timed_search.h"
 #include "sim/tools/mutation/workshop.h"
 
 namespace perdure::sim::cli {
@@ -28,7 +32,7 @@ namespace fs = std::filesystem;
 struct ExamOptions {
   std::string plants, json, source, build, work, scenario;
   std::vector<std::string> only;
-  std::uint64_t seeds = 5000, survey = 0;
+  std::uint64_t seeds = 5000, survey = 0, cpu_seconds = 0;
   std::uint32_t jobs = 1;
   bool only_check = false;  // whether each plant fits
   bool only_build = false;  // and compiles
@@ -205,7 +209,11 @@ class Exam {
                              .only_scenario = options_.scenario},
                             run);
     std::cout << exam::table_head() << "\n";
-    for (std::size_t i = 0; i < plants_.size(); ++i) {
+    // The canary comes last, and is examined as usual.
+    const std::size_t timed = options_.cpu_seconds > 0 ? plants_.size() - 1 : 0;
+    search_with_budget(timed, planted,
+                       {static_cast<double>(options_.cpu_seconds), plain, site.work});
+    for (std::size_t i = timed; i < plants_.size(); ++i) {
       const bool is_canary = i + 1 == plants_.size();
       if (options_.only_build) {
         add({.plant = plants_[i],
@@ -227,6 +235,26 @@ class Exam {
     std::error_code ignored;
     fs::remove(counters, ignored);
     return finish();
+  }
+
+  void search_with_budget(std::size_t count, const std::vector<exam::Planted>& built,
+                          const exam::TimedSearch& search) {
+    std::atomic<std::size_t> next = 0;
+    std::mutex reporting;
+    const auto work = [&] {
+      for (std::size_t i = next++; i < count; i = next++) {
+        exam::PlantResult result = built[i].program.empty()
+                                       ? exam::PlantResult{.plant = plants_[i],
+                                                           .verdict = exam::Verdict::unfit,
+                                                           .why = built[i].why_not}
+                                       : exam::search_for(plants_[i], built[i], search);
+        if (built[i].form != exam::Form::replacement) result.number = built[i].number;
+        const std::scoped_lock lock(reporting);
+        add(std::move(result));
+      }
+    };
+    std::vector<std::jthread> threads;
+    while (threads.size() < std::min<std::size_t>(options_.jobs, count)) threads.emplace_back(work);
   }
 
   std::string surveyed_scenario() const {
@@ -349,6 +377,12 @@ class ExamVerb final : public Verb {
         ->check(CLI::Range(1, 1'000'000))
         ->excludes(check)
         ->excludes(build);
+    command
+        .add_option("--cpu-seconds", options_.cpu_seconds,
+                    "Give each mutant N seconds of the default seeds and of all sweeps")
+        ->type_name("N")
+        ->check(CLI::Range(1, 1'000'000))
+        ->excludes(check, build, "--survey", "--scenario", "--seeds");
   }
   int run() override { return Exam(options_).run(); }
 

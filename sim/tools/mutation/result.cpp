@@ -109,6 +109,10 @@ std::string seeds_run(const PlantResult& result) {
       parts.push_back(fmt::format("{} {}", scenario, count));
     }
   }
+  for (const Range& range : result.ranges) {
+    if (range.found() && !seeds.contains(range.scenario))
+      parts.push_back("found by " + range.scenario);
+  }
   if (files > 0) parts.push_back(fmt::format("{} in {} scenario files", in_files, files));
   return fmt::format("{}", fmt::join(parts, ", "));
 }
