@@ -29,6 +29,7 @@ class Patience {
     failures_ = 0;
   }
   void failed() { failures_ = std::min(failures_ + 1, 5u); }
+  void forget_failures() { failures_ = 0; }
   std::uint32_t failures() const { return failures_; }
 
   // Before there are answers: as if they had taken a while.

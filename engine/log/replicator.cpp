@@ -336,8 +336,18 @@ void Replicator::lost(NodeId node) {
 
 void Replicator::found(NodeId node) {
   Link* const link = find(node);
-  if (link == nullptr || link->find_at == io::never) return;
-  link->find_at = parts_.fibers.now();
+  if (link == nullptr) return;
+  // The failures were those of its absence, and it may not serve the first frame yet.
+  link->patience.forget_failures();
+  const Instant now = parts_.fibers.now();
+  if (link->find_at != io::never) {
+    link->find_at = now;
+  } else if (link->resend_at != io::never) {
+    link->resend_at =
+        std::min(link->resend_at, now + link->patience.resend_after() + transfer_time());
+  } else {
+    return;
+  }
   work();
 }
 

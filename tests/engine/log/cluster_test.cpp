@@ -235,6 +235,23 @@ TEST(Cluster, ANodeThatTheQuorumNeedsIsSoonTriedAgain) {
   }));
 }
 
+// A process accepts connections a moment before its log server runs.
+TEST(Cluster, ANodeThatReturnsAndMissesTheFirstFrameSoonGetsItAgain) {
+  LogNodes nodes(2);
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& log = *nodes.must_open(1);
+    nodes.isolate(2);
+    ASSERT_TRUE(log.append("a"));
+    for (int failure = 0; failure < 5; ++failure) nodes.at(1).server->lost(NodeId(2));
+    nodes.at(1).server->found(NodeId(2));
+    ASSERT_TRUE(nodes.loop.fibers.sleep_until(nodes.loop.in(milliseconds(20))));
+    nodes.isolate(2, false);
+    EXPECT_TRUE(log.wait_committed(Lsn(1), nodes.loop.in(milliseconds(600))));
+    log.stop();
+  }));
+}
+
 TEST(Cluster, ASpareTakesTheSilentOnesPlace) {
   LogNodes nodes(3);
   nodes.start();
