@@ -175,6 +175,7 @@ void Pulse::look() {
   if (!news && world_.clock.steady() < told_at_ + tell_again) return;
   told_ = std::move(now);
   rpc_.set_silent(told_.silent);
+  rpc_.set_alive(told_.alive);
   tell_shards();
   if (news) changed_();
 }
@@ -228,6 +229,7 @@ void hear_usable(rpc::Rpc& rpc, Usable& usable, std::function<void()> changed) {
                     .disk_critical = {words->disk_critical.begin(), words->disk_critical.end()},
                     .is_log_short_of_space = words->is_log_short_of_space};
     rpc.set_silent(opinion.silent);
+    rpc.set_alive(opinion.alive);
     if (usable.tell(std::move(opinion))) changed();
   });
 }

@@ -171,6 +171,13 @@ void Rpc::set_silent(std::set<NodeId> nodes) {
   }
 }
 
+void Rpc::set_alive(std::set<NodeId> nodes) {
+  for (const NodeId node : nodes) {
+    if (!alive_.contains(node)) world_.peers.redial(node);
+  }
+  alive_ = std::move(nodes);
+}
+
 void Rpc::time_out_requests_to(NodeId node) {
   for (auto& [question, pending] : pending_) {
     if (pending.to.node != node || !pending.ends_at_silence) continue;

@@ -152,6 +152,9 @@ class Rpc {
   bool is_silent(NodeId node) const { return silent_.contains(node); }
   // Reports each node that enters or leaves that set. The function may not park or unwatch.
   std::uint64_t watch_silence(WatchSilence);
+  // Replaces the set of nodes that gossip reports as alive, and dials the new ones again. A node
+  // that was down when this one started has never been silent, and its dial may still hang.
+  void set_alive(std::set<NodeId> nodes);
 
   // Reports each large frame before it is sent or handled, since it delays all that waits behind
   // it. There is one watcher. It may not park, but it may send small messages.
@@ -193,7 +196,7 @@ class Rpc {
   std::map<std::uint64_t, Watch> watches_;
   std::map<std::uint64_t, WatchSilence> silence_watches_;
   WatchLarge large_watch_;
-  std::set<NodeId> silent_;
+  std::set<NodeId> silent_, alive_;
   std::map<io::ShardAddress, std::uint64_t> connections_;        // that are up
   Usage<"rpc.waits", std::multimap<Asker, io::FiberId>> waits_;  // of those in serving_
   Usage<"rpc.late_bytes"> late_bytes_;                           // of answers that wait for room

@@ -160,6 +160,25 @@ TEST_F(RpcBetweenNodes, SilenceEndsOnlyRequestsThatCanGoElsewhere) {
   EXPECT_EQ(reported, (std::vector{true, false}));
 }
 
+TEST_F(RpcBetweenNodes, ANodeThatIsFirstReportedAliveIsDialedAgain) {
+  start(two_, echo());
+  two_.crash(sim::Death::power_loss);
+  std::vector<bool> answered;
+  start(one_, nothing, [&](io::World& world, Rpc& rpc) {
+    const auto ask = [&] {
+      answered.push_back(rpc.ask(node_2, Verb::look, "", world.clock.steady() + 200ms).has_value());
+    };
+    ask();  // Its dial hangs.
+    ask();
+    rpc.set_alive({node_2.node});
+    ask();
+  });
+  (void)universe_.run_until(100 * millisecond, [] { return false; });
+  two_.restart();
+  EXPECT_TRUE(universe_.run_until(second, [&] { return answered.size() == 3; }));
+  EXPECT_EQ(answered, (std::vector{false, false, true}));
+}
+
 TEST_F(RpcBetweenNodes, AQuestionDoesNotOutwaitItsConnection) {
   std::optional<Result<std::string>> answer;
   start(two_, echo(1h));
