@@ -28,7 +28,8 @@ class StuckCluster(SimulatorTest):
         self.assertIn("last warnings:", output)
 
     def test_why_starts_from_what_is_stuck(self):
-        partition = re.search(r"unfinished:\n  partition (\d+) waits", self.simulate("replay", "stuck.txtpb", status=1))[1]
+        output = self.simulate("replay", "stuck.txtpb", status=1)
+        partition = re.search(r"unfinished:\n  partition (\d+) waits", output)[1]
         self.assertIn(f"partition={partition} ", self.simulate("why", "stuck.txtpb").splitlines()[1])
 
     def test_blame_cannot_tell_if_every_run_fails(self):
@@ -43,7 +44,7 @@ class ShrunkFailure(SimulatorTest):
 
     def test_shrink_shows_where_the_run_departs(self):
         self.assertRegex(self.shrinking, r"without its last fault, the run passes. That fault is:\n.*write_errors")
-        self.assertRegex(self.shrinking, r"the runs first differ at [\d.]+ s\nonly with the fault:\n.*journal.recovered")
+        self.assertRegex(self.shrinking, r"runs first differ at [\d.]+ s\nonly with the fault:\n.*journal.recovered")
         self.simulate("trace", "small.txtpb", "--html", "run.html")
         self.assertRegex((self.folder / "run.html").read_text(), r'"departure":"without its last fault')
 

@@ -33,7 +33,8 @@ class Sweeps(SimulatorTest):
         token = self.first_token(self.simulate("sweep", "--scenario", "journal_answers_before_sync", status=1))
         self.assertRegex(token, r"@[1-9]\d*:")
         self.assertIn("failed: acked-is-durable", self.simulate("replay", token, status=1))
-        self.assertIn("after:  a second fault, 0 scheduled faults", self.simulate("shrink", token, "--out", "small.txtpb"))
+        shrinking = self.simulate("shrink", token, "--out", "small.txtpb")
+        self.assertIn("after:  a second fault, 0 scheduled faults", shrinking)
         self.assertIn("failed: acked-is-durable", self.simulate("run", "--schedule", "small.txtpb", status=1))
 
     def test_a_branch_is_not_a_scenario_to_sweep(self):

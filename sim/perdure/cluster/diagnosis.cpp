@@ -208,6 +208,7 @@ class Diagnosis {
     if (const auto log = holder.replica->log()) {
       const log::Loglet& open = log->chain().loglets.back();
       std::vector<std::string> nodeset;
+      nodeset.reserve(open.nodeset.size());
       for (const log::Member& member : open.nodeset) nodeset.push_back(name_of_node(member.node));
       text += fmt::format("; log trimmed to {}, committed {}, appended {}, loglet {} on {}",
                           log->trim_point().raw(), log->committed().raw(), log->tail().prev().raw(),

@@ -86,6 +86,7 @@ void LogHosts::diagnose(Finding& finding) const {
     if (chain.loglets.empty()) continue;
     const log::Loglet& last = chain.loglets.back();
     std::vector<std::string> nodeset;
+    nodeset.reserve(last.nodeset.size());
     for (const log::Member& member : last.nodeset)
       nodeset.push_back(names_.at(member.node.raw() - 1));
     finding.context += fmt::format(

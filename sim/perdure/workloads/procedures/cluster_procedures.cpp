@@ -18,7 +18,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 using Change = ClusterOperator::Change;
 
-// docs/design/simulator.md gives the longest waits of correct code beside these bounds.
+// docs/design/simulator.md gives the waits of correct code beside these bounds.
 constexpr Duration serving_bound = milliseconds(2500);
 constexpr Duration settling_bound = seconds(8);
 constexpr Duration periodic_work_bound = seconds(12);

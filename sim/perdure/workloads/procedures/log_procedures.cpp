@@ -19,7 +19,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// docs/design/simulator.md gives the longest waits of correct code beside these bounds.
+// docs/design/simulator.md gives the waits of correct code beside these bounds.
 constexpr Duration writing_bound = milliseconds(2500);  // One request may time out, after 2 s.
 constexpr Duration reading_bound = seconds(3);
 constexpr Duration repair_bound = seconds(3);

@@ -22,7 +22,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr Duration election_timeout = milliseconds(300);
-// docs/design/simulator.md gives the longest waits of correct code beside these bounds.
+// docs/design/simulator.md gives the waits of correct code beside these bounds.
 constexpr Duration election_bound = 8 * election_timeout;
 constexpr Duration catching_up_bound = seconds(5);
 constexpr Duration change_bound = seconds(6);
