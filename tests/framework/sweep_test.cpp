@@ -118,6 +118,18 @@ TEST(Sweep, LeavesOutTheFaultsThatAScenarioForbids) {
   EXPECT_FALSE(sweep(scenario).contains("n1: write state / crash:n1"));
 }
 
+TEST(Sweep, MayReadTheRealClockAtAStep) {
+  int steps = 0;
+  const auto at_step = [&steps](const sim::SweptStep& /*step*/) {
+    if (std::chrono::steady_clock::now().time_since_epoch() > 0s) ++steps;
+    return std::string();
+  };
+  const sim::Config config{
+      .seed = 1, .plan = sim::with_branch({.seed = 1}, {}), .at_step = at_step};
+  EXPECT_TRUE(run_seed(locking_node(false), config).passed());
+  EXPECT_GT(steps, 0);
+}
+
 TEST(Sweep, SaysWhenABranchDoesNotExist) {
   const auto detail = [](sim::Plan::Branch branch) {
     return detail_of(locking_node(false), sim::with_branch({.seed = 1}, std::move(branch)));

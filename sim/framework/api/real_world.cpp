@@ -58,6 +58,10 @@ RealWorldGuard::RealWorldGuard(std::function<void(sim::Finding)> report)
 
 RealWorldGuard::~RealWorldGuard() { active_guard = nullptr; }
 
+RealWorldGuard::Exemption::Exemption() : suspended_(std::exchange(active_guard, nullptr)) {}
+
+RealWorldGuard::Exemption::~Exemption() { active_guard = suspended_; }
+
 void RealWorldGuard::notice(const Use& use, std::string_view function, const void* caller) {
   RealWorldGuard* const guard = active_guard;
   if (guard == nullptr || guard->allowed_.contains(function) || is_in_allocator(caller)) return;

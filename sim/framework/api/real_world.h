@@ -26,6 +26,18 @@ class RealWorldGuard {
 
   void allow(std::string function) { allowed_.insert(std::move(function)); }
 
+  // Suspends the guard while it exists, for the simulator's own use of the real world.
+  class Exemption {
+   public:
+    Exemption();
+    ~Exemption();
+    Exemption(const Exemption&) = delete;
+    Exemption& operator=(const Exemption&) = delete;
+
+   private:
+    RealWorldGuard* const suspended_;
+  };
+
   struct Use {
     std::string_view check, does, advice;
   };

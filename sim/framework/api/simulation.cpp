@@ -217,7 +217,14 @@ void Simulation::fail(std::string check, std::string detail) {
 }
 
 sim::Verdict run_seed(const Scenario& scenario, const sim::Config& config) {
-  Simulation::Run run(scenario, config);
+  sim::Config exempted = config;
+  if (config.at_step) {  // A sweep forks and times its branches there.
+    exempted.at_step = [&config](const sim::SweptStep& step) {
+      const RealWorldGuard::Exemption exemption;
+      return config.at_step(step);
+    };
+  }
+  Simulation::Run run(scenario, exempted);
   Simulation simulation(run);
   scenario.body(simulation);
   if (!run.has_run) run.misuse("the scenario returned without calling run()");
