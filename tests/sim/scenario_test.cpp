@@ -5,6 +5,7 @@
 #include "sim/framework/cli/result.h"
 #include "sim/framework/cli/token.h"
 #include "sim/framework/scenario_file.h"
+#include "sim/framework/system.h"
 
 namespace perdure::sim {
 namespace {
@@ -82,7 +83,9 @@ TEST(Servers, OfEveryKindHaveTheirShareOfAnyPeriodOfSeeds) {
       const bool of_servers = !scenario.name.starts_with("journal");
       const bool covered_by_generator =
           scenario.name == "scoped_objects" || scenario.name.starts_with("expiring_");
-      EXPECT_EQ(seeds.contains(std::string(scenario.name)), of_servers && !covered_by_generator)
+      const bool is_swept = std::ranges::count(system_under_test().procedures, scenario.name) > 0;
+      EXPECT_EQ(seeds.contains(std::string(scenario.name)),
+                of_servers && !covered_by_generator && !is_swept)
           << scenario.name;
     }
     EXPECT_EQ(seeds["cluster"], share_of_seeds("cluster"));
