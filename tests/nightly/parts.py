@@ -81,10 +81,13 @@ def backup(run: Run) -> str:
 
 
 def sweeps(run: Run) -> str:
-    """Sweep all branches of every procedure with a new seed, and go on with further seeds."""
-    seconds, first = max(1, round(run.seconds_left())), run.seed * 1000
-    output = run.require("sweeps", run.build / "perdure-sim", "sweep", "--seed-range", f"{first}:{first + 1000}",
-                         "--jobs", run.jobs, "--time-budget", f"{seconds}s")
+    """Sweep all branches of every procedure with a new seed, in random order, and go on with further seeds."""
+    simulator, first = run.build / "perdure-sim", run.seed * 1000
+    names = [line.split()[0] for line in run.require("list", simulator, "sweep", "--scenario", "list").splitlines()]
+    random.Random(run.seed).shuffle(names)
+    output = run.require("sweeps", simulator, "sweep", "--scenario", ",".join(names), "--jobs", run.jobs,
+                         "--seed-range", f"{first}:{first + 1000}",
+                         "--time-budget", f"{max(1, round(run.seconds_left()))}s")
     passed = re.findall(r"^(\d+) passed, 0 failed", output, re.MULTILINE)
     return f"{require_progress(int(passed[-1]) if passed else 0, 'branches')}, starting at seed {first}"
 
@@ -421,7 +424,7 @@ PARTS = [
          packages=(*SDK_PACKAGES, "cargo-web", "iproute2")),
     Part("migration", "5m", "release", ("perdure", "backup_bank"), migration, packages=("python3-venv", "iproute2")),
     Part("seeds", "1h", "release", ("perdure-sim",), seeds),
-    Part("sweeps", "1h", "release", ("perdure-sim",), sweeps),
+    Part("sweeps", "90m", "release", ("perdure-sim",), sweeps),
     Part("scenarios", "1h", "release", ("perdure-sim",), scenarios),
     Part("probes", "15m", "release", ("perdure-sim",), probes),
     Part("coverage", "30m", "release", ("perdure-sim-coverage",), coverage),
