@@ -19,7 +19,7 @@ using std::chrono::seconds;
 
 constexpr std::uint32_t registers = 3;
 
-// Limits are drawn tiny, so that seams that are rare in life are met in every run.
+// The limits are tiny, so that every run reaches boundaries that are rare in production.
 RaftGuestOptions draw_options(const Experiment& experiment, const RaftPlan& plan, NodeId self) {
   Dice dice = experiment.dice("raft.options");  // the same on every member
   RaftGuestOptions options;
@@ -42,8 +42,8 @@ RaftGuestOptions draw_options(const Experiment& experiment, const RaftPlan& plan
   return options;
 }
 
-// One client: reads and writes of registers, one after the other, as long as chaos lasts;
-// then, in fair weather, a last write and a read of each that must go well.
+// Reads and writes registers, one request at a time, while the faults last. Afterwards it must
+// succeed in writing and reading each register once more.
 class RegisterClient {
  public:
   RegisterClient(Universe& universe, io::World& world, RaftPlan& plan, RegisterHistory& history,
@@ -132,7 +132,7 @@ class RegisterClient {
     }
     const bool conflict = done.error().code == Code::conflict;
     history_.end(call, now(), conflict ? RegisterCall::End::conflict : RegisterCall::End::unknown);
-    // Whoever lost, or does not know, looks again.
+    // After a conflict or an unknown outcome, the next write needs the current version.
     (void)read(key, patience);
     return false;
   }
