@@ -8,7 +8,6 @@ import asyncio
 import collections
 import contextlib
 import sys
-import threading
 
 from bank import PATIENT, Site, insist, is_formed, metric, run, wait_until
 from network import Network
@@ -99,12 +98,10 @@ def distant_log_node(binary, folder):
                     insist(near, "ingress", "POST", "/Blob/k/fill", 100_000)
                 return (network.received["n3"] - before) / 500_000
 
-            def stall_moves_the_copies():
-                network.block("n1", "n2")
-                threading.Timer(0.25, network.heal).start()
-                return share_sent_far() > 0.5
-
-            wait_until(stall_moves_the_copies, PATIENT, "a spare takes over")
+            # The sequencer's timeout adapts to the stalls that it sees, so this one has no fixed length.
+            network.block("n1", "n2")
+            yield "a spare takes over from a stalled node", share_sent_far() > 0.5
+            network.heal()
             yield "the copies return to the near node", any(share_sent_far() < 0.2 for _ in range(40))
 
 

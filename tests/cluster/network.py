@@ -21,14 +21,16 @@ from carrier import Carrier, reset
 STRANGER = "?"  # a client, or a process that is gone already
 
 
-def socket_of(port):
-    """The inode of the socket of this machine with that local port and a peer, or None."""
-    wanted = f":{port:04X}"
-    with open("/proc/net/tcp") as table:
-        for line in table:
-            words = line.split()
-            if words[1].endswith(wanted) and words[9] != "0" and not words[2].endswith(":0000"):
-                return words[9]
+def socket_of(port, peer_port):
+    """The inode of the socket with that local port and that peer, or None.
+
+    Connections to different peers may share a local port.
+    """
+    for _ in range(3):  # A read skips entries if the table changes meanwhile.
+        with open("/proc/net/tcp") as table:
+            for words in map(str.split, table):
+                if words[1].endswith(f":{port:04X}") and words[2].endswith(f":{peer_port:04X}") and words[9] != "0":
+                    return words[9]
     return None
 
 
@@ -93,7 +95,7 @@ class Network(Carrier):
             self._links.discard(link)
 
     def _who_made(self, writer):
-        inode = socket_of(writer.get_extra_info("peername")[1])
+        inode = socket_of(writer.get_extra_info("peername")[1], writer.get_extra_info("sockname")[1])
         for name, pid in self._pids().items():
             if inode is not None and pid is not None and has_socket(pid, inode):
                 return name
