@@ -75,18 +75,21 @@ void Sequencer::rewind(NodeId node) {
 bool Sequencer::hedge(NodeId slow) {
   Peer* const from = find(slow);
   if (sealed_ || from == nullptr || !from->in_copyset) return false;
+  from->last_hedge = ++hedges_;
   if (release(slow)) return true;
+  Peer* best = nullptr;
   for (Peer& spare : peers_) {
     if (spare.in_copyset || !spare.reachable) continue;
     Nodes with = copyset();
     std::ranges::replace(with, slow, spare.node);
     if (!is_write_quorum(options_.nodeset, options_.replication, with)) continue;
-    join(spare);
-    // It stays able to acknowledge what it was sent, but gets nothing new.
-    from->in_copyset = false;
-    return true;
+    if (best == nullptr || spare.last_hedge < best->last_hedge) best = &spare;
   }
-  return false;
+  if (best == nullptr) return false;
+  join(*best);
+  // It stays able to acknowledge what it was sent, but gets nothing new.
+  from->in_copyset = false;
+  return true;
 }
 
 void Sequencer::add(NodeId node) {

@@ -87,7 +87,8 @@ class Sequencer {
   void found(NodeId node);
   // It missed something: what it has not said to hold is sent again, in order.
   void rewind(NodeId node);
-  // A spare takes the place of `slow` in the copyset; false when none can.
+  // A spare takes the place of `slow` in the copyset; false when none can. It is the one that was
+  // slow least recently, or two silent nodes would replace each other for ever.
   bool hedge(NodeId slow);
   // Enlarges the copyset. Records then commit with whichever write quorum is the fastest.
   void add(NodeId node);
@@ -119,8 +120,9 @@ class Sequencer {
     bool in_copyset = false;
     bool reachable = true;
     Offset next_to_send;
-    Offset sent;    // the last that ever was: it cannot hold more
-    Offset stored;  // holds (what was committed when it joined, stored]
+    Offset sent;                   // the last that ever was: it cannot hold more
+    Offset stored;                 // holds (what was committed when it joined, stored]
+    std::uint64_t last_hedge = 0;  // the number of the latest hedge against it
   };
 
   Peer* find(NodeId node);
@@ -134,6 +136,7 @@ class Sequencer {
 
   SequencerOptions options_;
   std::vector<Peer> peers_;  // as in the nodeset
+  std::uint64_t hedges_ = 0;
   Offset committed_;
   Offset next_;
   bool sealed_ = false;
