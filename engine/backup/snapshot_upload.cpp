@@ -63,6 +63,8 @@ Result<SnapshotRef> SnapshotUpload::run(const tables::SnapshotManifest& local,
       missing.push_back(manifest.files.back());
       bytes_left_ += file.size;
     }
+    CHECK(manifest.files.back().file ==
+          file);  // Two replicas may use one name for different files.
     snapshot.bytes += file.size;
     snapshot.full = snapshot.full && manifest.files.back().sequence == sequence_;
   }

@@ -59,6 +59,9 @@ std::vector<std::string> Log::detach() {
 Result<void> Log::continue_with(VersionedChain chain, const Options& options,
                                 std::vector<std::string> in_flight) {
   if (ended_) return std::unexpected(*ended_);
+  // No other writer's loglet lies between the old one and the new one.
+  CHECK(std::ranges::count_if(chain.chain.loglets,
+                              [this](const Loglet& each) { return each.id > open().id; }) == 1);
   const Lsn base = chain.chain.loglets.back().base;
   if (base <= committed_ || base > next_) {
     return fail(Code::corrupt, "loglet " + std::to_string(open().id.raw()) + " was sealed at LSN " +
@@ -68,7 +71,6 @@ Result<void> Log::continue_with(VersionedChain chain, const Options& options,
   }
   if (base == open().base)
     forget_elsewhere(open().id, open().nodeset, chain.chain.loglets.back().id);
-  CHECK(chain.chain.loglets.back().id > open().id);
   CHECK(committed_.next() + in_flight.size() == next_);
   const std::size_t kept = base - committed_.next();
   PROBE_IF(kept > 0, "log.committed_by_renewal");

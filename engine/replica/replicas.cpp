@@ -63,6 +63,7 @@ Result<void> Replicas::discard_moved() {
     discarding_ = id;
     Result<void> done = tables::Snapshots(world.disk, world.trace, id).remove_all();
     if (done) done = world.tables.drop(family_of(id));
+    CHECK(!replicas_.contains(id));  // Its tables would have been dropped under it.
     discarding_.reset();
     if (!group_.cancelled()) make_ours();
     TRY_VOID(done);
