@@ -106,6 +106,7 @@ void Nemesis::marked(std::string_view host, std::string_view mark) {
     if (waiting.misfortune->on_mark != mark || waiting.hits_left == 0) continue;
     if (--waiting.hits_left > 0) continue;
     const faults::Misfortune& misfortune = *waiting.misfortune;
+    fired_marks_.push_back(misfortune.on_mark);
     if (misfortune.at.count() == 0 && crashes_self(misfortune.fault)) {
       if (is_left_out_after_reseed()) continue;
       const auto* power = std::get_if<faults::PowerLoss>(&misfortune.fault);

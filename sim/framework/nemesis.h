@@ -50,6 +50,7 @@ class Nemesis {
   void inject(const faults::Fault& fault);
 
   std::uint64_t inflicted() const { return inflicted_; }
+  const std::vector<std::string>& fired_marks() const { return fired_marks_; }  // of triggers
   const faults::Schedule& schedule() const { return schedule_; }
 
  private:
@@ -87,6 +88,7 @@ class Nemesis {
     std::uint64_t hits_left;
   };
   std::vector<Waiting> on_marks_;
+  std::vector<std::string> fired_marks_;
   std::shared_ptr<bool> healed_ = std::make_shared<bool>(false);
   std::uint64_t inflicted_ = 0, varied_ = 0;
   FaultHooks hooks_;

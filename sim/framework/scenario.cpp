@@ -165,6 +165,16 @@ std::uint64_t Experiment::setting(std::string_view name, std::uint64_t drawn) {
   return value;
 }
 
+std::uint32_t Experiment::setting_within(std::string_view name, std::uint64_t drawn,
+                                         std::uint32_t least, std::uint32_t most) {
+  const std::uint64_t value = setting(name, std::clamp<std::uint64_t>(drawn, least, most));
+  if ((value < least || value > most) && !mistake_) {
+    mistake_ = Error{Code::invalid, fmt::format("{} is {}, but scenario {} needs {} to {} here",
+                                                name, value, config_.plan.kind, least, most)};
+  }
+  return static_cast<std::uint32_t>(std::clamp<std::uint64_t>(value, least, most));
+}
+
 std::chrono::milliseconds Experiment::setting_ms(std::string_view name, Duration drawn) {
   const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(drawn).count();
   return std::chrono::milliseconds(setting(name, static_cast<std::uint64_t>(ms)));
@@ -342,10 +352,10 @@ bool Experiment::heal(Duration within, const std::function<bool()>& done) {
   if (!universe_->loop.stopped()) {
     report({.check = "liveness.stuck",
             .subject = "heal",
-            .detail = fmt::format("the workload had not finished {} s after the faults stopped\n"
+            .detail = fmt::format("the workload had not finished {:g} s after the faults stopped\n"
                                   "{}{}",
-                                  std::chrono::duration_cast<std::chrono::seconds>(within).count(),
-                                  budget_.explain(), universe_->waiting())});
+                                  std::chrono::duration<double>(within).count(), budget_.explain(),
+                                  universe_->waiting())});
   }
   return false;
 }
@@ -390,6 +400,9 @@ Verdict Experiment::verdict() const {
                      .marks = universe_->recorder.marks()};
   // What was counted is a mark as well: "fault.pause", "client.add.answered", "wal.syncs".
   for (const auto& [name, hits] : universe_->recorder.counters()) verdict.marks[name] += hits;
+  if (nemesis_ && !explores()) {
+    for (const std::string& mark : nemesis_->fired_marks()) ++verdict.marks["fired." + mark];
+  }
   verdict.choices = choices_->made_by_chance();
   if (verdict.finding) diagnose(*verdict.finding);
   if (config_.keep_plan) verdict.plan = resolved(/*with_mishaps=*/true);

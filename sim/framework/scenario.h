@@ -118,6 +118,9 @@ class Experiment {
   // What the plan says of this, or else what was drawn.  Every number that a scenario
   // chooses goes through here, so that a file can choose it.
   std::uint64_t setting(std::string_view name, std::uint64_t drawn);
+  // As setting(). A drawn value is moved into the range, and a given one outside it is an error.
+  std::uint32_t setting_within(std::string_view name, std::uint64_t drawn, std::uint32_t least,
+                               std::uint32_t most);
   std::chrono::milliseconds setting_ms(std::string_view name,
                                        Duration drawn);  // the name ends in _ms
   bool skipped(std::string_view token) const;            // an operation that the plan leaves out

@@ -392,6 +392,10 @@ Result<Plan> open_plan(const std::string& name) {
   std::ifstream file(name);
   if (!file && name.contains('@')) return open_branch(name);
   if (!file) {
+    std::string usual = name;  // Built-in names are in lower case, with underscores.
+    for (char& c : usual)
+      c = c == '-' ? '_' : static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    if (find_scenario(usual) != nullptr) return open_plan(usual);
     return fail(Code::not_found, fmt::format("'{}' is neither a scenario nor a readable file; `run "
                                              "--scenario list` prints the scenarios",
                                              name));

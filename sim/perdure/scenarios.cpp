@@ -77,9 +77,9 @@ std::span<const std::string_view> default_mix() { return server_of_seed; }
 
 std::span<const std::string_view> swept_procedures() {
   static constexpr auto names = std::to_array<std::string_view>(
-      {"seal", "repair", "wal_rollover", "election", "raft_snapshot", "raft_membership", "takeover",
-       "handover", "move_replica", "remove_node", "replace_node", "replace_disk", "trim",
-       "restore_point", "cold_start"});
+      {"seal", "relocation", "renewal", "repair", "wal_rollover", "election", "raft_compaction",
+       "raft_snapshot", "raft_membership", "takeover", "handover", "move_replica", "remove_node",
+       "replace_node", "replace_disk", "trim", "restore_point", "cold_start"});
   return names;
 }
 
@@ -169,7 +169,8 @@ std::span<const Scenario> built_in_scenarios() {
                procedure_scenario<ClusterProcedure::move_replica>},
       Scenario{"remove_node", "A node is drained and removed, and joins again with an empty disk.",
                procedure_scenario<ClusterProcedure::remove_node>},
-      Scenario{"replace_node", "The replicas of a dead node are replaced on other nodes.",
+      Scenario{"replace_node",
+               "The replicas of a dead node are replaced, after a timeout or a drain.",
                procedure_scenario<ClusterProcedure::replace_node>},
       Scenario{"replace_disk",
                "A node that has lost its disk joins again, and the lost copies are restored.",
@@ -182,16 +183,22 @@ std::span<const Scenario> built_in_scenarios() {
                procedure_scenario<ClusterProcedure::cold_start>},
       Scenario{"seal", "A new writer seals the log of a failed one, and repairs its tail.",
                procedure_scenario<LogProcedure::seal>},
+      Scenario{"relocation", "A new writer copies the tail to spare nodes, for want of a quorum.",
+               procedure_scenario<LogProcedure::relocation>},
+      Scenario{"renewal", "A writer moves to a new loglet while it has records in flight.",
+               procedure_scenario<LogProcedure::renewal>},
       Scenario{"repair", "The records of a lost disk are copied to other nodes.",
                procedure_scenario<LogProcedure::repair>},
       Scenario{"wal_rollover", "The WAL begins new segments, and retires those that are trimmed.",
                procedure_scenario<LogProcedure::wal_rollover>},
       Scenario{"election", "The metadata group replaces a failed leader.",
                procedure_scenario<RaftProcedure::election>},
+      Scenario{"raft_compaction", "Each member replaces its snapshot and shortens its log.",
+               procedure_scenario<RaftProcedure::compaction>},
       Scenario{"raft_snapshot", "A member that is behind the compacted log receives a snapshot.",
                procedure_scenario<RaftProcedure::snapshot>},
       Scenario{"raft_membership",
-               "The metadata group adds or removes a member, or transfers its leadership.",
+               "The metadata group adds, demotes or removes a member, or transfers its leadership.",
                procedure_scenario<RaftProcedure::membership>},
       Scenario{"journal",
                "Simulator self-test: a minimal journal server keeps every acknowledged value.",

@@ -8,6 +8,7 @@
 
 #include "engine/base/bytes.h"
 #include "sim/framework/sweep/choice.h"
+#include "sim/framework/trace/why.h"
 #include "tests/framework/seeds.h"
 
 namespace perdure::framework {
@@ -138,6 +139,23 @@ TEST(Sweep, SaysWhenABranchDoesNotExist) {
   EXPECT_TRUE(detail({.nth = 1, .fault = "crash:n9"}).contains("use one of: outage:n1"));
 }
 
+TEST(Sweep, ExplainsAMissedGoalFromTheLastWarningAfterTheFault) {
+  using sim::trace::What;
+  sim::trace::Story story;
+  story.about.check = "starts";
+  story.about.subject = "bound";
+  story.hosts.push_back({.name = "n1"});
+  story.add({.host = 1, .what = What::mark, .level = io::Level::warn});
+  story.add({.host = 1, .what = What::fault});
+  const std::uint64_t event = story.add({.host = 1, .what = What::mark, .level = io::Level::info});
+  story.add({.host = 1, .what = What::disk});
+  EXPECT_EQ(origin_of_failure(story), event);
+  const std::uint64_t warning =
+      story.add({.host = 1, .what = What::mark, .level = io::Level::warn});
+  story.add({.host = 1, .what = What::mark, .level = io::Level::info});
+  EXPECT_EQ(origin_of_failure(story), warning);
+}
+
 TEST(ChooseBranches, TakesTheFirstAndTheLastOfEqualStepsAndPrefersRareOnes) {
   std::vector<sim::TrunkStep> steps(
       100, {.description = "gossip", .is_routine = true, .faults = {"a", "b"}});
@@ -150,6 +168,16 @@ TEST(ChooseBranches, TakesTheFirstAndTheLastOfEqualStepsAndPrefersRareOnes) {
     at_seal += choose_branches(steps, {.branches = 1}, seed).contains(41) ? 1 : 0;
   EXPECT_GT(at_seal, 80);
   EXPECT_LT(at_seal, 100);
+}
+
+TEST(ChooseBranches, DrawsAFaultThatFitsOneStepAsOftenAsOneThatFitsAll) {
+  std::vector<sim::TrunkStep> steps(50, {.description = {}, .faults = {"pause:n1", "pause:n2"}});
+  for (std::size_t i = 0; i < steps.size(); ++i) steps[i].description = std::to_string(i);
+  steps[9].faults = {"corrupt:n1"};
+  int corrupted = 0;
+  for (std::uint64_t seed = 1; seed <= 100; ++seed)
+    corrupted += choose_branches(steps, {.branches = 1}, seed).contains(10) ? 1 : 0;
+  EXPECT_NEAR(corrupted, 50, 15);
 }
 
 }  // namespace

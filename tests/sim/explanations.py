@@ -36,6 +36,29 @@ class StuckCluster(SimulatorTest):
         self.assertIn("cannot tell", self.simulate("blame", "stuck.txtpb", "--tries", 2, status=2))
 
 
+class StuckProcedure(SimulatorTest):
+    def test_why_starts_from_the_partition_that_the_goal_names(self):
+        (self.folder / "late.txtpb").write_text('description: "No replacement in time." seed: 1 '
+                                                'cluster { kind: "replace_node" } limit { name: "variant" value: 0 } '
+                                                'limit { name: "replace_after_ms" value: 300000 }')
+        partition = re.search(r"partition (\d+) still has", self.simulate("replay", "late.txtpb", status=1))[1]
+        self.assertIn(f"partition={partition}", self.simulate("why", "late.txtpb").splitlines()[1])
+
+
+class Triggers(SimulatorTest):
+    def run_with(self, mark):
+        (self.folder / "own.txtpb").write_text(
+            'description: "A test." reaches: "wal.opened" swarm { none: true } time { chaos_ms: 1000 } '
+            'nemesis { at_ms: 10 op { process_crash { host: "n1" } } } '
+            f'nemesis {{ on {{ mark: "{mark}" }} op {{ pause {{ host: "n1" lasts_ms: 10 }} }} }}')
+        return self.simulate("run", "--scenario", "own.txtpb", "--seeds", 1)
+
+    def test_one_that_never_fires_is_reported(self):
+        self.assertNotIn("warning", self.run_with("wal.opened"))
+        self.assertIn("at the mark wal.opend: nothing emitted it", self.run_with("wal.opend"))
+        self.assertIn("at the mark wal.syncs: only a log event", self.run_with("wal.syncs"))
+
+
 class ShrunkFailure(SimulatorTest):
     def setUp(self):
         super().setUp()

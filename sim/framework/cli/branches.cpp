@@ -11,6 +11,7 @@
 
 #include "engine/base/check.h"
 #include "sim/framework/cli/child.h"
+#include "sim/framework/cli/interruption.h"
 #include "sim/framework/cli/workers.h"
 #include "sim/framework/sweep/sweep.h"
 #include "sim/framework/trace/story_file.h"
@@ -73,7 +74,7 @@ class Forks {
   };
 
   bool should_stop() const {
-    return (order_.fail_fast && has_failure_) ||
+    return interruption() != 0 || (order_.fail_fast && has_failure_) ||
            (order_.until && WallClock::now() >= *order_.until);
   }
 

@@ -103,9 +103,7 @@ class Replay final : public Verb {
     }
     if (!about.departure.empty()) std::cout << "\n" << about.departure;
     if (const std::uint64_t found = trace::origin_of_failure(story); found != 0) {
-      std::cout << (about.check.starts_with("liveness.")
-                        ? "\nthe last event of what is stuck, and its causes:\n"
-                        : "\nevents that led to it, latest first:\n");
+      std::cout << "\n" << trace::name_of_origin(about) << ":\n";
       std::istringstream causes(trace::why(story, found, causes_max, /*all=*/false, colour));
       for (std::string line; std::getline(causes, line);) {
         if (!line.starts_with('(')) std::cout << line << "\n";  // the notes name flags of `why`

@@ -4,7 +4,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <iostream>
+
+#include "sim/framework/cli/interruption.h"
 
 namespace perdure::sim::cli {
 
@@ -65,6 +68,14 @@ std::map<std::string, std::uint64_t> required_marks(const Plan& plan) {
   return marks;
 }
 
+std::set<std::string> trigger_marks(const Plan& plan) {
+  std::set<std::string> marks;
+  for (const faults::Misfortune& each : plan.misfortunes) {
+    if (!each.on_mark.empty() && each.on_mark != faults::at_rest) marks.insert(each.on_mark);
+  }
+  return marks;
+}
+
 Report::Report(Options options) : options_(std::move(options)) {
   if (!options_.json.empty()) json_.open(options_.json);
   if (!options_.junit.empty()) junit_.open(options_.junit);
@@ -73,6 +84,10 @@ Report::Report(Options options) : options_(std::move(options)) {
 bool Report::can_write() const { return write_error().empty(); }
 
 std::string Report::write_error() const {
+  std::error_code unknown;
+  if (std::filesystem::is_regular_file(options_.json, unknown) &&
+      std::filesystem::equivalent(options_.json, options_.junit, unknown))
+    return "--json and --junit both name " + options_.json + "; give each a file of its own";
   const bool is_json_bad = !options_.json.empty() && !json_.good();
   if (!is_json_bad && (options_.junit.empty() || junit_.good())) return "";
   return "cannot write " + (is_json_bad ? options_.json : options_.junit) +
@@ -80,6 +95,7 @@ std::string Report::write_error() const {
 }
 
 void Report::add(const SeedResult& result) {
+  if (interruption() != 0) return;  // The signal may have killed its process.
   const bool passed = result.outcome == Outcome::passed;
   for (Sums* sums : {&all_, &by_scenario_[result.scenario]}) {
     ++(passed ? sums->passed : sums->failed);
@@ -97,7 +113,9 @@ void Report::add(const SeedResult& result) {
     ++properties_[mark].applicable;
     properties_[mark].evaluated += hits > 0 ? 1 : 0;
   }
-  if (json_) json_ << to_json(result) << '\n';
+  if (json_)
+    json_ << to_json(result, passed || options_.recording_of ? "" : token_of(result).text())
+          << '\n';
   if (!passed) {
     failures_.push_back(result);
     if (options_.recording_of) return;
@@ -129,6 +147,19 @@ void Report::print_progress(const SeedResult& last) const {
             << std::flush;
 }
 
+void Report::print_unfired_triggers() const {
+  if (all_.passed == 0) return;  // A failure may have ended each run before the mark.
+  for (const std::string& mark : options_.triggers) {
+    if (marks_.contains("fired." + mark)) continue;
+    std::cout << fmt::format(
+        "warning: no fault was injected at the mark {}: {}\n", mark,
+        marks_.contains(mark)
+            ? "only a log event or probe triggers one, and `nth` counts from the start of the "
+              "faults"
+            : "nothing emitted it; check its spelling against `coverage` of a --json report");
+  }
+}
+
 void Report::print_sums(double wall_seconds) const {
   for (const auto& [property, seeds] : properties_) {
     std::cout << fmt::format("{}: evaluated in {} of {} seeds\n", property, seeds.evaluated,
@@ -138,7 +169,7 @@ void Report::print_sums(double wall_seconds) const {
     std::string list;
     for (const auto& [check, wait] : waits)
       list += fmt::format("{}{} {} ms", list.empty() ? "" : ", ", check, wait);
-    std::cout << fmt::format("{}: longest waits: {}\n", scenario, list);
+    std::cout << fmt::format("{}: longest waits in passing branches: {}\n", scenario, list);
   }
   if (by_scenario_.size() > 1) {
     for (const auto& [scenario, sums] : by_scenario_) {
@@ -172,11 +203,14 @@ ExitCode Report::finish(double wall_seconds) {
     if (hits >= hits_min || all_.passed + all_.failed == 0) continue;
     missed.push_back(mark);
     std::cout << fmt::format(
-        "required mark {2} was reached {0} times, expected at least {1}; run more seeds or adjust "
-        "the scenario\n",
-        hits, hits_min, mark);
+        "required mark {2} was reached {0} times, expected at least {1}; {3}run more seeds or "
+        "adjust the scenario\n",
+        hits, hits_min, mark, hits == 0 ? "check its spelling, " : "");
   }
+  print_unfired_triggers();
   print_sums(wall_seconds);
+  if (interruption() != 0) std::cout << "interrupted: the rest did not run\n";
+  for (const auto& [scenario, why] : skipped_) std::cout << scenario << ": " << why << "\n";
   std::cout << fmt::format("{} passed, {} failed\n", all_.passed, all_.failed) << std::flush;
   json_.flush();
   if (!options_.junit.empty()) write_junit();
@@ -185,12 +219,19 @@ ExitCode Report::finish(double wall_seconds) {
     return harness_error;
   }
   if (!failures_.empty()) return exit_code_of(failures_);
+  if (interruption() != 0) return interrupted;
   return missed.empty() ? all_passed : mark_missed;
 }
 
 void Report::write_junit() {
   junit_ << "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites>\n";
   for (const auto& [scenario, sums] : by_scenario_) write_suite(junit_, scenario, sums);
+  for (const auto& [scenario, why] : skipped_) {
+    junit_ << fmt::format(
+        "<testsuite name=\"{0}\" tests=\"1\" skipped=\"1\">\n<testcase classname=\"{0}\" "
+        "name=\"the rest\"><skipped message=\"{1}\"/></testcase>\n</testsuite>\n",
+        escaped(scenario), escaped(why));
+  }
   junit_ << "</testsuites>\n" << std::flush;
 }
 

@@ -8,6 +8,7 @@
 #include <fstream>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,7 @@ enum ExitCode {
   harness_error = 4,
   mark_missed = 5,
   bad_usage = 64,
+  interrupted = 130,
 };
 
 std::string xml_escaped(std::string_view text);
@@ -36,6 +38,7 @@ ExitCode exit_code_of(const std::vector<SeedResult>& results);
 // What a campaign must reach, and how often.  What is expected of many seeds together is not
 // asked of a schedule, which is one.
 std::map<std::string, std::uint64_t> required_marks(const Plan& plan);
+std::set<std::string> trigger_marks(const Plan& plan);  // at which it has faults
 
 class Report {
  public:
@@ -47,13 +50,17 @@ class Report {
     bool progress = false;                       // on a terminal
     // If set, it names the file that replays a failure, and the caller prints failures itself.
     std::function<std::string(const SeedResult&)> recording_of = {};
-    bool counts_branches = false;  // of a sweep, instead of seeds
+    bool counts_branches = false;         // of a sweep, instead of seeds
+    std::set<std::string> triggers = {};  // Each of these marks should fire in some run.
   };
   explicit Report(Options options);
 
   bool can_write() const;           // both files; asked before hours of work
   std::string write_error() const;  // names a file that cannot be written; "" if there is none
   void add(const SeedResult& result);
+  void skip(const std::string& scenario, std::string why) {  // The first reason counts.
+    skipped_.try_emplace(scenario, std::move(why));
+  }
   // Prints the last lines, writes the files.
   ExitCode finish(double wall_seconds);
 
@@ -68,6 +75,7 @@ class Report {
 
   std::string_view units() const { return options_.counts_branches ? "branches" : "seeds"; }
   void print_progress(const SeedResult& last) const;
+  void print_unfired_triggers() const;
   void print_sums(double wall_seconds) const;
   void write_junit();
   void write_suite(std::ostream& out, const std::string& scenario, const Sums& sums) const;
@@ -77,6 +85,7 @@ class Report {
   Sums all_;
   std::map<std::string, Sums> by_scenario_;
   std::vector<SeedResult> failures_;
+  std::map<std::string, std::string> skipped_;        // why, by scenario
   std::map<std::string, std::uint64_t> by_identity_;  // check, subject and scenario
   std::map<std::string, std::uint64_t> marks_;
   // A seed has the mark "property.NAME" if that applies to it, with hits if it was evaluated.

@@ -59,6 +59,7 @@ SeedResult result_of_death(std::uint64_t seed, int status, const std::string& wo
   if (check == words.npos) return result;
   const std::size_t line = words.rfind('\n', check) + 1;
   result.subject = words.substr(line, check - line);
+  result.detail.insert(0, words.substr(check + 2, words.find('\n', check) - check - 2) + "\n");
   // A user's code may be in a folder of the same name, so the whole path counts.
   const std::string_view here = __FILE__;
   const std::string root(here.substr(0, here.rfind("sim/framework/")));
@@ -83,7 +84,9 @@ std::string identity_of(const SeedResult& result) {
   return identity + ")";
 }
 
-std::string to_json(const SeedResult& result) {
+std::string to_json(const SeedResult& result) { return to_json(result, ""); }
+
+std::string to_json(const SeedResult& result, std::string_view token) {
   nlohmann::ordered_json json = {{"seed", result.seed},       {"outcome", name_of(result.outcome)},
                                  {"events", result.events},   {"sim_ms", result.sim_ms},
                                  {"wall_us", result.wall_us}, {"digest", result.digest},
@@ -97,6 +100,7 @@ std::string to_json(const SeedResult& result) {
     json["subject"] = result.subject;
     json["detail"] = result.detail;
   }
+  if (!token.empty()) json["token"] = token;
   return json.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
 }
 

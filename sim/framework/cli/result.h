@@ -37,7 +37,8 @@ SeedResult result_of_death(std::uint64_t seed, int status, const std::string& wo
 // Tells two failures apart: check and subject, numbers aside.
 std::string identity_of(const SeedResult&);
 SeedResult result_of(std::uint64_t seed, const Verdict& verdict, bool with_blocks = false);
-std::string to_json(const SeedResult&);  // one line, without its end
+std::string to_json(const SeedResult&);                                 // one line, without its end
+std::string to_json(const SeedResult& result, std::string_view token);  // with its replay token
 Result<SeedResult> from_json(std::string_view line);
 
 }  // namespace perdure::sim::cli

@@ -3,12 +3,14 @@
 
 #include <CLI/CLI.hpp>
 #include <chrono>
+#include <csignal>
 #include <iostream>
 #include <numeric>
 
 #include <fmt/format.h>
 
 #include "sim/framework/cli/corpus.h"
+#include "sim/framework/cli/interruption.h"
 #include "sim/framework/cli/report.h"
 #include "sim/framework/cli/seed_options.h"
 #include "sim/framework/cli/shrink.h"
@@ -69,7 +71,10 @@ class Run final : public Verb {
                 << " has no 'seed' field, so it is not a schedule; run it with --scenario\n";
       return bad_usage;
     }
-    if (plan->seed) seeds = std::vector{*plan->seed};
+    if (plan->seed) {
+      options_.warn_if_given(plan->name);
+      seeds = std::vector{*plan->seed};
+    }
     std::map<std::string, std::uint64_t> marks = required_marks(*plan);
     for (const std::string& mark : marks_) marks[mark] = 1;
     Report report({.scenario = plan->name,
@@ -77,11 +82,13 @@ class Run final : public Verb {
                    .junit = options_.junit,
                    .json = options_.json,
                    .marks = marks,
-                   .progress = ::isatty(STDERR_FILENO) != 0});
+                   .progress = ::isatty(STDERR_FILENO) != 0,
+                   .triggers = trigger_marks(*plan)});
     if (!report.can_write()) {
       std::cerr << report.write_error() << "\n";
       return harness_error;
     }
+    catch_interruptions();
     const auto start = std::chrono::steady_clock::now();
     const auto until = options_.deadline();
     WorkOrder order = {.scenario = plan->name,
@@ -115,7 +122,9 @@ class Run final : public Verb {
       run_seeds(order, [&report](const SeedResult& result) { report.add(result); });
     }
     const std::chrono::duration<double> took = std::chrono::steady_clock::now() - start;
-    if (shrink_ && report.failed() > 0) {
+    if (shrink_ && report.failed() > 0 && interruption() == 0) {
+      std::signal(SIGINT, SIG_DFL);
+      std::signal(SIGTERM, SIG_DFL);
       const auto first = find_seed(token_of(report.failures().front()).text(), false);
       if (first) shrink_seed(*first, {});
     }

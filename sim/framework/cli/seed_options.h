@@ -10,14 +10,15 @@
 
 namespace CLI {
 class App;
-}
+class Option;
+}  // namespace CLI
 
 namespace perdure::sim::cli {
 
 struct SeedOptions {
   std::uint64_t seeds = 0;  // Set the default before add_to().
   std::string range = {}, commit = {};
-  std::uint64_t budget_seconds = 0;  // 0: unlimited
+  double budget_seconds = 0;  // 0: unlimited
   std::uint32_t jobs = 1;
   std::string junit = {}, json = {};
   bool keep_going = true;
@@ -30,6 +31,13 @@ struct SeedOptions {
   };
   Result<Range> seed_range() const;                                       // Error: invalid.
   std::optional<std::chrono::steady_clock::time_point> deadline() const;  // counted from now
+  void warn_if_given(const std::string& schedule) const;  // which has a seed of its own
+
+  const CLI::Option* seeds_option = nullptr;
 };
+
+// Adds an option for a decimal number of at least 1, or `all`.
+CLI::Option* add_count(CLI::App& command, const std::string& name, std::uint64_t& count,
+                       const std::string& help);
 
 }  // namespace perdure::sim::cli

@@ -64,7 +64,9 @@ class Why final : public Verb {
                                              *event, story->about.events));
     }
     std::cout << fmt::format("{:>12} {:>8}  {}\n", "time (s)", "event",
-                             "what happened, latest first");
+                             event || !story->about.is_stall()
+                                 ? "what happened, latest first"
+                                 : trace::name_of_origin(story->about));
     std::cout << trace::why(*story, moment, links_, all_, ::isatty(STDOUT_FILENO) != 0);
     return {};
   }

@@ -26,6 +26,7 @@
 
 #include "engine/base/check.h"
 #include "sim/framework/cli/divergence.h"
+#include "sim/framework/cli/interruption.h"
 #include "sim/framework/cli/perturb.h"
 #include "sim/framework/cli/self.h"
 #include "sim/framework/scenario_file.h"
@@ -237,6 +238,7 @@ class Crew {
       twin->second.running = true;
       return worker.give({.seed = twin->first, .twin = true, .blocks = true});
     }
+    if (interruption() != 0) return;
     if (seeds_.empty() || (order_.until && WallClock::now() >= *order_.until)) return;
     worker.give({.seed = seeds_.front(), .blocks = wants_twin(seeds_.front())});
     seeds_.pop_front();

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 
 #include "sim/framework/bucket/bucket.h"
@@ -46,8 +47,10 @@ void add_corruption(std::vector<SecondFault>& all, Universe& universe, const IoS
       std::min(step.offset + step.bytes,
                corruptible != nullptr ? corruptible(step.path, *content) : content->size());
   if (end <= step.offset) return;
+  // The ends of a read hold the headers and trailers that recovery decides by.
+  Dice dice = universe.dice("sweep.corrupt", step.offset);
   const std::uint64_t at =
-      universe.dice("sweep.corrupt", step.offset).between(step.offset, end - 1);
+      std::array{step.offset, end - 1, dice.between(step.offset, end - 1)}[dice.below(3)];
   const auto flip = [&universe, host = step.host, path = step.path, at,
                      byte = static_cast<char>((*content)[at] ^ 1)] {
     universe.recorder.tell_fault(host->life(), "corrupt",

@@ -98,7 +98,10 @@ void Sweep::reach(const IoStep& step, const StepNames::Name& name) {
                                    : branch_->step == here.step && branch_->nth == here.nth) {
     here.fault = branch_->fault;
   }
-  if (!here.fault.empty()) take_branch(step, std::move(here));
+  if (here.fault.empty()) return;
+  // After a reseed, the second fault is as uncertain as the scheduled faults that have not begun.
+  if (universe_.salt() != 0 && universe_.dice("reseed.second_fault").chance(0.5)) return;
+  take_branch(step, std::move(here));
 }
 
 std::vector<SecondFault> Sweep::faults_at(const IoStep& step) const {
@@ -106,7 +109,11 @@ std::vector<SecondFault> Sweep::faults_at(const IoStep& step) const {
   if (procedure_.adjust_faults) procedure_.adjust_faults(step, all);
   std::vector<SecondFault> earlier;
   std::ranges::copy_if(injected_, std::back_inserter(earlier), is_permanent);
+  const auto is_forbidden = [this](const faults::Fault& fault) {
+    return config_.plan.rules.forbid.contains(kind_of(fault));
+  };
   std::erase_if(all, [&](const SecondFault& fault) {
+    if (std::ranges::any_of(fault.faults, is_forbidden)) return true;
     if (!is_permanent(fault)) return false;
     std::vector<SecondFault> permanent = earlier;
     permanent.push_back(fault);
@@ -137,13 +144,15 @@ void Sweep::take_branch(const IoStep& step, Plan::Branch branch) {
 bool Sweep::run() {
   bool passed = meets_goals();
   takes_steps_ = false;
-  if (passed && branch_ && !branch_->fault.empty() && !has_second_fault_) {
-    experiment_.report(
-        {.check = "harness.plan",
-         .subject = "branch",
-         .detail = fmt::format("the run has {} steps, and the branch's step is not among them; "
-                               "`sweep --list-steps` prints them",
-                               steps_)});
+  if (passed && branch_ && !branch_->fault.empty() && !has_second_fault_ && universe_.salt() == 0) {
+    const std::string step =
+        branch_->step.empty() ? fmt::format("step {}", branch_->nth)
+                              : fmt::format("occurrence {} of '{}'", branch_->nth, branch_->step);
+    experiment_.report({.check = "harness.plan",
+                        .subject = "branch",
+                        .detail = fmt::format("the run has {} steps, and {} is not among them; "
+                                              "`sweep --list-steps` prints them",
+                                              steps_, step)});
     return false;
   }
   if (passed && has_lasting_fault()) {

@@ -63,7 +63,8 @@ void add_departure(Story& failing, std::uint64_t fault, const Story& without) {
   const auto added = only_in(failing, without, injected.at, about.time);
   const auto lacking = only_in(without, failing, injected.at, about.time);
   about.departure =
-      fmt::format("without its last fault, the run {}. That fault is:\n{}\n",
+      fmt::format("without its {} fault, the run {}. That fault is:\n{}\n",
+                  failing.text(injected.name) == "second fault" ? "second" : "last",
                   without.about.passed() ? "passes" : "fails the check " + without.about.check,
                   line_of(failing, fault, false));
   if (added.empty() && lacking.empty()) {

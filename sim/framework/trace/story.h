@@ -110,6 +110,8 @@ struct About {
   std::string departure = {};            // see departure.h; in whole lines
   std::uint64_t departs_at = 0;          // ns; 0: unknown
   bool passed() const { return check.empty(); }
+  // A deadline has passed, so the event at which that was noticed explains nothing.
+  bool is_stall() const { return check.starts_with("liveness.") || subject == "bound"; }
   friend bool operator==(const About&, const About&) = default;
 };
 

@@ -39,14 +39,35 @@ bool has_word(std::string_view text, std::string_view word) {
   return false;
 }
 
+// The servers' last warning since the last fault, or else their last log event.
+std::uint64_t last_sign_of_trouble(const Story& story) {
+  std::uint64_t last_event = 0;
+  for (std::uint64_t number = story.size(); number > 0; --number) {
+    const Moment& moment = story.moment(number);
+    if (moment.what == What::fault && last_event != 0) break;
+    const bool is_logged = moment.what == What::mark || moment.what == What::role;
+    if (!is_logged || moment.level == io::Level::debug || story.hosts[moment.host].helper) continue;
+    if (moment.level != io::Level::info) return number;
+    if (last_event == 0) last_event = number;
+  }
+  return last_event;
+}
+
 }  // namespace
+
+std::string_view name_of_origin(const About& about) {
+  if (!about.is_stall()) return "events that led to it, latest first";
+  return about.stuck.empty() ? "the last warning or log event before the deadline, and its causes"
+                             : "the last event of what is stuck, and its causes";
+}
 
 std::uint64_t origin_of_failure(const Story& story) {
   const About& about = story.about;
-  if (!about.check.starts_with("liveness.")) return face_of_event(story, about.found_at_event);
+  if (!about.is_stall()) return face_of_event(story, about.found_at_event);
+  if (about.stuck.empty()) return last_sign_of_trouble(story);
   std::istringstream stuck(about.stuck);
   const std::vector<std::string> words(std::istream_iterator<std::string>(stuck), {});
-  for (std::uint64_t number = words.empty() ? 0 : story.size(); number > 0; --number) {
+  for (std::uint64_t number = story.size(); number > 0; --number) {
     const Moment& moment = story.moment(number);
     const auto fits = [&](const std::string& word) {
       return word == story.host_name(place_of(story, moment)) || word == story.text(moment.name) ||

@@ -23,9 +23,10 @@ std::vector<std::uint64_t> causes_of(const Story& story, std::uint64_t number);
 // The moment an event is best known by: the last transition in it, or its first moment.
 std::uint64_t face_of_event(const Story& story, std::uint64_t event);
 
-// The entry from which a failure is explained: the last one of what is stuck, or else the failed
-// check. 0: there is none, because only a deadline has passed.
+// The entry from which a failure is explained: the failed check, or the last entry of what is
+// stuck. If that is unknown, it is the last warning or log event. 0: there is none.
 std::uint64_t origin_of_failure(const Story& story);
+std::string_view name_of_origin(const About& about);  // a heading that says which it is
 
 // In words, a line a cause.  `links_max` of the nearest.
 std::string why(const Story& story, std::uint64_t number, std::size_t links_max, bool all,

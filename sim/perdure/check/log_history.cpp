@@ -262,6 +262,22 @@ void LogHistory::chain_changed(PartitionId partition, std::uint64_t version,
   }
 }
 
+void LogHistory::still_waits(PartitionId partition, Lsn lsn, Lsn committed) {
+  if (lsn > committed) return;
+  fail("log-progress", "commit",
+       fmt::format("partition {}: the log has committed LSN {}, but has not notified its writer",
+                   partition.raw(), lsn.raw()));
+}
+
+void LogHistory::swap_refused(PartitionId partition, NodeId writer, std::uint64_t stale_version) {
+  const std::pair swap(writer, stale_version);
+  if (std::exchange(partitions_[partition].last_refused_swap, swap) != swap) return;
+  fail("log-progress", "chain",
+       fmt::format("partition {}: the log on n{} has twice tried to change version {} of its own "
+                   "chain, which is out of date",
+                   partition.raw(), writer.raw(), stale_version));
+}
+
 void LogHistory::tail_published(PartitionId partition, const log::Loglet& ended, Lsn tail) {
   Partition& state = partitions_[partition];
   const LogletId loglet = ended.id;

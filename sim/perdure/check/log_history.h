@@ -15,6 +15,8 @@
 //                       is counted here, not by engine/log
 //   log-reader-order    a reader sees each Lsn once, in order, and gaps only where trimmed
 //   log-trim            nothing is trimmed that was not allowed to go
+//   log-progress        A writer is notified of each commit. It reads its chain again after the
+//                       store has refused a stale version.
 #pragma once
 
 #include <cstdint>
@@ -47,6 +49,9 @@ class LogHistory {
   void appended(PartitionId, const log::Loglet&, Lsn, std::string_view bytes);
   void may_append_again(LogletId loglet, Lsn lsn, std::string_view bytes);  // after a renewal
   void acknowledged(PartitionId, const log::Loglet&, Lsn, std::string_view bytes);
+  // The writer has not been notified of `lsn`, and its log has committed up to `committed`.
+  void still_waits(PartitionId, Lsn lsn, Lsn committed);
+  void swap_refused(PartitionId, NodeId writer, std::uint64_t stale_version);
   // Everybody starts with `begun`; reader is a number of its own.
   void reader_begun(std::uint64_t reader, PartitionId, Lsn from);
   void read(std::uint64_t reader, Lsn, std::string_view bytes);
@@ -73,7 +78,8 @@ class LogHistory {
   };
   struct Partition {
     std::map<Lsn, Slot> committed;
-    std::map<LogletId, Lsn> tails;  // as the chain said
+    std::pair<NodeId, std::uint64_t> last_refused_swap;  // its writer and version
+    std::map<LogletId, Lsn> tails;                       // as the chain said
     Lsn may_trim;
     Lsn highest_acknowledged;
     std::uint64_t version = 0;

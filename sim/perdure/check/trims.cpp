@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "engine/base/number.h"
 #include "engine/tables/keys.h"
 #include "engine/tables/rows.h"
 #include "sim/framework/tables/tables.h"
@@ -38,6 +39,10 @@ Trims::Trims(Universe& universe, History::Report report, std::uint32_t copies)
     universe_.loop.after(until_known, Life(), Kind::nemesis, 0, [this] { look_at_plan(); });
   });
   universe.recorder.observe([this](const TraceEvent& event) {
+    if (!stopped_ && event.name == "node.snapshot.fetched") {
+      check_synced(universe_.host(event.host), PartitionId(event.number("partition")),
+                   Lsn(event.number("applied")));
+    }
     // A partition that is rebuilt from the bucket has no tables of its own yet.
     if (stopped_ || event.name != "tables.snapshot.taken") return;
     if (universe_.host(event.host)
@@ -74,6 +79,28 @@ void Trims::look_at_snapshot(Host& host, PartitionId partition, Lsn says) {
            .detail = fmt::format(
                "{} took a snapshot of partition {} labelled LSN {} from tables at LSN {}",
                host.name(), partition.raw(), says.raw(), holds.raw())});
+}
+
+// A fetched snapshot counts as a checkpoint, so a power loss must not take any of its files.
+void Trims::check_synced(Host& host, PartitionId partition, Lsn applied) {
+  if (host.dying()) return;
+  const DiskStore& disk = host.disk();
+  const std::string folder = fmt::format("snapshots/{}/", partition.raw());
+  const std::vector<std::string> none;
+  std::string fetched;  // Its name is LSN-NUMBER.
+  for (const std::string& name : disk.list(folder.substr(0, folder.size() - 1)).value_or(none)) {
+    if (number_in(name.substr(0, name.find('-'))) == applied.raw()) fetched = name;
+  }
+  const std::string rows = folder + fetched + "/rows";
+  for (const std::string& name : disk.list(rows).value_or(none)) {
+    const std::string path = rows + "/" + name;
+    if (disk.durable_bytes(path) == disk.bytes(path)) continue;
+    return report_({.check = "log-trim",
+                    .subject = "fetched snapshot",
+                    .detail = fmt::format("{} has fetched a snapshot of partition {}, but {} is "
+                                          "not synced",
+                                          host.name(), partition.raw(), path)});
+  }
 }
 
 // Whoever begins to lead finds a log that others trimmed: long ago, maybe.

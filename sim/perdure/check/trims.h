@@ -42,6 +42,7 @@ class Trims {
   std::vector<Host*> servers() const;
   void look_at_logs(Host& leader, bool is_new);
   void look_at_snapshot(Host&, PartitionId, Lsn says);
+  void check_synced(Host&, PartitionId, Lsn applied);
   void look_at_plan();
   // "n1 60, n2 12", when too few of these have it; else empty.
   std::string too_few(PartitionId partition, const std::vector<Host*>& hosts) const;

@@ -88,6 +88,8 @@ class Diagnosis {
       if ((finding.detail + " ").contains(fmt::format("partition {} ", id.raw())))
         add_concerned(id);
     }
+    if (finding.stuck.empty() && !concerned_.empty())
+      finding.stuck = fmt::format("partition={}", concerned_.front().raw());
     if (concerned_.empty() && holders_.size() <= partitions_max) {
       for (const auto& [id, holders] : holders_) add_concerned(id);
     }

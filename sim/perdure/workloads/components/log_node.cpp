@@ -43,7 +43,8 @@ class Writing final : public log::Observer {
     // Any of these may be appended again, and be found by a sealer before renew() returns.
     const LogletId next = log::next_loglet_id(log_.partition(), log_.chain());
     for (const auto& [lsn, bytes] : in_flight_) arena_.history.may_append_again(next, lsn, bytes);
-    (void)log_.renew(options, drain_timeout);
+    if (log_.renew(options, drain_timeout) && !in_flight_.empty())
+      arena_.history.still_waits(log_.partition(), in_flight_.front().first, log_.committed());
   }
   void ended(const Error& why) override {
     if (arena_.ended) arena_.ended(loglet(), why);
@@ -291,6 +292,10 @@ class LogNode final : public Guest, private wal::Listener {
     }
     if (last == Lsn(0)) return;
     if (arena_.in_flight) arena_.in_flight(log.chain().loglets.back(), last);
+    if (arena_.wants_renewal) {
+      writing.renew(log_options(), draw("writer.drains_for", milliseconds(1)));
+      arena_.wants_renewal = false;
+    }
     if (!arena_.calm && !chance("writer.waits", 0.5)) return;
     const auto committed = log.wait_committed(last, world_.fibers.now() + seconds(10));
     if (committed && arena_.calm && may_write()) arena_.probes.try_emplace(log.partition(), last);

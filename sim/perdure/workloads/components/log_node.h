@@ -62,6 +62,7 @@ struct LogArena {
   // member has lost its disk and scrubs beside its writes, and a replaced writer goes on until its
   // log has ended.
   bool is_prompt = false;
+  bool wants_renewal = false;  // The next writer that has records in flight renews its loglet.
   std::uint32_t small_record_bytes = 300;  // at most
 };
 

@@ -10,9 +10,13 @@ namespace perdure::sim {
 Result<std::vector<std::uint64_t>> LogRegisters::swap(
     const std::vector<log::ChainChange>& changes) {
   for (const log::ChainChange& change : changes) {
-    if (chains[change.partition].version != change.expected_version) {
-      return fail(Code::conflict, "the chain has another version");
-    }
+    const log::VersionedChain& held = chains[change.partition];
+    if (held.version == change.expected_version) continue;
+    const log::Loglet& open = change.chain.loglets.back();
+    const bool is_seal = change.chain.sealed_tail != Lsn(0);  // Several readers may try that.
+    if (!is_seal && !held.chain.loglets.empty() && held.chain.loglets.back() == open)
+      history.swap_refused(change.partition, open.sequencer, change.expected_version);
+    return fail(Code::conflict, "the chain has another version");
   }
   std::vector<std::uint64_t> versions;
   for (const log::ChainChange& change : changes) {

@@ -27,7 +27,7 @@ RaftGuestOptions draw_options(const Experiment& experiment, const RaftPlan& plan
   metadata::RaftMetadataOptions& metadata = options.metadata;
   metadata.self = self;
   metadata.group = 0xC1;
-  metadata.snapshot_after_bytes = 64u << dice.below(8);
+  metadata.snapshot_after_bytes = plan.snapshot_after_bytes.value_or(64U << dice.below(8));
   metadata.raft.election_timeout = plan.election_timeout;
   metadata.raft.heartbeat_every = metadata.raft.election_timeout / 5;
   metadata.raft.batch_bytes = 64u << dice.below(8);

@@ -17,9 +17,10 @@ struct RaftPlan {
   std::uint32_t voters = 3, spares = 1, clients = 3;
   Duration between_calls = std::chrono::milliseconds(100);
   Duration election_timeout = std::chrono::milliseconds(1000);
-  std::optional<Duration> call_timeout_max;  // Otherwise calls wait for up to 10 s.
-  std::vector<NodeId> members;               // hosts of the group, spares at the end
-  std::vector<NodeId> in;                    // those that the operators want
+  std::optional<Duration> call_timeout_max;           // Otherwise calls wait for up to 10 s.
+  std::optional<std::uint64_t> snapshot_after_bytes;  // Otherwise it is drawn.
+  std::vector<NodeId> members;                        // hosts of the group, spares at the end
+  std::vector<NodeId> in;                             // those that the operators want
   bool chaos_over = false;
   std::uint32_t clients_done = 0;
 };

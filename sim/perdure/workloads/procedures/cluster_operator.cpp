@@ -63,6 +63,12 @@ void ClusterOperator::activate(const std::string& node) {
   send_once(path_of(id_of(node), "active"));
 }
 
+void ClusterOperator::give_up(const std::string& node) {
+  tell("give up on the change of " + node);
+  std::erase_if(wanted_, [id = id_of(node)](const Wanted& each) { return each.node == id; });
+  activate(node);
+}
+
 std::string ClusterOperator::missing() const {
   const cluster::ClusterState* const state = latest_cluster_state(nodes_);
   const std::vector<Request> requests = state ? next_requests(*state) : std::vector<Request>();

@@ -30,8 +30,9 @@ class ClusterOperator {
   void begin(Change change, const std::string& node, Duration timeout);
   void send_once(std::string path);  // below /cluster/
   void move_leaders_to(const std::string& node);
-  void activate(const std::string& node);
-  std::string missing() const;  // empty once all changes have been made and undone
+  void activate(const std::string& node);  // as a second operator would, who knows of no change
+  void give_up(const std::string& node);   // on its changes, which are undone at once
+  std::string missing() const;             // empty once all changes have been made and undone
 
  private:
   struct Wanted {

@@ -67,14 +67,16 @@ class ClusterProcedureRun {
     return procedure_ == move_replica || procedure_ == remove_node || procedure_ == replace_node;
   }
 
+  bool drains_dead_node() const { return procedure_ == replace_node && variant_ % 2 == 1; }
+
   bool prepare() {
     Experiment& experiment = cluster_.experiment();
     SmallCluster::Shape shape{.nodes_min = moves_replicas() ? 4U : 3U,
                               .has_backup = procedure_ == restore_point};
     if (procedure_ == trim || procedure_ == cold_start) shape.nodes_min = 1;
     if (procedure_ == trim) shape.checkpoint_every = seconds(1);
-    if (procedure_ == replace_node) shape.replace_after = seconds(1);
     variant_ = experiment.setting("limit.variant", dice_.below(12));
+    if (procedure_ == replace_node && !drains_dead_node()) shape.replace_after = seconds(1);
     hits_metadata_leader_ = experiment.setting("limit.hits_metadata_leader", dice_.below(2)) != 0;
     const bool is_trimmed =
         experiment.setting("limit.trimmed", procedure_ != trim && dice_.below(4) != 0) != 0;
@@ -127,7 +129,10 @@ class ClusterProcedureRun {
         return admin.begin(variant_ % 3 == 0 ? Change::raise_replication : Change::drain, victim_,
                            unlimited);
       case remove_node: return admin.begin(Change::remove, victim_, unlimited);
-      case replace_node: return sweep_.inject(death(victim_));
+      case replace_node:
+        sweep_.inject(death(victim_));
+        if (drains_dead_node()) admin.begin(Change::drain, victim_, unlimited);
+        return;
       case replace_disk: return sweep_.inject(lost_disk(victim_));
       case cold_start: return sweep_.inject(blackout());
       case trim:
@@ -252,8 +257,9 @@ class ClusterProcedureRun {
                        .lasts = second_command_lasts});
       }
     }
-    if (procedure_ == move_replica || procedure_ == remove_node)
-      all.push_back({.name = "activate", .action = [&admin, this] { admin.activate(victim_); }});
+    if (procedure_ != move_replica && procedure_ != remove_node) return;
+    all.push_back({.name = "activate", .action = [&admin, this] { admin.activate(victim_); }});
+    all.push_back({.name = "give_up", .action = [&admin, this] { admin.give_up(victim_); }});
   }
 
   void on_fault(const SecondFault& fault) {

@@ -51,22 +51,22 @@ class LogProcedureRun {
   Loop& loop() { return experiment_.universe().loop; }
 
   bool prepare() {
-    const auto setting = [this](std::string_view name, std::uint64_t drawn, std::uint64_t least,
-                                std::uint64_t most) {
-      return static_cast<std::uint32_t>(std::clamp(experiment_.setting(name, drawn), least, most));
-    };
     const bool rolls_over = procedure_ == LogProcedure::wal_rollover;
     const bool is_large = dice_.below(2) == 0;
     const std::uint32_t nodes =
-        rolls_over ? setting("cluster.nodes", is_large ? 3 : 1, 1, 9)
-                   : setting("cluster.nodes", (is_large ? 5 : 3) + dice_.below(2), 3, 9);
-    arena_.replication.copies =
-        setting("cluster.replication", is_large ? 3 : 2, std::min(nodes, 2U), (nodes + 1) / 2);
+        rolls_over ? experiment_.setting_within("cluster.nodes", is_large ? 3 : 1, 1, 9)
+                   : experiment_.setting_within("cluster.nodes",
+                                                (is_large ? 5 : 3) + dice_.below(2), 3, 9);
+    arena_.replication.copies = experiment_.setting_within("cluster.replication", is_large ? 3 : 2,
+                                                           std::min(nodes, 2U), (nodes + 1) / 2);
     variant_ = experiment_.setting("limit.variant", dice_.below(4));
+    // With a nodeset this small, one failed member leaves no write quorum.
+    if (procedure_ == LogProcedure::relocation) arena_.nodeset_size = arena_.replication.copies;
     arena_.wal = draw_wal_options(experiment_.dice("log_cluster.wal"));
     if (rolls_over) arena_.wal.segment_bytes = 64 << 10;
     arena_.wal.first_segment_bytes = arena_.wal.segment_bytes / 2;
-    arena_.trims = rolls_over ? 0.3 : 0.03 * setting("limit.trims", dice_.below(2), 0, 1);
+    arena_.trims =
+        rolls_over ? 0.3 : 0.03 * experiment_.setting_within("limit.trims", dice_.below(2), 0, 1);
     arena_.small_record_bytes = rolls_over ? 3000 : 300;
     arena_.calm = arena_.is_prompt = true;
     arena_.registers.delay_most = milliseconds(5);
@@ -111,9 +111,11 @@ class LogProcedureRun {
 
   void begin() {
     const std::string node = writer().name();
-    if (procedure_ == LogProcedure::seal) {
+    if (procedure_ == LogProcedure::seal || procedure_ == LogProcedure::relocation) {
       sweep_.inject(std::array{death(node), outage(node), pause(node),
                                isolation(node, log_.names())}[variant_ % 4]);
+    } else if (procedure_ == LogProcedure::renewal) {
+      arena_.wants_renewal = true;
     } else if (procedure_ == LogProcedure::repair) {
       const auto& nodeset = arena_.registers.chains[only_log].chain.loglets.back().nodeset;
       sweep_.inject(lost_disk(log_.names()[nodeset[variant_ % 2].node.raw() - 1]));
@@ -143,7 +145,8 @@ class LogProcedureRun {
   }
 
   std::string unwritten(Nanos since) {
-    if (std::exchange(written_since_, since) != since) arena_.probes.clear();
+    if (std::exchange(written_since_, since) != since || arena_.wants_renewal)
+      arena_.probes.clear();
     if (arena_.probes.contains(only_log)) return "";
     return fmt::format("the writer {} has committed no record", writer().name());
   }

@@ -20,9 +20,9 @@ enum class ClusterProcedure {
 Verdict run_procedure(const Config& config, ClusterProcedure procedure);
 
 // On the log alone, and on the metadata group alone.
-enum class LogProcedure { seal, repair, wal_rollover };
+enum class LogProcedure { seal, relocation, renewal, repair, wal_rollover };
 Verdict run_procedure(const Config& config, LogProcedure procedure);
-enum class RaftProcedure { election, snapshot, membership };
+enum class RaftProcedure { election, compaction, snapshot, membership };
 Verdict run_procedure(const Config& config, RaftProcedure procedure);
 
 template <auto procedure>

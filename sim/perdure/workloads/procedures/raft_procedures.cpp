@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
+#include <utility>
 
 #include "engine/metadata/group_members.h"
 #include "engine/metadata/metadata_client.h"
@@ -26,7 +28,18 @@ constexpr Duration election_timeout = milliseconds(300);
 constexpr Duration election_bound = 8 * election_timeout;
 constexpr Duration catching_up_bound = seconds(5);
 constexpr Duration change_bound = seconds(6);
+constexpr Duration compaction_bound = seconds(10);  // It depends on how much the clients write.
 constexpr Duration group_setup_timeout = seconds(60);
+
+std::string_view verb_of(GroupAct act) {
+  switch (act) {
+    case GroupAct::add: return "add";
+    case GroupAct::remove: return "remove";
+    case GroupAct::transfer: return "transfer to";
+    case GroupAct::demote: return "demote";
+  }
+  std::unreachable();
+}
 
 class RaftProcedureRun {
  public:
@@ -66,9 +79,21 @@ class RaftProcedureRun {
                        });
   }
 
+  bool compacts_its_log() {
+    return comes_to_be(
+        experiment_, 10 * group_setup_timeout, "liveness.forming", [this, last = leader()->last()] {
+          return leader() != nullptr && !leader()->term_of(last) ? "" : "the log is not compacted";
+        });
+  }
+
   bool prepare() {
-    plan_.voters = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(
-        experiment_.setting("cluster.voters", 3 + 2 * dice_.below(2)), 3, 9));
+    constexpr std::array<std::uint64_t, 6> usual_voters = {2, 3, 3, 3, 4, 5};
+    const bool needs_spare_voter =
+        procedure_ == RaftProcedure::election || procedure_ == RaftProcedure::snapshot;
+    plan_.voters =
+        experiment_.setting_within("cluster.voters", usual_voters[dice_.below(usual_voters.size())],
+                                   needs_spare_voter ? 3 : 2, 9);
+    if (procedure_ == RaftProcedure::compaction) plan_.snapshot_after_bytes = 256;
     plan_.spares = 1;
     plan_.clients = 2;
     plan_.between_calls = milliseconds(60);
@@ -81,12 +106,9 @@ class RaftProcedureRun {
     if (procedure_ == RaftProcedure::snapshot) {
       absent_ = &some_follower();
       absent_->crash(Death::power_loss);
-      const auto is_compacted = [this, last = leader()->last()] {
-        return leader() != nullptr && !leader()->term_of(last) ? "" : "the log is not compacted";
-      };
-      if (!comes_to_be(experiment_, 10 * group_setup_timeout, "liveness.forming", is_compacted))
-        return false;
     }
+    const bool needs_snapshot = absent_ != nullptr || procedure_ == RaftProcedure::compaction;
+    if (needs_snapshot && !compacts_its_log()) return false;
     if (!experiment_.begin_faults({.nodes = group_.names(), .helpers = {}})) return false;
     // The procedure then begins beside an entry that only some members have.
     (void)experiment_.universe().run_until(loop().now() + nanos(group_setup_timeout), [this] {
@@ -102,25 +124,21 @@ class RaftProcedureRun {
       case RaftProcedure::election:
         return sweep_.inject(std::array{death(node), outage(node), pause(node),
                                         isolation(node, group_.names())}[variant_ % 4]);
+      case RaftProcedure::compaction: return;
       case RaftProcedure::snapshot: return absent_->restart();
       case RaftProcedure::membership: break;
     }
-    removes_ = variant_ % 4 == 1 || variant_ % 4 == 2;
-    switch (variant_ % 4) {
-      case 0: return command(GroupAct::add, plan_.members.back());
-      case 1: return command(GroupAct::remove, led_by);
-      case 2: return command(GroupAct::remove, some_follower().node());
-      default: return command(GroupAct::transfer, some_follower().node());
-    }
+    const GroupAct act = std::array{GroupAct::add, GroupAct::remove, GroupAct::demote,
+                                    GroupAct::transfer}[variant_ % 4];
+    if (act == GroupAct::add) return command(act, plan_.members.back());
+    removes_ = act != GroupAct::transfer;
+    command(act, removes_ && variant_ / 4 != 1 ? led_by : some_follower().node());
   }
 
   // The operator repeats a command until the group accepts or refuses it.
   void command(GroupAct act, NodeId node) {
-    const std::string what = fmt::format("{} n{}",
-                                         act == GroupAct::add      ? "add"
-                                         : act == GroupAct::remove ? "remove"
-                                                                   : "transfer to",
-                                         node.raw());
+    const std::string what = fmt::format("{} n{}", verb_of(act), node.raw());
+    if (act == GroupAct::demote) demoted_.insert(node);
     experiment_.universe().recorder.tell_fault(Life(), "operator", "operator: " + what, 0);
     commands_.push_back(what);
     experiment_.universe()
@@ -138,7 +156,7 @@ class RaftProcedureRun {
   }
 
   Procedure describe() {
-    return {
+    Procedure described{
         .nodes = group_.names(),
         .goals = {{"liveness.election", election_bound, [this](Nanos) { return unled(); }},
                   {"liveness.catching_up", catching_up_bound, [this](Nanos) { return lagging(); }},
@@ -148,6 +166,15 @@ class RaftProcedureRun {
         .adjust_faults = [this](const IoStep& step, auto& all) { adjust_faults(step, all); },
         .on_fault =
             [this](const SecondFault& fault) { has_death_ = has_death_ || fault.is_lasting(); }};
+    if (procedure_ != RaftProcedure::compaction) return described;
+    const Recorder& recorder = experiment_.universe().recorder;
+    const std::uint64_t wanted = recorder.hits("raft.compacted") + plan_.voters;
+    described.goals.push_back({"liveness.compaction", compaction_bound, [&recorder, wanted](Nanos) {
+                                 return recorder.hits("raft.compacted") < wanted
+                                            ? "too few logs were compacted"
+                                            : "";
+                               }});
+    return described;
   }
 
   std::string unled() const {
@@ -173,8 +200,12 @@ class RaftProcedureRun {
     for (const std::string& what : commands_) {
       if (!what.empty()) return fmt::format("the command '{}' has not ended", what);
     }
-    const bool has_learner = leader() != nullptr && !leader()->configuration().learners.empty();
-    return has_learner ? "a learner has not become a voter" : "";
+    if (leader() == nullptr) return "";
+    for (const NodeId node : leader()->configuration().learners) {
+      if (!demoted_.contains(node))
+        return fmt::format("the learner n{} has not become a voter", node.raw());
+    }
+    return "";
   }
 
   // Raft promises nothing for a member that forgets its vote or its log.
@@ -191,7 +222,8 @@ class RaftProcedureRun {
     add("add_member", GroupAct::add, plan_.members.back());
     if (step.host->helper()) return;
     add("transfer:" + step.host->name(), GroupAct::transfer, step.host->node());
-    // Beside a dead member, a removal may end the quorum.
+    add("demote:" + step.host->name(), GroupAct::demote, step.host->node());
+    // A demotion is refused if it would end the quorum beside a dead member, but a removal is not.
     if (!has_death_) add("remove:" + step.host->name(), GroupAct::remove, step.host->node());
   }
 
@@ -210,6 +242,7 @@ class RaftProcedureRun {
   std::uint64_t variant_ = 0;
   Host* absent_ = nullptr;
   bool removes_ = false, has_death_ = false;
+  std::set<NodeId> demoted_;
   std::vector<std::string> commands_;  // Each is emptied when it has ended.
 };
 

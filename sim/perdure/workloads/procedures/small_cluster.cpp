@@ -65,18 +65,16 @@ node::Options SmallCluster::draw_options(const Shape& shape) {
 
 bool SmallCluster::form(const Shape& shape, const std::function<bool(const Host&)>& is_usable) {
   Dice dice = experiment_->dice("small_cluster.shape");
-  const auto setting = [&](std::string_view name, std::uint64_t drawn, std::uint64_t least,
-                           std::uint64_t most) {
-    return static_cast<std::uint32_t>(std::clamp(experiment_->setting(name, drawn), least, most));
-  };
   // Only five nodes with three copies tolerate two lasting faults.
   const bool is_large = dice.below(3) == 0;
   const std::uint32_t usual = shape.nodes_min == 1 && dice.below(2) == 0 ? 3 : shape.nodes_min;
-  const std::uint32_t nodes = setting("cluster.nodes", is_large ? 5 : usual, shape.nodes_min, 9);
-  const std::uint32_t copies =
-      setting("cluster.replication", is_large ? 3 : 2, std::min(nodes, 2U), (nodes + 1) / 2);
-  partitions_ = setting("cluster.partitions", dice.between(2, 3), 1, 64);
-  const std::uint32_t shards = setting("cluster.shards", 1 + dice.below(4) / 3, 1, 4);
+  const std::uint32_t nodes =
+      experiment_->setting_within("cluster.nodes", is_large ? 5 : usual, shape.nodes_min, 9);
+  const std::uint32_t copies = experiment_->setting_within("cluster.replication", is_large ? 3 : 2,
+                                                           std::min(nodes, 2U), (nodes + 1) / 2);
+  partitions_ = experiment_->setting_within("cluster.partitions", dice.between(2, 3), 1, 64);
+  const std::uint32_t shards =
+      experiment_->setting_within("cluster.shards", 1 + dice.below(4) / 3, 1, 4);
   const node::Options options = draw_options(shape);
 
   experiment_->have_fair_weather(true);
