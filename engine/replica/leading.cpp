@@ -126,16 +126,21 @@ Result<void> Replica::lead() {
   Result<void> done = partition_->open(*standing_->log);
   const bool too_late = !done && done.error().code == Code::not_found;  // trimmed, maybe unseen
   const bool is_stuck = !done && done.error().code != Code::cancelled && settled_ && !*settled_;
+  const Lsn first_of_ours = standing_->log->chain().loglets.back().base;
+  // The announcement, too, may need a new loglet: a member may have died unnoticed.
+  io::Group renewing(needs_.world.fibers);
+  if (done) renewing.start("node.replica.watches_log", [this] { renew_log_when_unfit(); });
   if (done) done = partition_->lead(epoch, needs_.state.nodes().features);
   if (done) {
     // The announcement is in the new loglet, so every record of the predecessors is applied.
     CHECK(partition_->epoch() == epoch);
-    CHECK(partition_->applied() >= standing_->log->chain().loglets.back().base);
+    CHECK(partition_->applied() >= first_of_ours);
     needs_.world.trace.count("partition.elections");
     needs_.world.trace.took("partition.takeover", needs_.world.clock.steady() - leads_since_);
     settled({});
     done = lead_while_planned();
   }
+  renewing.stop();
   partition_->close();
   CHECK(!partition_->leads());
   standing_->log->stop();
@@ -150,7 +155,7 @@ Result<void> Replica::lead() {
 // Until the plan says otherwise, the log has ended, or a new feature level must be announced.
 Result<void> Replica::lead_while_planned() {
   io::Clock& clock = needs_.world.clock;
-  bool over = false, restoring = false, trimming = false, renewing = false;
+  bool over = false, restoring = false, trimming = false;
   io::Group watching(needs_.world.fibers);
   watching.start("node.replica.leads", [this, &over] {
     over = partition_->wait_until_it_leads_no_longer().has_value();
@@ -170,7 +175,6 @@ Result<void> Replica::lead_while_planned() {
     return lifecycle_.keeps_leading(
         {.assigned = role(), .log_ended = over, .features_behind = may_restart && is_behind()});
   };
-  LogRenewal renewal;
   Result<void> waited;
   while (keeps_leading()) {
     if (!restoring && lost_copies() != copies_restored_) {
@@ -191,30 +195,10 @@ Result<void> Replica::lead_while_planned() {
         trimming = false;
       });
     }
-    const LogRenewal::Step step =
-        renewing ? LogRenewal::Step::keep : renewal.poll(fitness_of_log(), clock.steady());
-    if (step != LogRenewal::Step::keep) {
-      renewing = true;
-      renewal = {};
-      watching.start(
-          "node.replica.renews_log",
-          [this, step, &renewing] {
-            const Duration drain = step == LogRenewal::Step::renew ? Duration() : drain_patience;
-            renewing_since_ = needs_.world.fibers.now();
-            const Result<void> renewed = standing_->log->renew(log_options(), drain);
-            renewing_since_.reset();
-            if (!renewed)
-              (void)needs_.world.fibers.sleep_until(needs_.world.fibers.now() + renewal_pause);
-            renewing = false;
-            changed_.notify_all();
-          },
-          io::Stack::large);
-    }
     const bool wants_restart = is_behind();
     may_restart = wants_restart && needs_.prepare_handover(id_);
     if (!keeps_leading()) break;
-    waited = changed_.wait(wants_restart ? clock.steady() + handover_poll_interval
-                                         : renewal.deadline().value_or(io::never));
+    waited = changed_.wait(wants_restart ? clock.steady() + handover_poll_interval : io::never);
     if (!waited && waited.error().code == Code::cancelled) break;
   }
   watching.stop();
@@ -222,6 +206,38 @@ Result<void> Replica::lead_while_planned() {
   needs_.world.trace.event(io::Level::info, "node.replica.leads_no_longer",
                            {{"partition", id_.raw()}, {"log_ended", over}});
   return {};
+}
+
+// Runs until it is cancelled or the log has ended.
+void Replica::renew_log_when_unfit() {
+  io::Fibers& fibers = needs_.world.fibers;
+  LogRenewal renewal;
+  bool is_renewing = false;
+  io::Group renewing(fibers);
+  const auto renew = [&](Duration drain) {
+    PROBE_IF(!partition_->leads(), "replica.renews_during_takeover");
+    renewing_since_ = fibers.now();
+    const Result<void> renewed = standing_->log->renew(log_options(), drain);
+    renewing_since_.reset();
+    if (!renewed) (void)fibers.sleep_until(fibers.now() + renewal_pause);
+    is_renewing = false;
+    changed_.notify_all();
+  };
+  while (is_renewing || !standing_->log->ended()) {
+    const LogRenewal::Step step = is_renewing || role() != Role::leader
+                                      ? LogRenewal::Step::keep
+                                      : renewal.poll(fitness_of_log(), needs_.world.clock.steady());
+    if (step != LogRenewal::Step::keep) {
+      is_renewing = true;
+      const Duration drain = step == LogRenewal::Step::renew ? Duration() : drain_patience;
+      renewing.start(
+          "node.replica.renews_log", [&renew, drain] { renew(drain); }, io::Stack::large);
+    }
+    if (is_renewing || role() != Role::leader) renewal = {};
+    const Result<void> waited = changed_.wait(renewal.deadline().value_or(io::never));
+    if (!waited && waited.error().code == Code::cancelled) break;
+  }
+  renewing.stop();
 }
 
 bool Replica::is_stalled() const {

@@ -97,6 +97,7 @@ class Replica {
   Result<void> wait_until_closed();  // Error: cancelled, and the tables are still open.
   Result<void> lead();
   Result<void> lead_while_planned();
+  void renew_log_when_unfit();
   log::NodesetWish wish() const;
   log::NodesetFitness fitness_of_log() const;
   std::set<NodeId> lost_copies() const;
