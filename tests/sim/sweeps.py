@@ -23,6 +23,11 @@ class Sweeps(SimulatorTest):
             for branch, digest in branches.items():
                 self.assertIn(f"digest {digest}", self.simulate("replay", f"S2-unknown-none-{scenario}@{branch}-1"))
 
+    def test_procedures_run_the_code_that_they_are_named_for(self):
+        for scenario, mark in (("relocation", "probe.log.tail_relocated"), ("renewal", "log.renewed"),
+                               ("raft_compaction", "raft.compacted"), ("replace_node", "node.snapshot.fetched")):
+            self.simulate("run", "--scenario", scenario, "--seeds", 2, "--extend-to", 20, "--require", mark)
+
     def test_the_number_of_jobs_changes_no_branch(self):
         self.assertEqual(self.branches("seal", "--branches", 20), self.branches("seal", "--branches", 20, "--jobs", 3))
 

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <map>
 #include <set>
+#include <span>
 
 #include "faults/catalogue.h"
 #include "sim/framework/sweep/sweep.h"
@@ -60,8 +61,6 @@ class LogProcedureRun {
     arena_.replication.copies = experiment_.setting_within("cluster.replication", is_large ? 3 : 2,
                                                            std::min(nodes, 2U), (nodes + 1) / 2);
     variant_ = experiment_.setting("limit.variant", dice_.below(4));
-    // With a nodeset this small, one failed member leaves no write quorum.
-    if (procedure_ == LogProcedure::relocation) arena_.nodeset_size = arena_.replication.copies;
     arena_.wal = draw_wal_options(experiment_.dice("log_cluster.wal"));
     if (rolls_over) arena_.wal.segment_bytes = 64 << 10;
     arena_.wal.first_segment_bytes = arena_.wal.segment_bytes / 2;
@@ -76,7 +75,12 @@ class LogProcedureRun {
     };
     redial_restarted_hosts(experiment_.universe());
     log_.start(nodes, /*zones=*/3);
-    arena_.heir = log_.hosts()[dice_.below(nodes)]->node();
+    // If the first loglet has no more members than copies, a failure leaves it no write quorum.
+    const std::uint32_t founders =
+        procedure_ == LogProcedure::relocation ? arena_.replication.copies : nodes;
+    const auto latecomers = std::span(log_.hosts()).subspan(founders);
+    for (Host* host : latecomers) host->crash(Death::power_loss);
+    arena_.heir = log_.hosts()[dice_.below(founders)]->node();
     losses_.emplace(experiment_.universe(), arena_, log_.names(), experiment_.dice("losses"));
     experiment_.fault_hooks().injectors[faults::Kind::wipe_disk] =
         [this](const faults::Fault& fault) {
@@ -85,15 +89,19 @@ class LogProcedureRun {
         };
     // tolerates() decides which disks may be lost.
     experiment_.budget().add_set("the log", {log_.names().begin(), log_.names().end()}, nodes);
-    const Lsn enough(dice_.between(10, 40));
-    return comes_to_be(experiment_, log_setup_timeout, "liveness.forming",
-                       [&] {
-                         return arena_.history.highest_acknowledged(only_log) < enough
-                                    ? "the writer has written too little"
-                                    : "";
-                       }) &&
+    if (!writes_up_to(Lsn(1))) return false;
+    for (Host* host : latecomers) host->restart();
+    return writes_up_to(Lsn(dice_.between(10, 40))) &&
            experiment_.begin_faults({.nodes = log_.names(), .helpers = {}}) &&
            catch_records_in_flight();
+  }
+
+  bool writes_up_to(Lsn enough) {
+    return comes_to_be(experiment_, log_setup_timeout, "liveness.forming", [&] {
+      return arena_.history.highest_acknowledged(only_log) < enough
+                 ? "the writer has written too little"
+                 : "";
+    });
   }
 
   // The first fault then meets records that only some of their nodes have.
