@@ -97,12 +97,14 @@ void Checkpointer::run() {
   }
 }
 
+void Checkpointer::update_admission(const std::vector<tables::Dirt>& all) {
+  const bool admits = tables::admits_new_work(options_, all);
+  for (const auto& [partition, subject] : subjects_) subject.partition.admit_new_work(admits);
+}
+
 void Checkpointer::start_due() {
   std::vector<tables::Dirt> all = dirt();
-  const bool admits = tables::admits_new_work(options_, all);
-  for (const auto& [partition, subject] : subjects_) {
-    subject.partition.admit_new_work(admits);
-  }
+  update_admission(all);
   for (const PartitionId partition : unprepared_) {
     if (!preparing_ && pressure_ != Pressure::reclaim) start_preparation(partition);
   }
@@ -181,6 +183,7 @@ void Checkpointer::failed(PartitionId partition, const Error& why) {
 Result<void> Checkpointer::checkpoint(const Subject& subject) {
   const Instant begun = world_.clock.steady();
   TRY(applied, subject.partition.checkpoint());
+  update_admission(dirt());  // The polls come before the checkpoints, when memory is fullest.
   if (world_.trace.rarely("node.checkpoint_rests")) {
     TRY_VOID(world_.fibers.sleep_until(world_.clock.steady() + dirty_rows_pause));
   }

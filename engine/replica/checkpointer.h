@@ -85,6 +85,7 @@ class Checkpointer {
 
  private:
   void run();
+  void update_admission(const std::vector<tables::Dirt>& all);
   void start_due();
   void run_one(PartitionId partition, tables::Why why);
   std::vector<tables::Dirt> dirt() const;

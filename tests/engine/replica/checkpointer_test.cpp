@@ -67,6 +67,19 @@ TEST_F(CheckpointerTest, RestsWhileTheDiskFails) {
   EXPECT_LT(looks, 50);
 }
 
+// Retries alone may dirty so many rows that every poll finds the memory full.
+TEST_F(CheckpointerTest, AdmitsNewWorkAsSoonAsACheckpointHasFreedTheMemory) {
+  options.shared_bytes_max = 1;
+  checkpointer.emplace(bare->world, options, [](const Error&) {}, [] { return false; });
+  add();
+  ASSERT_TRUE(partition.run([this] {
+    checkpointer->start();
+    ASSERT_TRUE(loop->fibers.sleep_until(loop->in(std::chrono::milliseconds(100))));
+    EXPECT_EQ(trace.events["node.checkpoint.done"], 1U);
+    EXPECT_TRUE(partition.submit(0, PartitionNode::invoke(tests::id_at(0, 1), "Hang", "")));
+  }));
+}
+
 TEST_F(CheckpointerTest, WhatIsCleanIsCopiedWhenSomebodyAsks) {
   ASSERT_TRUE(partition.run([this] {
     const auto begun_after = [this](Duration span) {
