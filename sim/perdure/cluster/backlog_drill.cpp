@@ -34,7 +34,7 @@ struct BacklogState {
   Cause cause = Cause::dead;
   bool is_delayed = false;  // The sends are due together.
   std::uint64_t sends = 0;
-  bool is_healed = false;
+  bool is_healed = false, has_client_failed = false;
   std::set<std::string> completed;
   std::string awaited;  // by the client; empty when it is done
 };
@@ -103,6 +103,7 @@ class BacklogClient {
     if (!key.empty()) asked.headers.push_back({"idempotency-key", key});
     const auto response = ask_until_answered(world_, asked, world_.fibers.now() + served_within);
     if (response && response->status / 100 == 2) return true;
+    state_.has_client_failed = true;
     state_.awaited = target + " fails: " + (response ? response->body : "it is not served");
     return false;
   }
@@ -175,11 +176,14 @@ class BacklogDrill {
   bool holds(std::string_view check, const std::function<std::string()>& still_wrong) {
     return comes_to_be(experiment_, filled_or_drained_within, check, [&] {
       check_memory();
-      const std::string wrong = still_wrong();
-      return wrong.empty()
-                 ? wrong
-                 : fmt::format("beside a {} service, {}",
-                               cause_names.at(static_cast<std::size_t>(state_->cause)), wrong);
+      std::string wrong = still_wrong();
+      if (wrong.empty()) return wrong;
+      wrong = fmt::format("beside a {} service, {}",
+                          cause_names.at(static_cast<std::size_t>(state_->cause)), wrong);
+      // The retries would use up the seed's CPU time before the timeout.
+      if (state_->has_client_failed)
+        experiment_.report({.check = std::string(check), .subject = "cluster", .detail = wrong});
+      return wrong;
     });
   }
 

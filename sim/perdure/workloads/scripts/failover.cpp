@@ -171,6 +171,7 @@ class FailoverRun {
         repeats() + (large_call_bytes_ > wal::Options().first_segment_bytes / 2 ? 4 : 0);
     std::string body(large_call_bytes_, ' ');
     for (char& letter : body) letter = static_cast<char>(dice.between('!', '~'));
+    body.front() = 'x';  // The handler fails on purpose if its input begins with '!'.
     const Asked call{.authority = any_host(dice).name() + ":8080",
                      .method = "POST",
                      .target = "/Echo/echo",
