@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <sstream>
 #include <utility>
 
 #include "engine/base/check.h"
@@ -379,8 +380,19 @@ Plan Experiment::resolved(bool with_mishaps) const {
   return plan;
 }
 
+std::string Experiment::first_node_in(const Finding& finding) const {
+  std::istringstream words(finding.detail.substr(0, finding.detail.find('\n')));
+  for (std::string word; words >> word;) {
+    word.erase(word.find_last_not_of(",.:;") + 1);
+    const Host* const host = universe_->find_host(word);
+    if (host != nullptr && !host->helper()) return word;
+  }
+  return "";
+}
+
 void Experiment::diagnose(Finding& finding) const {
   for (const auto& add : diagnoses_) add(finding);
+  if (finding.stuck.empty()) finding.stuck = first_node_in(finding);
   if (const std::string warnings = universe_->recorder.last_warnings(); !warnings.empty())
     finding.context += "last warnings:\n" + warnings;
 }

@@ -169,6 +169,8 @@ class Experiment {
   void add_diagnosis(std::function<void(Finding&)> diagnose) {
     diagnoses_.push_back(std::move(diagnose));
   }
+  // The first node that the finding's first line names, or nothing. It is the default for `stuck`.
+  std::string first_node_in(const Finding& finding) const;
   Verdict verdict() const;
 
  private:

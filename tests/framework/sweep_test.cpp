@@ -139,6 +139,16 @@ TEST(Sweep, SaysWhenABranchDoesNotExist) {
   EXPECT_TRUE(detail({.nth = 1, .fault = "crash:n9"}).contains("use one of: outage:n1"));
 }
 
+TEST(Sweep, TakesTheNodeThatAMissedGoalNamesForTheStuckOne) {
+  const Scenario scenario = {.body = [](Simulation& simulation) {
+    for (const char* name : {"n1", "n2"}) simulation.add_node(name, idle);
+    simulation.add_sweep_goal("ready", 10ms,
+                              [] { return std::optional<std::string>("not yet: n2"); });
+    simulation.run();
+  }};
+  EXPECT_EQ(run_one(scenario, 1, sim::with_branch({.seed = 1}, {})).finding.value().stuck, "n2");
+}
+
 TEST(Sweep, ExplainsAMissedGoalFromTheLastWarningAfterTheFault) {
   using sim::trace::What;
   sim::trace::Story story;

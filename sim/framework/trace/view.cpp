@@ -259,7 +259,9 @@ std::string words_of(const Story& story, std::uint64_t number) {
     case What::park: return fmt::format("fiber '{}' yielded on {}", what, who);
     case What::cancel: return fmt::format("fiber '{}' was cancelled", what);
     case What::send: return fmt::format("{} sent {}", who, what);
-    case What::arrive: return fmt::format("{} received {}", who, what);
+    case What::arrive:
+      if (what != name_of(What::arrive)) return fmt::format("{} received {}", who, what);
+      return who.empty() ? "the network delivered a packet" : who + " received a packet";
     case What::drop: return fmt::format("the network dropped {}", what);
     case What::disk:
       return is_answer_of_disk(moment) ? fmt::format("disk of {}: {}", who, what)

@@ -163,7 +163,8 @@ RaftHosts::RaftHosts(const Config& config, const std::set<faults::Kind>& forbidd
     const std::string members = witnesses_.rules.show();
     if (!finding.detail.contains(members))
       finding.context += "members that are up:" + members + "\n";
-    if (const auto leader = witnesses_.rules.leading())
+    const auto leader = witnesses_.rules.leading();
+    if (leader && experiment_->first_node_in(finding).empty())
       finding.stuck = fmt::format("n{}", leader->raw());
   });
 }
