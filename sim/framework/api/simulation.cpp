@@ -186,7 +186,7 @@ void Simulation::add_sweep_goal(std::string check, Duration within,
                                 std::function<std::optional<std::string>()> missing) {
   if (!run_.is_setting_up("add_sweep_goal")) return;
   const auto& goals = run_.experiment.sweep_rules().goals;
-  if (check.empty() || std::ranges::count(goals, check, &SweepRules::Goal::check) > 0)
+  if (check.empty() || std::ranges::count(goals, check, &sim::SweepRules::Goal::check) > 0)
     return run_.misuse(fmt::format("the goal '{}' needs a name of its own", check));
   if (!missing || within <= Duration())
     return run_.misuse(fmt::format("the goal '{}' needs a function and a positive bound", check));
