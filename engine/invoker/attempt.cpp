@@ -581,6 +581,10 @@ bool Attempt::suspend_if_idle(Instant before) {
   return ask_to_suspend();
 }
 
+bool Attempt::waits_for_callee() const {
+  return call_ && patience_ && !patience_->closing() && conversation_->has_open_call();
+}
+
 bool Attempt::ask_to_suspend() {
   if (!call_) return false;
   if (!patience_->closing()) patience_->ask_to_suspend(now());

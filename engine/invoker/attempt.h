@@ -85,6 +85,8 @@ class Attempt {
   bool ask_to_suspend();
   // The same if it was silent since `before` and only waits.  False: not this one.
   bool suspend_if_idle(Instant before);
+  // Whether it has an open call, and has not been asked to suspend.
+  bool waits_for_callee() const;
   // Makes the handler suspend after its running steps. Its timeouts stay as they are.
   void end_request() { close_request(); }
   // Null until the attempt has decided to call its handler.

@@ -93,7 +93,14 @@ Result<void> Conversation::opening(std::string_view frames, std::uint32_t entrie
 // What is stored is true for every attempt, whoever proposed it.
 void Conversation::learn(const FrameView& stored) {
   if (wire::is_command(stored.header.type)) ++commands_stored_;
-  if (stored.header.type == MessageType::output_command) has_output_ = true;
+  switch (stored.header.type) {
+    case MessageType::output_command: has_output_ = true; break;
+    case MessageType::call_command:
+    case MessageType::attach_invocation_command: ++open_calls_; break;
+    case MessageType::call_completion:
+    case MessageType::attach_invocation_completion: --open_calls_; break;
+    default: break;
+  }
   if (stored.header.type == MessageType::run_command) {
     const auto run = completion_of<RunId>(stored.payload);
     if (!settled_runs_.contains(run)) open_runs_.insert(run);

@@ -87,6 +87,7 @@ class Conversation {
   const wire::Target& target() const { return setup_.target; }
   bool over() const { return over_; }
   bool runs_a_step() const { return !open_runs_.empty(); }
+  bool has_open_call() const { return open_calls_ > 0; }  // or attachment
   std::size_t bytes_held() const { return reader_.bytes_held(); }
   // Commands sent that are not stored yet.
   std::size_t commands_pending() const { return acks_wanted_.size(); }
@@ -107,6 +108,7 @@ class Conversation {
   FrameReader reader_;
   std::uint32_t entries_ = 0;          // of the journal, that the handler knows of
   std::uint32_t commands_stored_ = 0;  // so this is the index of the next one
+  std::int32_t open_calls_ = 0;        // stored, and without a result
   bool has_output_ = false;
   bool over_ = false;
   std::deque<bool> acks_wanted_;       // of commands sent, oldest first

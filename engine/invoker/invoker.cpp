@@ -470,9 +470,13 @@ void Invoker::watch() {
       ask_idle_to_suspend();
       next_ask_ = now + options_.idle_at_limit / 4;
     }
+    if (starved() && next_ask_of_callers_ <= now) {
+      ask_callers_to_suspend();
+      next_ask_of_callers_ = now + options_.caller_idle_at_limit;
+    }
     if (retries_.empty() && !starved()) break;
     Instant next = retries_.empty() ? io::never : retries_.begin()->first;
-    if (starved()) next = std::min(next, next_ask_);
+    if (starved()) next = std::min({next, next_ask_, next_ask_of_callers_});
     (void)watched_.wait(next);  // whatever woke it, look again
   }
   watching_ = false;
@@ -486,6 +490,23 @@ void Invoker::ask_idle_to_suspend() {
     if (asked >= queued()) return;
     if (live->share && shared_.shares.is_modest(*live->share)) continue;
     if (live->attempt && live->attempt->suspend_if_idle(before)) ++asked;
+  }
+}
+
+// A caller that is resumed by each result takes a slot again and again. If callers could keep all
+// slots, their callees would run only once in each idle_at_limit.
+void Invoker::ask_callers_to_suspend() {
+  const auto is_caller = [](const Live* live) {
+    return live->attempt != nullptr && live->attempt->waits_for_callee();
+  };
+  const auto callers = static_cast<std::size_t>(std::ranges::count_if(running_, is_caller));
+  std::size_t wanted = std::min(queued(), callers - std::min(callers, running_.size() / 2));
+  const Instant before = world_.clock.steady() - options_.caller_idle_at_limit;
+  for (const Live* live : running_) {
+    if (wanted == 0) return;
+    if (!is_caller(live) || !live->attempt->suspend_if_idle(before)) continue;
+    PROBE("invoker.caller_yields_slot");
+    --wanted;
   }
 }
 

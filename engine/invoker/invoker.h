@@ -186,6 +186,7 @@ class Invoker {
 
   void watch();
   void ask_idle_to_suspend();
+  void ask_callers_to_suspend();
   void ensure_watch();
 
   // --- invoker_handover.cpp ---
@@ -206,7 +207,7 @@ class Invoker {
   Usage<"invoker.dispatched"> dispatched_;  // queued, with Live::is_dispatched
   Usage<"invoker.awaited"> awaited_;        // queued, with Live::is_awaited
   std::uint64_t tokens_ = 0;
-  Instant next_ask_;  // to suspend
+  Instant next_ask_, next_ask_of_callers_;  // to suspend
   bool watching_ = false;
   bool sorting_ = false;
   bool expires_handovers_ = false;

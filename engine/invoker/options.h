@@ -30,6 +30,8 @@ struct Options {
 
   // At the limit of attempts or bytes, one that was silent so long is asked to suspend.
   Duration idle_at_limit = std::chrono::seconds(2);
+  // The same for callers, while they have more than half of the running attempts.
+  Duration caller_idle_at_limit = std::chrono::milliseconds(100);
   Duration connect = std::chrono::seconds(10);
   Duration drain = std::chrono::seconds(5);  // of an answer, after the last message
   Duration propose_pause_min = std::chrono::milliseconds(2);  // when the log is full

@@ -56,6 +56,29 @@ TEST(Slots, WaitersAreSuspendedForThoseTheyWaitFor) {
   }
 }
 
+TEST(Slots, CallersKeepOnlyHalfOfTheSlotsWhileOthersAreQueued) {
+  Options options;
+  options.attempts_max = 4;
+  Bench bench(options);
+  int suspended = 0;
+  bench.handler([&](Served& served) {
+    if (served.request.target == "/invoke/Svc/echo") {
+      served.sleep(1s);
+      return echo(served);
+    }
+    served.say({"call:Svc/echo#1,2"});
+    served.await_end();
+    ++suspended;
+    served.say({"suspend:2"});
+  });
+  for (std::uint64_t n = 1; n <= 4; ++n) bench.begin("object", other(n));
+  bench.loop.run_for(1s);
+  EXPECT_EQ(suspended, 0);
+  for (std::uint64_t n = 5; n <= 10; ++n) bench.begin("service", other(n));
+  bench.loop.run_for(500ms);
+  EXPECT_EQ(suspended, 2);
+}
+
 // Each request counts as a slot that will soon be free.
 TEST(Slots, AnIdleAttemptIsAskedToSuspendOnlyOnce) {
   Bench bench;
