@@ -17,6 +17,13 @@ if(PERDURE_FATAL_WARNINGS)
 endif()
 # A fused multiply-add rounds differently, so a seed would take another course on a processor that has it.
 add_compile_options(-ffp-contract=off)
+# A large frame touches each of its pages, so it cannot jump over the guard page of a fiber's stack.
+# Users' targets get the same flags. On arm64, g++ would assume a guard of 64 KiB.
+set(PERDURE_STACK_FLAGS -fstack-clash-protection)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
+  list(APPEND PERDURE_STACK_FLAGS $<$<CXX_COMPILER_ID:GNU>:--param=stack-clash-protection-guard-size=12>)
+endif()
+add_compile_options(${PERDURE_STACK_FLAGS})
 set(CMAKE_CXX_FLAGS_RELEASE "-O2")  # Line tables (-g1) would add a sixth to the compile time.
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 set(CMAKE_CXX_FLAGS_SANITIZE "-Og -g1")  # compiles in two thirds of the time that -O1 takes
