@@ -63,8 +63,8 @@ Result<SnapshotRef> SnapshotUpload::run(const tables::SnapshotManifest& local,
       missing.push_back(manifest.files.back());
       bytes_left_ += file.size;
     }
-    CHECK(manifest.files.back().file ==
-          file);  // Two replicas may use one name for different files.
+    // Two replicas may use one name for different files.
+    CHECK(manifest.files.back().file == file);
     snapshot.bytes += file.size;
     snapshot.full = snapshot.full && manifest.files.back().sequence == sequence_;
   }

@@ -72,6 +72,8 @@ std::set<std::string> trigger_marks(const Plan& plan) {
   std::set<std::string> marks;
   for (const faults::Misfortune& each : plan.misfortunes) {
     if (!each.on_mark.empty() && each.on_mark != faults::at_rest) marks.insert(each.on_mark);
+    const auto* const crash = std::get_if<faults::CrashAtMark>(&each.fault);
+    if (crash != nullptr && !crash->mark.empty()) marks.insert(crash->mark);
   }
   return marks;
 }

@@ -9,8 +9,8 @@ namespace perdure::sim {
 namespace {
 
 constexpr double routine_weight = 0.1;
-constexpr double death_share =
-    4;  // Most stalls end when a node returns, so only a death shows them.
+// Most stalls end when a node returns, so only a death shows them.
+constexpr double death_share = 4;
 
 struct Candidate {
   double weight = 0;
