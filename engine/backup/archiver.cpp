@@ -272,6 +272,12 @@ void Archiver::upload_snapshots() {
       const Result<void> done = upload_snapshot_if_due(id, here);
       if (group_.cancelled()) return;
       if (done || done.error().code == Code::cancelled) continue;
+      // Once another leader's snapshot has taken its place, cleanup deletes this one's files.
+      if (leader_of(id) == nullptr ||
+          (here.upload && here.upload->predecessor() != here.state.newest_snapshot())) {
+        PROBE("backup.superseded_upload_failed");
+        continue;
+      }
       failed(id, "backup.snapshot.failed", done.error(), here.snapshot_error);
       here.retry_snapshot_at = parts_.world.clock.steady() + snapshot_retry_pause;
     }

@@ -26,9 +26,12 @@ constexpr Duration source_poll = std::chrono::seconds(1);
 constexpr Duration unreadable_after = std::chrono::seconds(5);
 
 // A bucket that is down takes over a minute to fail. A replica that returns meanwhile is quicker.
+// One whose copy has just failed gets another try after `timeout`, because a bucket may hang for
+// ever. That doubles each time, so a long restore still ends.
 Result<void> restore_unless_replica_returns(const ReplicaNeeds& needs, PartitionId id, Lsn applied,
-                                            tables::Snapshots& into) {
+                                            tables::Snapshots& into, Duration& timeout) {
   io::Fibers& fibers = needs.world.fibers;
+  const Instant deadline = fibers.now() + timeout;
   const std::set<NodeId> tried = find_checkpoints_beyond(needs, id, applied);
   std::optional<Result<void>> restored;
   io::Event ended(fibers);
@@ -42,8 +45,13 @@ Result<void> restore_unless_replica_returns(const ReplicaNeeds& needs, Partition
   while (!restored) {
     waited = ended.wait(fibers.now() + source_poll);
     if (restored || (!waited && waited.error().code == Code::cancelled)) break;
-    if (std::ranges::includes(tried, find_checkpoints_beyond(needs, id, applied))) continue;
-    waited = fail(Code::retry_later, "another replica has returned with one");
+    const std::set<NodeId> sources = find_checkpoints_beyond(needs, id, applied);
+    if (std::ranges::includes(tried, sources)) {
+      if (sources.empty() || fibers.now() < deadline) continue;
+      PROBE("replica.slow_bucket_left_for_replica");
+      timeout *= 2;
+    }
+    waited = fail(Code::retry_later, "another replica has one");
     break;
   }
   const bool has_ended = restored.has_value();
@@ -198,8 +206,8 @@ Result<void> Replica::replace_stale_tables() {
         fetch_snapshot(needs_, id_, snapshot_sources(), applied, standing_->snapshots);
     if (!fetched && fetched.error().code != Code::cancelled && needs_.archive != nullptr) {
       PROBE("replica.no_snapshot_on_other_nodes");
-      Result<void> restored =
-          restore_unless_replica_returns(needs_, id_, applied, standing_->snapshots);
+      Result<void> restored = restore_unless_replica_returns(
+          needs_, id_, applied, standing_->snapshots, restore_timeout_);
       if (restored || restored.error().code != Code::not_found) fetched = std::move(restored);
     }
     if (!fetched) start_checkpoints();  // The log may become readable again.
@@ -213,6 +221,7 @@ Result<void> Replica::replace_stale_tables() {
               ", before the log begins, and this node has no later snapshot that is intact: " +
               fetched.error().detail);
     }
+    restore_timeout_ = first_restore_timeout;
     // The tables are dropped only for a snapshot that has more.
     CHECK(!standing_->snapshots.kept().empty());
     CHECK(standing_->snapshots.kept().back().applied > applied);

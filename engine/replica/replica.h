@@ -132,6 +132,8 @@ class Replica {
   Lifecycle lifecycle_;
   Instant leads_since_;
   bool has_lost_tables_ = false;
+  static constexpr Duration first_restore_timeout = std::chrono::seconds(5);
+  Duration restore_timeout_ = first_restore_timeout;  // while another replica has a snapshot
   std::optional<Instant> renewing_since_;
   std::optional<Result<void>> settled_;
   io::Event changed_;
