@@ -96,8 +96,8 @@ void wait_for_invocations(Universe& universe, const std::vector<Host*>& nodes) {
   }
 }
 
-// A log is not trimmed beyond a snapshot while that is uploaded and read back, at its shard's part
-// of the bandwidth.
+}  // namespace
+
 Nanos longest_snapshot_upload(const std::vector<Host*>& nodes) {
   Nanos longest = 0;
   for (Host* node : nodes) {
@@ -110,8 +110,6 @@ Nanos longest_snapshot_upload(const std::vector<Host*>& nodes) {
   }
   return longest;
 }
-
-}  // namespace
 
 void check_idle_cluster(Experiment& experiment, const std::vector<Host*>& nodes,
                         const Host* corrupted, bool helps) {

@@ -19,4 +19,8 @@ namespace perdure::sim {
 void check_idle_cluster(Experiment& experiment, const std::vector<Host*>& nodes,
                         const Host* corrupted, bool helps);
 
+// A log is not trimmed beyond a snapshot while that is uploaded and read back, at its shard's part
+// of the bandwidth.
+Nanos longest_snapshot_upload(const std::vector<Host*>& nodes);
+
 }  // namespace perdure::sim

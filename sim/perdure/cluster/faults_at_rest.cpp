@@ -11,6 +11,7 @@
 #include "sim/framework/network/network.h"
 #include "sim/perdure/check/at_rest.h"
 #include "sim/perdure/check/failover_probe.h"
+#include "sim/perdure/check/idle_cluster.h"
 #include "sim/perdure/cluster/disk_rotation.h"
 #include "sim/perdure/cluster/drill.h"
 #include "sim/perdure/cluster/full_cluster.h"
@@ -237,7 +238,9 @@ bool FaultsAtRest::survives_loss(const faults::Fault& fault) {
 bool FaultsAtRest::rotates_disks(std::size_t first, std::uint32_t disks) {
   const auto progress = start_disk_rotation(experiment_, fleet_, first, disks);
   for (std::uint32_t turn = 0; turn <= disks; ++turn) {
-    if (!comes_to_be(experiment_, rest_at_most, "liveness.disk-rotation",
+    // After a gap in the archive, a trim waits for the upload that is running and for the next.
+    const Duration uploads(2 * longest_snapshot_upload(fleet_.hosts()));
+    if (!comes_to_be(experiment_, rest_at_most + uploads, "liveness.disk-rotation",
                      [&] { return progress->replaced > turn ? "" : progress->obstacle; }))
       return false;
   }
