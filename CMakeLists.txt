@@ -33,14 +33,14 @@ room(net/loop          ON engine/base engine/io host)
 room(net/disk          ON engine/base engine/io net/loop)
 room(net/sockets       ON engine/base engine/io net/loop)
 room(net/random        ON engine/base engine/io)
-room(net/runner        ON engine/base engine/io net/loop net/disk net/sockets net/random USES fmt)
+room(net/runner        ON engine/base engine/io host net/loop net/disk net/sockets net/random USES fmt)
 
 # The first layer of the simulator: the framework, and its supported headers.
 if(PERDURE_SIMULATOR)
 proto(sim_text sim/framework/scenario.proto)
 proto(sim_trace_file sim/framework/trace/trace_file.proto)
 room(sim/framework     ON engine/base engine/io host host/input faults USES fmt cli11 json sim_text sim_trace_file)
-room(sim/framework/api ON sim/framework engine/base engine/io faults USES fmt dl)
+room(sim/framework/api ON sim/framework engine/base engine/io host faults USES fmt dl backtrace)
 # The page's parts go into the program as they are (sim/framework/trace/page.h).
 set(page ${CMAKE_SOURCE_DIR}/sim/framework/trace)
 set_source_files_properties(${page}/page.cpp PROPERTIES COMPILE_DEFINITIONS PERDURE_PAGE_FOLDER="${page}"

@@ -63,6 +63,13 @@ if(PERDURE_SIMULATOR)
 endif()
 set(LIB_xxhash "")  # header only
 set(LIB_dl ${CMAKE_DL_LIBS})
+# Debian's g++ comes with libbacktrace. Without it, reports get their source lines from addr2line.
+include(CheckIncludeFileCXX)
+check_include_file_cxx(backtrace.h PERDURE_HAS_LIBBACKTRACE)
+set(LIB_backtrace "")
+if(PERDURE_HAS_LIBBACKTRACE)
+  set(LIB_backtrace backtrace)
+endif()
 set(LIB_crypto crypto)
 set(LIB_ssl ssl crypto)
 set(LIB_nghttp2 nghttp2)

@@ -15,12 +15,16 @@ function(export_module name module)
   target_include_directories(perdure_${name} SYSTEM INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/forwarding
                              ${PROJECT_SOURCE_DIR}/compat/include)
   target_compile_features(perdure_${name} INTERFACE cxx_std_23)
+  target_compile_options(perdure_${name} INTERFACE ${PERDURE_STACK_FLAGS})
   target_link_options(perdure_${name} INTERFACE -Wl,-z,now -Wl,--as-needed)  # as in the installed package
 endfunction()
 
 export_module(runner net_runner)
 if(PERDURE_SIMULATOR)
   export_module(framework sim_framework_api)
+endif()
+if(TARGET sim_posix)
+  export_module(posix sim_posix)
 endif()
 if(PERDURE_SERVER)
   target_link_libraries(engine_query INTERFACE compat_query)

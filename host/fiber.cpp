@@ -4,16 +4,15 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <boost/context/detail/fcontext.hpp>
 #include <cstring>
 #include <ranges>
 #include <utility>
 
-#if defined(__SANITIZE_ADDRESS__)
-#include <sanitizer/asan_interface.h>
-#include <sanitizer/common_interface_defs.h>
-#endif
+#include "host/sanitizer.h"
+
 #if defined(__SANITIZE_THREAD__)
 #include <sanitizer/tsan_interface.h>
 #endif
@@ -24,6 +23,7 @@ namespace {
 namespace context = boost::context::detail;
 
 constexpr int madv_guard_install = 102;  // Linux 6.13; not in Debian 12's headers
+constexpr std::size_t sanitized_stack_growth = 4;
 constexpr std::uint64_t canary = 0x6e6f7065'64656570;
 
 // A guard by mprotect() splits the mapping in two, and the kernel allows 65,530 a
@@ -44,11 +44,8 @@ bool guard(std::byte* page) {
 }
 
 void unpoison(const StackMemory& stack) {
-#if defined(__SANITIZE_ADDRESS__)
-  __asan_unpoison_memory_region(stack.bottom, stack.bytes);  // dead frames leave poison behind
-#else
-  (void)stack;
-#endif
+  // Dead frames leave poison behind.
+  if (has_address_sanitizer()) __asan_unpoison_memory_region(stack.bottom, stack.bytes);
 }
 
 // Words from the bottom that were never written.  They are zero: mapped so, and
@@ -77,18 +74,12 @@ void* exceptions_of_thread() {
   return globals;
 }
 
-void enter_begins([[maybe_unused]] void** fake, [[maybe_unused]] const void* bottom,
-                  [[maybe_unused]] std::size_t bytes) {
-#if defined(__SANITIZE_ADDRESS__)
-  __sanitizer_start_switch_fiber(fake, bottom, bytes);
-#endif
+void enter_begins(void** fake, const void* bottom, std::size_t bytes) {
+  if (has_address_sanitizer()) __sanitizer_start_switch_fiber(fake, bottom, bytes);
 }
 
-void enter_ends([[maybe_unused]] void* fake, [[maybe_unused]] const void** from_bottom,
-                [[maybe_unused]] std::size_t* from_bytes) {
-#if defined(__SANITIZE_ADDRESS__)
-  __sanitizer_finish_switch_fiber(fake, from_bottom, from_bytes);
-#endif
+void enter_ends(void* fake, const void** from_bottom, std::size_t* from_bytes) {
+  if (has_address_sanitizer()) __sanitizer_finish_switch_fiber(fake, from_bottom, from_bytes);
 }
 
 void tsan_switch([[maybe_unused]] void* to) {
@@ -129,6 +120,13 @@ StackPool::~StackPool() {
   }
 }
 
+void StackPool::set_stack_bytes(std::size_t bytes) {
+  CHECK(mapped_ == 0);
+  CHECK(is_valid_stack_size(bytes));
+  const std::size_t page = guard_bytes();
+  wanted_bytes_ = (bytes + page - 1) / page * page;
+}
+
 StackMemory StackPool::take(io::Stack size) {
   const auto index = static_cast<std::size_t>(size);
   auto& unused = unused_[index].empty() ? without_pages_[index] : unused_[index];
@@ -137,7 +135,9 @@ StackMemory StackPool::take(io::Stack size) {
     unused.pop_back();
     return stack;
   }
-  const std::size_t bytes = size == io::Stack::large ? large_stack_bytes : normal_stack_bytes;
+  const std::size_t usual = size == io::Stack::large ? large_stack_bytes : normal_stack_bytes;
+  const std::size_t bytes = std::max(usual / stack_growth, wanted_bytes_) *
+                            (has_address_sanitizer() ? sanitized_stack_growth : 1);
   void* const memory = ::mmap(nullptr, guard_bytes() + bytes, PROT_READ | PROT_WRITE,
                               MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_STACK, -1, 0);
   const bool there_is_memory_for_a_stack = memory != MAP_FAILED;
@@ -184,8 +184,9 @@ std::size_t StackPool::high_water(const StackMemory& stack) {
 }
 
 struct Fiber::Start {
-  // The first frame of every fiber.
-  static void run(context::transfer_t from) noexcept {
+  // The first frame of every fiber. An exception finds no handler beyond it, so the process ends
+  // with the stack of the throw, which `noexcept` would unwind.
+  static void run(context::transfer_t from) {
     auto* const self = static_cast<Fiber*>(from.data);
     enter_ends(nullptr, &self->loop_bottom_, &self->loop_bytes_);
     self->loop_context_ = from.fctx;

@@ -31,6 +31,13 @@ inline constexpr std::size_t stack_growth = 1;
 inline constexpr std::size_t normal_stack_bytes = 64 * 1024 * stack_growth;
 inline constexpr std::size_t large_stack_bytes = 256 * 1024 * stack_growth;
 
+// The range of StackPool::set_stack_bytes().
+inline constexpr std::size_t stack_bytes_min = std::size_t{64} << 10;
+inline constexpr std::size_t stack_bytes_max = std::size_t{64} << 20;
+constexpr bool is_valid_stack_size(std::size_t bytes) {
+  return bytes >= stack_bytes_min && bytes <= stack_bytes_max;
+}
+
 // High-water marks are kept in builds without optimisation; elsewhere they read 0.
 #if defined(__OPTIMIZE__)
 inline constexpr bool stacks_measured = false;
@@ -59,6 +66,8 @@ class StackPool {
   StackPool(const StackPool&) = delete;
   StackPool& operator=(const StackPool&) = delete;
 
+  // Before the first take(): stacks of both sizes get at least this much.
+  void set_stack_bytes(std::size_t bytes);
   StackMemory take(io::Stack size);
   void put(StackMemory stack);  // the fiber on it has ended
   void return_unused_pages();
@@ -74,7 +83,7 @@ class StackPool {
 
   // By size. take() prefers a stack that still has its pages.
   std::array<std::vector<StackMemory>, 2> unused_, without_pages_;
-  std::size_t mapped_ = 0;
+  std::size_t mapped_ = 0, wanted_bytes_ = 0;
 };
 
 // One flow of control.  Born by begin(), dies when its entry returns; then it may be

@@ -17,6 +17,14 @@ struct NodeKilled {};
   std::abort();
 }
 
+void run_or_report(const std::string& fiber, std::move_only_function<void()>& body) {
+  try {
+    body();
+  } catch (const std::exception& error) {
+    escaped(fiber, error.what());
+  }
+}
+
 }  // namespace
 
 Scheduler::Scheduler(const io::Clock& clock, StackPool* stacks)
@@ -59,12 +67,11 @@ void Scheduler::spawn_root(std::string_view name, std::move_only_function<void()
 
 // The whole life of a fiber, on its own stack.
 void Scheduler::enter(void* self) {
-  Slot& slot = static_cast<Scheduler*>(self)->running();
+  const auto& scheduler = *static_cast<Scheduler*>(self);
+  Slot& slot = scheduler.running();
   try {
-    slot.body();
+    scheduler.terminates_at_throw_ ? slot.body() : run_or_report(slot.name, slot.body);
   } catch (const NodeKilled&) {
-  } catch (const std::exception& error) {
-    escaped(slot.name, error.what());
   }
   slot.body = nullptr;  // what it captured ends here, before join() of the group returns
 }

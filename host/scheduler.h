@@ -113,6 +113,9 @@ class Scheduler : public io::Fibers {
     Instant deadline;  // io::never
   };
   std::vector<Waiting> parked() const;  // oldest fiber first
+  // An uncaught exception then calls std::terminate() where it is thrown. Otherwise the fiber is
+  // unwound, and its name is printed.
+  void terminate_at_throw() { terminates_at_throw_ = true; }
   std::size_t size() const { return live_; }
   std::uint64_t steps() const { return steps_; }
   std::string_view name_of(io::FiberId fiber) const;  // "" when it is gone
@@ -183,7 +186,7 @@ class Scheduler : public io::Fibers {
 
   Slot* running_ = nullptr;
   std::move_only_function<void()> loop_work_;
-  bool killing_ = false;
+  bool killing_ = false, terminates_at_throw_ = false;
   std::size_t live_ = 0;
   std::uint64_t starts_ = 0;
   std::uint64_t steps_ = 0;

@@ -3,12 +3,13 @@
 // same code runs in either. Each header below states what its interface promises, and what may go
 // wrong.
 //
-// A process has one thread. Its fibers have stacks of 64 KiB, and a simulated crash unwinds them
-// with an exception: do not swallow it with `catch (...)`, and do not wait in a destructor.
+// A process has one thread. Its fibers have stacks of 64 KiB by default. A simulated crash unwinds
+// them with an exception: do not swallow it with `catch (...)`, and do not wait in a destructor.
 #pragma once
 
 #include <functional>
 
+#include "engine/base/cxx23.h"
 #include "engine/base/knob.h"
 #include "engine/base/probe.h"
 #include "engine/io/clock.h"

@@ -14,6 +14,7 @@
 #include "net/loop/loop.h"
 #include "net/loop/offload.h"
 #include "net/random/random.h"
+#include "net/runner/overflow_report.h"
 #include "net/sockets/names.h"
 #include "net/sockets/sockets.h"
 
@@ -71,6 +72,10 @@ class StandardErrorTrace final : public io::Trace {
 }  // namespace
 
 Result<void> run(const Options& options, const io::Main& main) {
+  if (!host::is_valid_stack_size(options.stack_bytes)) {
+    return fail(Code::invalid, fmt::format("stack_bytes is {}, but must be from 64 KiB to 64 MiB",
+                                           options.stack_bytes));
+  }
   std::optional<net::FolderLock> lock;
   if (!options.data_dir.empty()) {
     TRY(taken, net::FolderLock::take(options.data_dir));
@@ -79,6 +84,8 @@ Result<void> run(const Options& options, const io::Main& main) {
   std::signal(SIGPIPE, SIG_IGN);
 
   net::Loop loop;
+  loop.scheduler.stacks().set_stack_bytes(options.stack_bytes);
+  const OverflowReport overflow_report(loop.scheduler);
   // Separate pools keep a sync from waiting behind a slow name lookup or deletion.
   net::Pool sync_pool("sync", threads_per_pool);
   net::Pool file_pool("files", threads_per_pool);

@@ -3,8 +3,10 @@
 //     int main() { return runner::run({.data_dir = "data"}, my_node) ? 0 : 1; }
 #pragma once
 
+#include <cstddef>
 #include <string>
 
+#include "engine/base/cxx23.h"
 #include "engine/base/result.h"
 #include "engine/io/process.h"
 
@@ -15,11 +17,14 @@ struct Options {
   // call of the disk fails.
   std::string data_dir = {};
   io::Level log_level = io::Level::info;  // Trace events from this level on go to standard error.
+  // Of each fiber: 64 KiB to 64 MiB. An overflow ends the process with a message and SIGSEGV.
+  std::size_t stack_bytes = std::size_t{64} << 10;
 };
 
-// Runs `main` on the calling thread until it returns. No signal is handled: SIGTERM ends the
-// process at once, as it does in the simulation.
-// Errors: conflict, if another process has the data directory; others, if it cannot be opened.
+// Runs `main` on the calling thread until it returns. SIGTERM ends the process at once, as it does
+// in the simulation.
+// Errors: conflict, if another process has the data directory; others, if it cannot be opened;
+// invalid, for a stack size out of range.
 Result<void> run(const Options& options, const io::Main& main);
 
 }  // namespace perdure::runner
