@@ -14,6 +14,7 @@ simulator_packages=("${server_packages[@]}" "${protobuf_packages[@]}")
 test_packages=( # what any selection of tests needs
   "${native_packages[@]}" "${protobuf_packages[@]}" python3 curl procps iproute2 dpkg-dev file openssl
   libgtest-dev librapidcheck-dev libbenchmark-dev
+  libleveldb-dev gdb # for the tests of the framework as a library
   librdkafka1 # the producer and mock cluster of tests/kafka
 )
 build_packages=("${test_packages[@]}" "${node_packages[@]}")

@@ -34,7 +34,8 @@ TOOLS = {
 TARGETS = {
     "perdure perdure-sim": r"docs/(pages|examples)|service_test/(runners|upgrade)|install/test_servers",
     "example_counter": r"install/test_servers",
-    "all": r"compat/examples|docs/own_system|install/(own_simulation|debian_package)|gate/registered",
+    "all": r"compat/examples|docs/(own_system|existing_code)|install/(own_simulation|mistakes|debian_package)"
+           r"|gate/registered",
 }
 
 

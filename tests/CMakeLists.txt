@@ -111,6 +111,9 @@ if(NOT PERDURE_SANITIZE)
            COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/install/installed.py
                    ${CMAKE_COMMAND} ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR} ${installed_with})
   set_tests_properties(install/own_simulation PROPERTIES LABELS slow TIMEOUT 600)
+  add_test(NAME install/mistakes
+           COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/install/mistakes.py ${CMAKE_BINARY_DIR})
+  set_tests_properties(install/mistakes PROPERTIES LABELS slow TIMEOUT 1200)
   add_test(NAME install/debian_package
            COMMAND ${gently} ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/install/debian_package.py ${CMAKE_BINARY_DIR})
   set_tests_properties(install/debian_package PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)

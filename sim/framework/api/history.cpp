@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <utility>
@@ -65,6 +66,9 @@ void History::check_linearizable(const std::string& initial_state, const Model& 
   for (const Entry& entry : entries_) {
     if (!entry.is_discarded) by_key[entry.call.key].push_back(&entry);
   }
+  const bool has_result =
+      std::ranges::any_of(entries_, [](const Entry& entry) { return entry.result.has_value(); });
+  run_.universe().recorder.count("property.linearizable", has_result ? 1 : 0);
   for (const auto& [key, entries] : by_key) {
     if (!run_.universe().loop.stopped()) check_key(entries, initial_state, model);
   }

@@ -41,6 +41,7 @@ class History {
 
   // Call this after Simulation::run(). It fails the check `linearizable` if there is no valid
   // order, and `unknown.linearizable` if two million steps of search for one key give no answer.
+  // If no operation was completed in any of its seeds, `run` says so and exits with 5.
   void check_linearizable(const std::string& initial_state, const Model& model);
 
  private:

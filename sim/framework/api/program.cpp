@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "faults/catalogue.h"
+#include "sim/framework/api/death.h"
 #include "sim/framework/api/in_test.h"
 #include "sim/framework/api/run.h"
 #include "sim/framework/cli/command_line.h"
@@ -57,6 +58,10 @@ Result<void> validate(const Scenario& scenario) {
   if (scenario.faults_for < std::chrono::milliseconds(1) || scenario.finish_within <= Duration()) {
     return invalid("faults_for must be at least 1 ms, and finish_within must be positive");
   }
+  if (!host::is_valid_stack_size(scenario.stack_bytes))
+    return invalid("stack_bytes must be from 64 KiB to 64 MiB");
+  if (scenario.hang_after < std::chrono::milliseconds(200))
+    return invalid("hang_after must be at least 200 ms");
   for (const std::string& name : scenario.without_faults) {
     if (faults::find(name) != nullptr) continue;
     std::string known;
@@ -85,6 +90,8 @@ int run_subcommand(std::vector<Scenario> scenarios, std::vector<std::string> arg
                           .must_find = scenario.must_find});
   }
   sim::add_scenarios(std::move(registered));
+  sim::cli::self().forks_each_seed = true;
+  sim::cli::self().explain_death = find_death;
   return sim::cli::run_command_line(
       {.description =
            "Test a system by deterministic simulation: all of its nodes and clients run in\n"
@@ -131,7 +138,8 @@ int run_program(int argc, char** argv, std::vector<Scenario> scenarios) {
 
 TestRun run_in_test(Scenario scenario, const std::vector<std::string>& options,
                     const std::string& test_argument) {
-  sim::cli::self() = {.name = program_invocation_name, .test_argument = test_argument};
+  sim::cli::self().name = program_invocation_name;
+  sim::cli::self().test_argument = test_argument;
   if (auto arguments = sim::cli::arguments_from_environment()) {
     std::cout << output_begins << std::flush;
     const int exit_code = run_subcommand({std::move(scenario)}, std::move(*arguments));

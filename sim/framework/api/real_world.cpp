@@ -4,15 +4,17 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <pthread.h>
+#include <sys/syscall.h>
 #include <sys/time.h>
 #include <sys/types.h>
+#include <unistd.h>
 
 #include <cstdarg>
 #include <cstdio>
 #include <ctime>
 
 #include "engine/base/check.h"
-#include "sim/framework/api/call_site.h"
+#include "sim/framework/api/stack.h"
 
 namespace perdure::framework {
 namespace {
@@ -69,7 +71,9 @@ void RealWorldGuard::notice(const Use& use, std::string_view function, const voi
   guard->report_(
       {.check = std::string(use.check),
        .subject = std::string(function),
-       .detail = fmt::format("{} {}; use {} instead", call_site(caller), use.does, use.advice)});
+       .detail = fmt::format("{} {}; use {} instead",
+                             place_of(Stack::capture(reinterpret_cast<std::uintptr_t>(caller))),
+                             use.does, use.advice)});
 }
 
 // Each replacement has a C++ name of its own and the symbol of the original, because the original's
@@ -112,15 +116,22 @@ PERDURE_NOTICE(starts_thread, pthread_create, int,
                (pthread_t * thread, const pthread_attr_t* attributes, void* (*body)(void*),
                 void* argument),
                (thread, attributes, body, argument))
-// libstdc++ uses an instruction of the processor here, and no function of the C library.
-PERDURE_REPLACE(RealWorldGuard::notice(draws, "std::random_device", __builtin_return_address(0)),
-                random_device, "_ZNSt13random_device9_M_getvalEv", unsigned, (void* device),
-                (device))
 PERDURE_REPLACE(notice_random_device(path, __builtin_return_address(0)), fopen, "fopen", std::FILE*,
                 (const char* path, const char* mode), (path, mode))
 PERDURE_REPLACE(notice_random_device(path, __builtin_return_address(0)), fopen64, "fopen64",
                 std::FILE*, (const char* path, const char* mode), (path, mode))
 // NOLINTEND(bugprone-macro-parentheses)
+
+// libstdc++ uses an instruction of the processor here, and no function of the C library. A guest
+// process of Perdure::posix can simulate only a system call.
+[[gnu::weak, gnu::visibility("default")]] unsigned replaced_random_device(void* device) asm(
+    "_ZNSt13random_device9_M_getvalEv");
+unsigned replaced_random_device(void* /*device*/) {
+  RealWorldGuard::notice(draws, "std::random_device", __builtin_return_address(0));
+  unsigned value = 0;
+  CHECK(::syscall(SYS_getrandom, &value, sizeof value, 0) == sizeof value);
+  return value;
+}
 
 [[gnu::weak, gnu::visibility("default")]] int replaced_open(const char* path, int flags,
                                                             ...) asm("open");

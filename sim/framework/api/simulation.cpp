@@ -8,7 +8,9 @@
 #include <utility>
 
 #include "faults/catalogue.h"
+#include "sim/framework/api/death_watch.h"
 #include "sim/framework/api/run.h"
+#include "sim/framework/cli/self.h"
 #include "sim/framework/world/guests.h"
 
 namespace perdure::framework {
@@ -18,6 +20,8 @@ using Role = Simulation::Run::Role;
 
 constexpr sim::Nanos restart_after_exit = 200 * sim::millisecond;
 constexpr std::size_t hosts_max = 1000;
+
+Simulation::Run* current_run = nullptr;
 
 std::set<faults::Kind> forbidden_faults(const Scenario& scenario) {
   std::set<faults::Kind> kinds;
@@ -35,6 +39,18 @@ bool is_host_name(std::string_view name) {
   return !name.empty() && name.find_first_not_of(allowed) == std::string_view::npos;
 }
 
+void report_to_parent(Simulation::Run& run, Death& death) {
+  const std::size_t room = death.who.size() - 1;
+  if (sim::Host* const host = run.running_host()) {
+    const host::Scheduler& scheduler = host->shard(0).scheduler();
+    fmt::format_to_n(death.who.data(), room, "{}.{}, fiber '{}'", host->name(), host->incarnation(),
+                     scheduler.name_of(scheduler.self()));
+  } else {
+    fmt::format_to_n(death.who.data(), room, "the scenario");
+  }
+  if (!sim::cli::self().is_debugged) print_death(death);
+}
+
 }  // namespace
 
 Simulation::Run::Run(const Scenario& of, const sim::Config& config)
@@ -43,8 +59,24 @@ Simulation::Run::Run(const Scenario& of, const sim::Config& config)
       experiment(config, forbidden_faults(of)),
       guard([this](sim::Finding finding) { experiment.report(std::move(finding)); }) {
   experiment.explore_races(sim::Trigger::Where::any_server);
-  universe().helpers_trigger_faults =
-      false;  // A client may share code, and so probes, with the nodes.
+  // A client may share code, and so probes, with the nodes.
+  universe().helpers_trigger_faults = false;
+  universe().stacks.set_stack_bytes(of.stack_bytes);
+  current_run = this;
+}
+
+Simulation::Run::~Run() { current_run = nullptr; }
+
+Simulation::Run* Simulation::Run::current() { return current_run; }
+
+sim::Host* Simulation::Run::running_host() {
+  if (universe().loop.fiber() == 0) return nullptr;
+  for (const Member& member : members) {
+    if (member.host != nullptr && member.host->up() &&
+        member.host->shard(0).fibers().self() != io::FiberId())
+      return member.host;
+  }
+  return nullptr;
 }
 
 void Simulation::Run::misuse(std::string detail) {
@@ -76,8 +108,9 @@ void Simulation::Run::start(Role role) {
     if (member.role != role) continue;
     member.host = &universe().add_host({.name = member.name, .helper = role != Role::node});
     if (role != Role::node) unfinished.insert(member.host);
-    member.host->start(sim::on_shard_0([this, &member](io::World& world) {
+    const sim::Factory factory = sim::on_shard_0([this, &member](io::World& world) {
       host_of_fibers[&world.fibers] = member.host;
+      if (member.role == Role::node) prepare_disk(*member.host);
       io::Process process = {.clock = world.clock,
                              .disk = world.disk,
                              .fibers = world.fibers,
@@ -91,7 +124,11 @@ void Simulation::Run::start(Role role) {
         member.host->exit_with_turn(restart_after_exit);
       }
       unfinished.erase(member.host);
-    }));
+    });
+    member.host->start([factory](std::span<const io::World> worlds) {
+      static_cast<host::Scheduler&>(worlds.front().fibers).terminate_at_throw();
+      return factory(worlds);
+    });
   }
 }
 
@@ -107,6 +144,7 @@ bool Simulation::Run::run_phases() {
     experiment.budget().add_set("the system", {victims.nodes.begin(), victims.nodes.end()},
                                 disks_to_lose);
   }
+  plan_faults(victims);
   universe().loop.after_each_event([this] {
     for (const Invariant& invariant : invariants) {
       if (std::optional<std::string> wrong = invariant.violation()) {
@@ -142,8 +180,10 @@ void Simulation::Run::diagnose_clients() {
     if (unfinished.contains(member.host)) names.push_back(member.name);
   }
   if (names.empty()) return;
-  experiment.add_diagnosis([names](sim::Finding& stuck) {
-    stuck.context += fmt::format("stuck: {}\n", fmt::join(names, ", "));
+  std::string waits;
+  for (const auto& explain : explainers) waits += explain();
+  experiment.add_diagnosis([names, waits](sim::Finding& stuck) {
+    stuck.context += fmt::format("stuck: {}\n{}", fmt::join(names, ", "), waits);
     stuck.stuck = names.front();
   });
 }
@@ -208,6 +248,7 @@ bool Simulation::run() {
   if (!run_.is_setting_up("run")) return false;
   run_.has_run = true;
   const bool passed = run_.run_phases();
+  run_.has_ended = true;
   if (!passed) run_.diagnose_clients();
   // The fibers may use variables of the caller.
   for (const auto& host : std::views::reverse(run_.universe().hosts())) host->shut_down();
@@ -224,10 +265,17 @@ sim::Verdict run_seed(const Scenario& scenario, const sim::Config& config) {
   if (config.at_step) {  // A sweep forks and times its branches there.
     exempted.at_step = [&config](const sim::SweptStep& step) {
       const RealWorldGuard::Exemption exemption;
-      return config.at_step(step);
+      std::string fault = config.at_step(step);
+      DeathWatch::restart_timers();
+      return fault;
     };
   }
   Simulation::Run run(scenario, exempted);
+  const DeathWatch watch(
+      {.progress =
+           [&run] { return run.universe().loop.fiber() != 0 ? run.universe().loop.event() : 0; },
+       .hang_after = scenario.hang_after,
+       .report = [&run](Death& death) { report_to_parent(run, death); }});
   Simulation simulation(run);
   scenario.body(simulation);
   if (!run.has_run) run.misuse("the scenario returned without calling run()");

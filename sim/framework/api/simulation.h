@@ -15,8 +15,8 @@
 //     clients
 //
 // The body runs once for each seed. All hosts share one thread, so clients may record what they see
-// in the body's variables without locks. State that outlives the body, such as a global variable,
-// makes a run depend on the seeds before it.
+// in the body's variables without locks. Each seed runs in a process of its own, so it starts with
+// the same global variables. Its hosts share them, and a simulated crash does not reset them.
 #pragma once
 
 #include <chrono>
@@ -42,6 +42,12 @@ struct Step {
 struct WorkloadSize {
   std::uint32_t clients_max = 4;      // 1 to 100
   std::uint32_t operations_max = 50;  // 1 to 100,000
+};
+
+// What becomes of changes to directories when the power fails.
+enum class FileSystem : std::uint8_t {
+  posix,    // Each may be lost until its own directory is synced.
+  ordered,  // As on ext4, they survive in their order, and any sync makes all of them durable.
 };
 
 // A wrong call, such as a host name that is used twice, fails the seed with `harness.usage`.
@@ -75,6 +81,14 @@ class Simulation {
   std::uint64_t setting(std::string_view name, std::uint64_t low, std::uint64_t high);
   // Lets faults wipe or corrupt the disks of up to `nodes` nodes. By default synced data is safe.
   void allow_lost_disks(std::uint32_t nodes);
+  // Adds the faults that Perdure's own server must survive: long outages and freezes, wrong clocks,
+  // distant nodes, disks that are small or refuse one operation, paused clients, and torn writes
+  // that garble a whole sector of 4 KiB, including its synced bytes.
+  void allow_all_faults();
+  // Up to `nodes` nodes may stay down, frozen, isolated or without a working disk for ever. The
+  // clients must finish all the same. A lost disk counts towards this number too.
+  void allow_lasting_faults(std::uint32_t nodes);
+  void use_file_system(FileSystem file_system);
   // For `sweep`. Once the faults of a branch have ended, `missing` may report what the system still
   // lacks, such as a leader, for at most `within` at a time. It must not wait or change anything.
   void add_sweep_goal(std::string check, Duration within,
@@ -89,6 +103,15 @@ class Simulation {
   // Runs all phases, and then ends all fibers. Call it once. Returns false if a check has failed.
   // A client that does not finish fails the check `liveness.stuck`.
   bool run();
+
+  // --- during run(), from a node or a client ---
+
+  // Each fault begins after the caller's current step, in addition to those that the seed draws.
+  // It ends after `span`, which is at most a day, or when the drawn faults stop.
+  void crash(const std::string& node, Duration span);
+  void cut_power(const std::string& node, Duration span);
+  void pause(const std::string& host, Duration span);
+  void partition(const std::vector<std::string>& hosts, Duration span);  // from all other hosts
 
   // --- at any time ---
 
@@ -110,6 +133,9 @@ struct Scenario {
   std::vector<std::string> without_faults = {};       // kinds of fault, such as "clock_step"
   // For a variant with a deliberate bug: the check that must fail, which `doctor` verifies.
   std::string must_find = {};
+  std::size_t stack_bytes = std::size_t{64} << 10;  // of each fiber: 64 KiB to 64 MiB
+  // Code that uses this much processor time without waiting fails the check `hang`.
+  Duration hang_after = std::chrono::seconds(10);
 };
 
 // The main function of a simulation program, with the subcommands `run`, `sweep`, `replay`,

@@ -88,15 +88,17 @@ void Simulation::add_workload(std::function<void(io::Process&, Step)> operation,
         plan_client(experiment, skipped, client, operations, gap_ms * sim::millisecond);
     if (!planned.empty())
       run_.last_operation_at = std::max(run_.last_operation_at, planned.back().at);
-    add_client(
-        fmt::format("client{}", client),
-        [&universe = run_.universe(), shared, planned = std::move(planned)](io::Process& process) {
-          for (const auto& [step, at] : planned) {
-            const Duration wait(at - std::min(at, universe.loop.now()));
-            if (!process.fibers.sleep_until(process.fibers.now() + wait)) return;
-            run_operation(universe, process, step, *shared);
-          }
-        });
+    add_client(fmt::format("client{}", client),
+               [&universe = run_.universe(), shared, planned](io::Process& process) {
+                 for (const auto& [step, at] : planned) {
+                   const Duration wait(at - std::min(at, universe.loop.now()));
+                   if (!process.fibers.sleep_until(process.fibers.now() + wait)) return;
+                   run_operation(universe, process, step, *shared);
+                 }
+               });
+    if (run_.universe().loop.stopped()) return;  // The name was taken.
+    for (const PlannedOperation& each : planned)
+      run_.members.back().operations_at.push_back(each.at);
   }
 }
 

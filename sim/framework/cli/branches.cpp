@@ -12,6 +12,7 @@
 #include "engine/base/check.h"
 #include "sim/framework/cli/child.h"
 #include "sim/framework/cli/interruption.h"
+#include "sim/framework/cli/self.h"
 #include "sim/framework/cli/workers.h"
 #include "sim/framework/sweep/sweep.h"
 #include "sim/framework/trace/story_file.h"
@@ -48,13 +49,13 @@ class Forks {
       : seed_(seed), branches_(branches), order_(order), say_(say) {}
 
   // Returns a fault in a branch, and nothing in the trunk.
-  std::string at_step(const SweptStep& step) {
-    const auto found = branches_.find(step.number);
+  std::string at_step(std::uint64_t number) {
+    const auto found = branches_.find(number);
     if (found == branches_.end()) return "";
     for (const std::string& fault : found->second) {
       while (running_.size() >= order_.jobs) collect_one();
       if (should_stop()) end_trunk();
-      if (fork_branch(fmt::format("{}:{}", step.number, fault))) return fault;
+      if (fork_branch(fmt::format("{}:{}", number, fault))) return fault;
     }
     if (std::next(found) == branches_.end()) end_trunk();
     return "";
@@ -125,6 +126,17 @@ class Forks {
   bool has_failure_ = false;
 };
 
+void run_from_start(const Plan& plan, std::uint64_t seed, const Branches& branches,
+                    const BranchOrder& order, const Say& say) {
+  Forks forks(seed, branches, order, say);
+  for (const auto& [number, faults] : branches) {
+    const std::string fault = forks.at_step(number);
+    if (fault.empty()) continue;
+    const auto at_step = [&](const SweptStep& step) { return step.number == number ? fault : ""; };
+    forks.finish(run(plan, {.seed = seed, .at_step = at_step}));
+  }
+}
+
 }  // namespace
 
 Trunk run_trunk(const Plan& plan, std::uint64_t seed) {
@@ -152,8 +164,9 @@ void run_branches(const Plan& plan, std::uint64_t seed, const Branches& branches
   const Heard heard = in_child(
       seconds_per_seed,
       [&](const Say& say) {
+        if (self().has_guest_processes) return run_from_start(plan, seed, branches, order, say);
         Forks forks(seed, branches, order, say);
-        const auto at_step = [&forks](const SweptStep& step) { return forks.at_step(step); };
+        const auto at_step = [&forks](const SweptStep& step) { return forks.at_step(step.number); };
         forks.finish(run(plan, {.seed = seed, .at_step = at_step}));
       },
       [&done](std::string_view /*name*/, std::string_view text) { done(from_json(text).value()); });

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <csignal>
 #include <cstdio>
@@ -15,6 +14,8 @@
 #include <string>
 
 #include "engine/base/check.h"
+#include "host/signals.h"
+#include "sim/framework/cli/self.h"
 #include "sim/framework/cli/workers.h"
 #include "sim/framework/scenario_file.h"
 
@@ -115,6 +116,10 @@ Heard in_child(std::uint32_t seconds, const std::function<void(const Say&)>& act
 }
 
 SeedResult result_of_death(std::uint64_t seed, const Heard& heard) {
+  if (self().explain_death != nullptr) {
+    if (auto finding = self().explain_death(heard.errors))
+      return result_of(seed, {.finding = std::move(finding)});
+  }
   constexpr std::size_t last_words = 4096;
   const std::size_t from = heard.errors.size() - std::min(heard.errors.size(), last_words);
   return result_of_death(seed, heard.status, heard.errors.substr(from));
@@ -122,9 +127,7 @@ SeedResult result_of_death(std::uint64_t seed, const Heard& heard) {
 
 void before_death(std::function<void()> act) {
   last_act() = std::move(act);
-  static std::array<std::byte, 1 << 20> stack;  // that of a fiber may be full
-  const stack_t ours = {.ss_sp = stack.data(), .ss_flags = 0, .ss_size = stack.size()};
-  CHECK(::sigaltstack(&ours, nullptr) == 0);
+  host::ensure_signal_stack();
   struct sigaction action = {};
   action.sa_handler = act_and_die;
   action.sa_flags = SA_ONSTACK | static_cast<int>(SA_RESETHAND);
@@ -132,7 +135,8 @@ void before_death(std::function<void()> act) {
     struct sigaction before = {};
     ::sigaction(signal, nullptr, &before);
     // A sanitizer's own says more.
-    if (before.sa_handler == SIG_DFL) ::sigaction(signal, &action, nullptr);
+    if (before.sa_handler == SIG_DFL || self().explain_death != nullptr)
+      ::sigaction(signal, &action, nullptr);
   }
 }
 

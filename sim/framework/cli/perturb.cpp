@@ -4,6 +4,8 @@
 #include <sys/personality.h>
 #include <unistd.h>
 
+#include "sim/framework/cli/self.h"
+
 namespace perdure::sim::cli {
 
 void become(Twin twin) {
@@ -13,7 +15,8 @@ void become(Twin twin) {
   ::personality(ADDR_NO_RANDOMIZE);
   ::setenv("MALLOC_PERTURB_", "165", 1);
   // What goes through malloc's cache is not filled, and that is nearly all that is small.
-  ::setenv("GLIBC_TUNABLES", "glibc.malloc.tcache_count=0", 1);
+  // A guest process promises the same addresses in every run, which depend on that cache.
+  if (!self().has_guest_processes) ::setenv("GLIBC_TUNABLES", "glibc.malloc.tcache_count=0", 1);
   ::setenv("PERDURE_SIM_TWIN", std::string(777, 'x').c_str(), 1);
   [[maybe_unused]] const int moved = ::chdir("/");
 }

@@ -67,12 +67,24 @@ class Replay final : public Verb {
     std::cout << comparison.text;
     const int verdict = verbose_ ? print_verdict(story->about) : print_summary(story->about);
     const auto kept = keep_history(history);
+    if (break_at_.empty() && is_under_debugger()) run_for_debugger(*seed, story->about);
     if (kept) return comparison.is_nondeterminism ? nondeterminism : verdict;
     std::cerr << kept.error().detail << "\n";
     return harness_error;
   }
 
  private:
+  // The first run was in a child process, which a debugger does not follow.
+  static void run_for_debugger(const OneSeed& seed, const trace::About& about) {
+    std::cout << "\nrunning the seed again in this process, for the debugger\n";
+    if (self().has_guest_processes)
+      std::cout << "in gdb, first enter: handle SIGSYS nostop noprint\n";
+    std::cout.flush();
+    self().is_debugged = true;
+    self().debugged_incarnation = about.detail.substr(0, about.detail.find_first_of(" ,:"));
+    (void)seed.run({});
+  }
+
   Result<void> keep_history(const std::string& lines) const {
     if (history_.empty()) return {};
     if (lines.empty()) {
@@ -84,10 +96,12 @@ class Replay final : public Verb {
   }
 
   void print_finding(const trace::Story& story) const {
-    constexpr std::size_t detail_lines_max = 5, causes_max = 5, faults_max = 5;
+    constexpr std::size_t causes_max = 5, faults_max = 5;
     const trace::About& about = story.about;
     std::cout << fmt::format("failed: {} ({})\n", about.check, about.subject);
     std::istringstream detail(about.detail);
+    // The stacks of a death or a deadlock are indented, and are what the reader needs.
+    const std::size_t detail_lines_max = about.detail.contains("\n    ") ? 60 : 5;
     std::size_t lines = 0;
     for (std::string line; std::getline(detail, line);) {
       if (++lines <= detail_lines_max) std::cout << line << "\n";

@@ -209,6 +209,12 @@ ExitCode Report::finish(double wall_seconds) {
         "adjust the scenario\n",
         hits, hits_min, mark, hits == 0 ? "check its spelling, " : "");
   }
+  if (const auto history = properties_.find("property.linearizable");
+      history != properties_.end() && history->second.evaluated == 0 && failures_.empty()) {
+    std::cout << "no operation of any history succeeded, so the linearizability check says "
+                 "nothing; see `trace` for why the clients fail\n";
+    if (history->second.applicable > 1) missed.push_back(history->first);  // One may be unlucky.
+  }
   print_unfired_triggers();
   print_sums(wall_seconds);
   if (interruption() != 0) std::cout << "interrupted: the rest did not run\n";

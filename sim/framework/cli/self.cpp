@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <cstdlib>
+#include <fstream>
 #include <iomanip>
 #include <sstream>
 
@@ -42,6 +43,14 @@ std::string variable_of(const std::vector<std::string>& arguments) {
 Self& self() {
   static Self instance;
   return instance;
+}
+
+bool is_under_debugger() {
+  std::ifstream status("/proc/self/status");
+  for (std::string word; status >> word;) {
+    if (word == "TracerPid:") return status >> word && word != "0";
+  }
+  return false;
 }
 
 std::string command_text(const std::vector<std::string>& arguments) {

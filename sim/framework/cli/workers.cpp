@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -25,6 +26,8 @@
 #include <fmt/format.h>
 
 #include "engine/base/check.h"
+#include "host/sanitizer.h"
+#include "sim/framework/cli/child.h"
 #include "sim/framework/cli/divergence.h"
 #include "sim/framework/cli/interruption.h"
 #include "sim/framework/cli/perturb.h"
@@ -44,11 +47,15 @@ constexpr std::uint32_t jobs_per_process = 50;
 
 constexpr std::string_view result_prefix = R"({"seed")";
 
-// How long the process has been ready to run without a processor; 0 if the kernel does not say.
+// How long the process and its children have been ready to run without a processor; 0 if the
+// kernel does not say.
 std::chrono::nanoseconds run_queue_time(pid_t process) {
   std::int64_t running = 0, waiting = 0;
   std::ifstream(fmt::format("/proc/{}/schedstat", process)) >> running >> waiting;
-  return std::chrono::nanoseconds(waiting);
+  std::chrono::nanoseconds total(waiting);
+  std::ifstream children(fmt::format("/proc/{0}/task/{0}/children", process));
+  for (pid_t child = 0; children >> child;) total += run_queue_time(child);
+  return total;
 }
 
 struct Job {
@@ -314,6 +321,19 @@ class Crew {
   std::map<std::uint64_t, Twin> twins_;  // first run done, second to come
 };
 
+std::string run_here(const Plan& plan, std::uint64_t seed, bool with_blocks) {
+  return to_json(result_of(seed, run(plan, {.seed = seed}), with_blocks));
+}
+
+std::string run_in_fork(const Plan& plan, std::uint64_t seed, bool with_blocks) {
+  const Heard heard = in_child(seconds_per_seed, [&](const Say& say) {
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    say("result", run_here(plan, seed, with_blocks));
+    std::exit(0);  // A build for coverage writes its counters now.
+  });
+  return heard.pieces.empty() ? to_json(result_of_death(seed, heard)) : heard.pieces.at("result");
+}
+
 }  // namespace
 
 void run_seeds(const WorkOrder& order, const std::function<void(const SeedResult&)>& done) {
@@ -336,8 +356,8 @@ int work(const std::string& scenario) {
   int blocks = 0;
   while (std::cin >> seed >> blocks) {
     limit_this_process(seconds_per_seed);
-    const Verdict verdict = run(*plan, {.seed = seed});
-    fmt::print(results, "{}\n", to_json(result_of(seed, verdict, blocks != 0)));
+    const auto run_to_json = self().forks_each_seed ? run_in_fork : run_here;
+    fmt::print(results, "{}\n", run_to_json(*plan, seed, blocks != 0));
     std::fflush(results);
   }
   std::fclose(results);
@@ -359,11 +379,10 @@ void limit_this_process(std::uint32_t seconds) {
   }
   const itimerspec limit = {.it_interval = {}, .it_value = {.tv_sec = seconds, .tv_nsec = 0}};
   CHECK(::timer_settime(timer, 0, &limit, nullptr) == 0);
-#ifndef __SANITIZE_ADDRESS__  // which maps terabytes
+  if (host::has_address_sanitizer()) return;  // It maps terabytes.
   constexpr rlim_t bytes = rlim_t{4} << 30;
   const rlimit memory = {.rlim_cur = bytes, .rlim_max = RLIM_INFINITY};
   ::setrlimit(RLIMIT_AS, &memory);
-#endif
 }
 
 }  // namespace perdure::sim::cli

@@ -2,14 +2,13 @@
 
 #include <algorithm>
 #include <cstring>
+#include <set>
 
 #include "engine/base/check.h"
 
 namespace perdure::sim {
 
 namespace {
-
-constexpr DiskStore::Inode root = 0;
 
 Result<std::vector<std::string>> split(std::string_view path) {
   std::vector<std::string> parts;
@@ -72,10 +71,35 @@ void DiskStore::apply(const NameChange& change, Names& names) {
   }
 }
 
-void DiskStore::change(Inode folder, NameChange change) {
+void DiskStore::change(Inode folder, NameChange change, bool is_second_half) {
   Folder& changed = folders_.at(folder);
   apply(change, changed.live);
   changed.unsynced.push_back(std::move(change));
+  if (has_ordered_names_) ordered_changes_.push_back({folder, is_second_half});
+}
+
+// Makes the first `count` durable, and forgets that the others could still become so.
+void DiskStore::keep_ordered_changes(std::size_t count) {
+  while (count < ordered_changes_.size() && ordered_changes_[count].is_second_half) ++count;
+  std::map<Inode, std::size_t> kept;
+  for (const OrderedChange& each : std::span(ordered_changes_).first(count)) {
+    Folder& folder = folders_.at(each.folder);
+    apply(folder.unsynced.at(kept[each.folder]++), folder.durable);
+  }
+  for (const OrderedChange& each : ordered_changes_) folders_.at(each.folder).unsynced.clear();
+  ordered_changes_.clear();
+}
+
+std::optional<DiskStore::Inode> DiskStore::look_up(Inode folder, std::string_view name) const {
+  const Names& names = folders_.at(folder).live;
+  const auto found = names.find(name);
+  return found == names.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::uint32_t DiskStore::names_of(Inode inode) const {
+  const File& file = files_.at(inode);
+  if (!file.was_linked) return file.has_name ? 1 : 0;
+  return static_cast<std::uint32_t>(std::ranges::count(all_entries(), inode, &Entry::inode));
 }
 
 Result<DiskStore::Inode> DiskStore::open(std::string_view path, io::Open mode) {
@@ -89,6 +113,7 @@ Result<DiskStore::Inode> DiskStore::open(std::string_view path, io::Open mode) {
   if (mode == io::Open::existing) return absent(path);
   const Inode made = next_inode_++;
   files_[made].held = 1;
+  files_[made].modified_at = now_;
   change(place.folder, {{place.name, made}});
   return made;
 }
@@ -108,7 +133,7 @@ Result<void> DiskStore::rename(std::string_view from, std::string_view to) {
     change(source.folder, {{source.name, std::nullopt}, {target.name, source.target}});
   } else {
     change(target.folder, {{target.name, source.target}});
-    change(source.folder, {{source.name, std::nullopt}});
+    change(source.folder, {{source.name, std::nullopt}}, /*is_second_half=*/true);
   }
   if (target.target) count_used_space();
   return {};
@@ -120,6 +145,7 @@ Result<void> DiskStore::link(std::string_view from, std::string_view to) {
   if (!source.target) return absent(from);
   if (folders_.contains(*source.target)) return fail(Code::invalid, "is a folder");
   if (target.target) return fail(Code::conflict, "file exists");
+  files_.at(*source.target).was_linked = true;
   change(target.folder, {{target.name, source.target}});
   return {};
 }
@@ -158,6 +184,7 @@ Result<void> DiskStore::remove_folder(std::string_view path) {
 
 Result<void> DiskStore::sync_folder(std::string_view path) {
   TRY(inode, find_folder(path));
+  keep_ordered_changes(ordered_changes_.size());
   Folder& folder = folders_.at(inode);
   folder.durable = folder.live;
   folder.unsynced.clear();
@@ -205,6 +232,7 @@ Result<void> DiskStore::write(Inode inode, std::uint64_t at, std::string_view by
   const std::uint64_t grow_by = end > file.bytes.size() ? end - file.bytes.size() : 0;
   TRY_VOID(check_room(grow_by));
   used_ += grow_by;
+  file.modified_at = now_;
   file.unsynced.push_back({.number = ++writes_, .at = at, .bytes = std::string(bytes)});
   apply(file.unsynced.back(), file.bytes);
   return {};
@@ -215,6 +243,7 @@ Result<void> DiskStore::truncate(Inode inode, std::uint64_t size) {
   if (size > file.bytes.size()) TRY_VOID(check_room(size - file.bytes.size()));
   used_ += size;
   used_ -= file.bytes.size();
+  file.modified_at = now_;
   file.unsynced.push_back({.number = ++writes_, .at = size, .bytes = std::nullopt});
   apply(file.unsynced.back(), file.bytes);
   return {};
@@ -232,7 +261,7 @@ Result<void> DiskStore::sync(Inode inode, std::uint64_t up_to) {
       file.unsynced, [up_to](const Unsynced& write) { return write.number > up_to; });
   for (auto write = file.unsynced.begin(); write != end; ++write) apply(*write, file.durable);
   file.unsynced.erase(file.unsynced.begin(), end);
-  return {};
+  return ordered_changes_.empty() ? Result<void>() : sync_folder("");
 }
 
 void DiskStore::fail_sync(Inode inode, std::uint64_t up_to) {
@@ -278,6 +307,7 @@ Result<void> DiskStore::check_allowed(Operation operation) const {
 
 void DiskStore::power_loss() {
   for (auto& [inode, file] : files_) lose_unsynced(file);
+  if (has_ordered_names_) keep_ordered_changes(dice_.below(ordered_changes_.size() + 1));
   for (auto& [inode, folder] : folders_) lose_unsynced(folder);
   collect_garbage();
   count_used_space();
@@ -378,8 +408,10 @@ std::vector<DiskStore::Entry> DiskStore::all_entries() const {
     }
   };
   add_contents(root, "");
+  std::set<Inode> listed;  // Half of a rename may survive, and give a folder two names.
   for (std::size_t next = 0; next < entries.size(); ++next) {
-    if (entries[next].is_folder) add_contents(entries[next].inode, entries[next].path + "/");
+    if (entries[next].is_folder && listed.insert(entries[next].inode).second)
+      add_contents(entries[next].inode, entries[next].path + "/");
   }
   return entries;
 }

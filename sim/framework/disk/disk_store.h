@@ -13,6 +13,9 @@
 // process crash loses nothing that was written. On a disk with larger physical sectors, a torn
 // write may also garble one of them whole, including bytes that had been synced.
 //
+// With ordered names, as on ext4, the changes of all folders survive as one prefix, and any sync
+// makes all of them durable.
+//
 // A file's space is free once it has no name and no handle, although a power loss may bring it
 // back.
 //
@@ -52,6 +55,13 @@ class DiskStore {
   Result<void> remove_folder(std::string_view path);
   Result<void> sync_folder(std::string_view path);
   Result<std::vector<std::string>> list(std::string_view path) const;
+  void order_names() { has_ordered_names_ = true; }
+
+  static constexpr Inode root = 0;
+  std::optional<Inode> look_up(Inode folder, std::string_view name) const;
+  bool is_folder(Inode inode) const { return folders_.contains(inode); }
+  std::uint32_t names_of(Inode file) const;  // how many it has
+  Nanos modified_at(Inode file) const { return files_.at(file).modified_at; }
 
   // Bytes of an open file.
   Result<std::size_t> read(Inode file, std::uint64_t at, std::span<std::byte> into) const;
@@ -125,13 +135,18 @@ class DiskStore {
     std::string bytes, durable;
     std::vector<Unsynced> unsynced;
     std::uint32_t held = 0;
-    bool has_name = true;
+    bool has_name = true, was_linked = false;
+    Nanos modified_at = 0;
   };
   using Names = std::map<std::string, Inode, std::less<>>;
   using NameChange = std::vector<std::pair<std::string, std::optional<Inode>>>;  // atomic
   struct Folder {
     Names live, durable;
     std::vector<NameChange> unsynced;
+  };
+  struct OrderedChange {
+    Inode folder;
+    bool is_second_half;  // of a rename between folders
   };
   struct Place {  // where a path leads
     Inode folder;
@@ -144,7 +159,8 @@ class DiskStore {
   Result<Place> find(std::string_view path) const;
   Result<Inode> find_folder(std::string_view path) const;
   Result<void> check_room(std::uint64_t grow_by) const;
-  void change(Inode folder, NameChange change);
+  void change(Inode folder, NameChange change, bool is_second_half = false);
+  void keep_ordered_changes(std::size_t count);
   void lose_unsynced(File& file);
   void lose_unsynced(Folder& folder);
   void garble_physical_sector(const Unsynced& write, std::string& bytes);
@@ -160,7 +176,8 @@ class DiskStore {
   std::uint64_t writes_ = 0, used_ = 0;
   Nanos now_ = 0, full_until_ = 0, stalled_until_ = 0;
   std::uint32_t slow_ = 1, syncs_to_fail_ = 0, reads_to_fail_ = 0, writes_to_fail_ = 0;
-  bool damaged_ = false;
+  bool damaged_ = false, has_ordered_names_ = false;
+  std::vector<OrderedChange> ordered_changes_;  // that are not synced
   std::optional<std::pair<Operation, Code>> refused_;
   std::size_t physical_sector_ = sector;
 };

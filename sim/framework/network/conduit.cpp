@@ -181,6 +181,11 @@ Result<void> Conduit::wait_open(Instant deadline) {
   }
 }
 
+Result<void> Conduit::wait_broken(Side side) {
+  while (!at(side).broken) TRY_VOID(at(side).changed.wait());
+  return {};
+}
+
 // --- bytes ---
 
 std::size_t Conduit::cut_short(Side side, std::size_t bytes) {

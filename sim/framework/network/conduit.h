@@ -44,6 +44,7 @@ class Conduit {
   Result<std::string> read(Side side, std::size_t bytes_max, Instant deadline);  // "" at the end
   Result<std::size_t> write(Side side, std::string_view bytes, Instant deadline);
   void write_all(Side side, std::string_view bytes);  // never parks, whatever the window
+  Result<void> wait_broken(Side side);                // Error: cancelled
   void finish(Side side);
   void reset(Side side);
   void release(Side side);  // the handle goes; resets unless finished both ways

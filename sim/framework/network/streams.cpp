@@ -45,6 +45,10 @@ class SimStream final : public io::Stream {
     return conduit == nullptr || conduit->arrived(side_);
   }
   std::string peer() const override { return peer_; }
+  Result<void> wait_for_reset() {
+    Conduit* const conduit = conduit_at();
+    return conduit == nullptr ? gone() : conduit->wait_broken(side_);
+  }
 
  private:
   static std::unexpected<Error> gone() { return fail(Code::cancelled, "the process is gone"); }
@@ -100,6 +104,10 @@ class SimListener final : public io::Listener {
 };
 
 }  // namespace
+
+Result<void> wait_for_reset(io::Stream& stream) {
+  return dynamic_cast<SimStream&>(stream).wait_for_reset();
+}
 
 Result<std::unique_ptr<io::Listener>> SimStreams::listen(std::string_view address) {
   auto listener = std::make_unique<SimListener>(shard_);

@@ -30,6 +30,10 @@ class SimStreams final : public io::Streams {
   Shard& shard_;
 };
 
+// For a stream of SimStreams whose input has ended, so that a read would return at once.
+// Error: cancelled.
+Result<void> wait_for_reset(io::Stream& stream);
+
 class SimNames final : public io::Names {
  public:
   explicit SimNames(Shard& shard) : shard_(shard) {}

@@ -8,6 +8,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/check.h"
 #include "sim/framework/disk/disk_store.h"
+#include "sim/framework/disk/losses.h"
 #include "sim/framework/network/network.h"
 #include "sim/framework/system.h"
 #include "sim/framework/tables/tables.h"
@@ -41,6 +42,14 @@ HostClocks::Shape draw_clocks(Universe& universe, std::uint32_t number, bool hel
           .wall_ppm = within(weather.wall_ppm),
           .wall_offset = Duration(within(nanos(weather.wall_offset))),
           .begin = begin};
+}
+
+void cut_power_of_disk(Universe& universe, DiskStore& disk, Life life) {
+  if (!universe.recorder.telling()) return disk.power_loss();
+  for (const std::string& line : lose_power_and_explain(disk)) {
+    universe.recorder.tell(
+        {.what = trace::What::mark, .life = life, .name = "disk.lost", .detail = line});
+  }
 }
 
 }  // namespace
@@ -158,7 +167,7 @@ void Host::crash(Death death) {
   universe_.loop.end_life(number_);
   if (death == Death::power_loss) {
     powered_ = false;
-    disk_->power_loss();
+    cut_power_of_disk(universe_, *disk_, life_);
     clocks_.power_up(universe_.loop.now());
   }
   universe_.network().host_died(*this, death);
