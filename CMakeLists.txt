@@ -17,7 +17,7 @@ set(COLD_CODE
   engine/migration engine/registry engine/s3 engine/schedule engine/scrub engine/serverless faults
   net net/client net/config net/dev net/migration net/orchestration net/processes net/serverless net/tools net/verbs
   net/runner sim sim/framework sim/framework/api sim/framework/bucket sim/framework/cli sim/framework/selftest
-  sim/framework/shrink sim/framework/sweep sim/framework/trace
+  sim/framework/shrink sim/framework/sweep sim/framework/trace sim/posix sim/posix/guest sim/posix/kernel
   sim/perdure sim/perdure/cluster sim/perdure/contract sim/perdure/fakes/kafka sim/perdure/fakes/s3 sim/perdure/fakes/serverless
   sim/perdure/workloads sim/perdure/workloads/backup sim/perdure/workloads/components sim/perdure/workloads/flow
   sim/perdure/workloads/generator sim/perdure/workloads/procedures sim/perdure/workloads/races sim/perdure/workloads/rehearsal sim/perdure/workloads/scripts
@@ -41,6 +41,10 @@ proto(sim_text sim/framework/scenario.proto)
 proto(sim_trace_file sim/framework/trace/trace_file.proto)
 room(sim/framework     ON engine/base engine/io host host/input faults USES fmt cli11 json sim_text sim_trace_file)
 room(sim/framework/api ON sim/framework engine/base engine/io host faults USES fmt dl backtrace)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)  # Neither program links it.
+room(sim/posix         ON sim/framework/api sim/framework engine/base engine/io host USES fmt dl context)
+include(cmake/posix.cmake)
+endif()
 # The page's parts go into the program as they are (sim/framework/trace/page.h).
 set(page ${CMAKE_SOURCE_DIR}/sim/framework/trace)
 set_source_files_properties(${page}/page.cpp PROPERTIES COMPILE_DEFINITIONS PERDURE_PAGE_FOLDER="${page}"
@@ -50,7 +54,7 @@ endif()
 if(NOT PERDURE_SERVER)
   if(PROJECT_IS_TOP_LEVEL)
     include(cmake/install.cmake)
-    package(ROOMS sim/framework/api net/runner)
+    package(ROOMS sim/framework/api net/runner ${POSIX_MODULE})
   else()
     include(cmake/subproject.cmake)
   endif()
@@ -184,7 +188,7 @@ endif()
 include(cmake/install.cmake)
 install(TARGETS perdure RUNTIME DESTINATION bin COMPONENT server)
 if(PERDURE_SIMULATOR)
-  package(ROOMS sdk/serve sim compat/query sim/framework/api net/runner)
+  package(ROOMS sdk/serve sim compat/query sim/framework/api net/runner ${POSIX_MODULE})
   include(cmake/coverage.cmake)
   include(cmake/package.cmake)
   debian_package()

@@ -78,7 +78,7 @@ function(compile_as class target)
   endif()
   if(ARGN)
     set(headers ${ARGN})
-  elseif(target MATCHES "^(engine_(base|io)|faults|host|net_(loop|disk|sockets|random|runner)|sim_framework|sim_tools_mutation)")
+  elseif(target MATCHES "^(engine_(base|io)|faults|host|net_(loop|disk|sockets|random|runner)|sim_framework|sim_posix|sim_tools_mutation)")
     set(headers io)  # These include nothing of the server.
   elseif(target MATCHES "^sim")
     set(headers sim)

@@ -5,12 +5,13 @@
 #     include/perdure/sdk/sdk.h …                  their headers, from the root of the tree,
 #     lib/cmake/Perdure/PerdureConfig.cmake        and the package
 #
-# A room is a target of the package, Perdure::sdk, Perdure::sim, with what it links; four
+# A room is a target of the package, Perdure::sdk, Perdure::sim, with what it links; five
 # have a name more, for those who do not know the house:
 #
 #     Perdure::handlers     handlers, and serving them         sdk/serve
 #     Perdure::simulator    scenarios, and perdure-sim         sim
 #     Perdure::framework    simulating a system of your own    sim/framework/api
+#     Perdure::posix        the same for unchanged code        sim/posix
 #     Perdure::runner       running its nodes                  net/runner
 #
 # The package file is written from the targets themselves, as they are: a library that a

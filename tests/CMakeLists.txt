@@ -46,6 +46,12 @@ tests(tests/sim              ON sim host)
 tests(tests/framework        ON sim/framework/api net/runner)
 set_source_files_properties(framework/real_world_test.cpp PROPERTIES COMPILE_OPTIONS -g1  # The reports name its lines.
                             SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
+if(TARGET sim_posix AND NOT PERDURE_SANITIZE MATCHES thread)
+  tests(tests/posix ON sim/posix)
+  target_sources(tests_posix PRIVATE posix/call_sequence.cpp)
+  set_source_files_properties(posix/process_test.cpp PROPERTIES COMPILE_OPTIONS -g1
+                              SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
+endif()
 if(NOT PERDURE_SANITIZE)  # A sanitizer has its own allocator.
   tests(tests/net/allocator ON net/allocator mimalloc)
 endif()

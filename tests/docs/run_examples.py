@@ -25,7 +25,9 @@ from ports import free_port
 
 E2E = manual.ROOT / "tests" / "e2e"
 PYTHON_SDK = manual.ROOT / "build" / "sdks" / "python" / "bin"
-OWN_SYSTEM = manual.ROOT / "docs/user/simulate_your_system.md"  # own_system.py runs it
+# own_system.py runs these pages, by the name of each one's example.
+TUTORIALS = {"replicated_register": manual.ROOT / "docs/user/simulate_your_system.md",
+             "existing_code": manual.ROOT / "docs/user/simulate_existing_code.md"}
 TIMEOUT_S = 30
 DOWNLOAD_TIMEOUT_S = 400
 PORT = re.compile(r"(localhost:|127\.0\.0\.1:|listen\()(\d{4})\b")
@@ -162,7 +164,8 @@ def main() -> int:
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     build = pathlib.Path(sys.argv[1]).resolve()
-    pages = [pathlib.Path(name) for name in sys.argv[2:]] or [page for page in manual.pages() if page != OWN_SYSTEM]
+    pages = [pathlib.Path(name) for name in sys.argv[2:]]
+    pages = pages or [page for page in manual.pages() if page not in TUTORIALS.values()]
     subprocess.run([E2E / "install"], check=True)
     subprocess.run([manual.ROOT / "tests" / "sdks" / "build", "python"], check=True, stdout=subprocess.DEVNULL)
     token_prefix = token_prefix_of(build)

@@ -343,10 +343,11 @@ def fetch(run: Run) -> str:
 
 
 def tutorial(run: Run) -> str:
-    """Follow "Simulate your own system" with the last commit, fetched and installed without the server, once."""
-    ways = ("fetch", "install")
+    """Follow the framework's tutorials with the last commit, fetched and installed without the server, once."""
+    ways = (("fetch", "replicated_register"), ("install", "replicated_register"), ("fetch", "existing_code"))
     script = ROOT / "tests/docs/own_system.py"
-    return "; ".join(f"{way}: {run.require(way, sys.executable, script, way).splitlines()[-1]}" for way in ways)
+    outputs = {"-".join(way): run.require("-".join(way), sys.executable, script, *way) for way in ways}
+    return "; ".join(f"{name}: {output.splitlines()[-1]}" for name, output in outputs.items())
 
 
 def services(run: Run) -> str:
