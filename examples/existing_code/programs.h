@@ -5,8 +5,8 @@
 extern "C" {
 #endif
 
-// tickets serve PORT OTHER_HOST:PORT...    issues numbers, each at most once
-// tickets take COUNT HOST:PORT...          asks for that many at the same time, and prints them
+// tickets serve HOST:PORT OTHER_HOST:PORT...    issues numbers, each at most once
+// tickets take COUNT HOST:PORT...               asks for that many at once, and prints them
 int tickets_main(int argc, char** argv);
 
 // Each of these prints "found N" with the counter in its database, and then "committed N" after

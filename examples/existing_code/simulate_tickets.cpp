@@ -1,6 +1,7 @@
-// Three ticket servers and their clients. No ticket may be issued twice.
+// Ticket servers and their clients. No ticket may be issued twice.
 #include <set>
 #include <string>
+#include <vector>
 
 #include "programs.h"
 #include "sim/posix/posix.h"
@@ -10,13 +11,21 @@ using namespace std::chrono_literals;
 
 namespace {
 
-void simulate(framework::Simulation& simulation) {
-  simulation.add_node(
-      "n1", posix::program(tickets_main, {"tickets", "serve", "7000", "n2:7000", "n3:7000"}));
-  simulation.add_node(
-      "n2", posix::program(tickets_main, {"tickets", "serve", "7000", "n3:7000", "n1:7000"}));
-  simulation.add_node(
-      "n3", posix::program(tickets_main, {"tickets", "serve", "7000", "n1:7000", "n2:7000"}));
+using Words = std::vector<std::string>;
+
+Words with_addresses(Words command, const Words& nodes, const std::string& left_out = "") {
+  for (const std::string& node : nodes) {
+    if (node != left_out) command.push_back(node + ":7000");
+  }
+  return command;
+}
+
+void simulate(framework::Simulation& simulation, const Words& nodes) {
+  for (const std::string& node : nodes) {
+    simulation.add_node(
+        node, posix::program(tickets_main,
+                             with_addresses({"tickets", "serve", "0.0.0.0:7000"}, nodes, node)));
+  }
   simulation.allow_all_faults();
 
   std::set<std::string> issued;
@@ -25,7 +34,7 @@ void simulate(framework::Simulation& simulation) {
       simulation.fail("unique", "ticket " + std::string(ticket) + " was issued twice");
   };
   const io::Main take = posix::program(
-      tickets_main, {"tickets", "take", "3", "n1:7000", "n2:7000", "n3:7000"}, {.on_line = record});
+      tickets_main, with_addresses({"tickets", "take", "3"}, nodes), {.on_line = record});
   simulation.add_workload([&](io::Process& client, framework::Step /*step*/) { take(client); },
                           {.clients_max = 2, .operations_max = 12});
   // If the servers never recover, this client does not finish, and the seed fails.
@@ -43,9 +52,12 @@ void simulate(framework::Simulation& simulation) {
 int main(int argc, char** argv) {
   return framework::run_program(
       argc, argv,
-      {{.name = "faults", .description = "Tickets are unique under all faults.", .body = simulate},
-       {.name = "calm",
-        .description = "The same with next to no faults.",
-        .body = simulate,
+      {{.name = "cluster",
+        .description = "Three nodes under all faults.",
+        .body =
+            [](framework::Simulation& simulation) { simulate(simulation, {"n1", "n2", "n3"}); }},
+       {.name = "single",
+        .description = "One node, with next to no faults.",
+        .body = [](framework::Simulation& simulation) { simulate(simulation, {"n1"}); },
         .faults_for = 1ms}});
 }

@@ -27,11 +27,14 @@ using Addresses = std::vector<std::string>;
 
 constexpr long block_size = 5;
 
+std::string host_of(const std::string& address) { return address.substr(0, address.find(':')); }
+std::string port_of(const std::string& address) { return address.substr(address.find(':') + 1); }
+
 // Returns the response, or nothing.
 std::string call(const std::string& address, const std::string& request, int timeout_s) {
   tcp::iostream stream;
   stream.expires_after(std::chrono::seconds(timeout_s));
-  stream.connect(address.substr(0, address.find(':')), address.substr(address.find(':') + 1));
+  stream.connect(host_of(address), port_of(address));
   std::string response;
   stream << request << "\n" << std::flush;
   return std::getline(stream, response) && !stream.eof() ? response : "";
@@ -129,10 +132,11 @@ void accept_next(tcp::acceptor& acceptor, Node& node) {
   });
 }
 
-int serve(int port, Addresses others) {
+int serve(const std::string& address, Addresses others) {
   Node node(std::move(others));
   asio::io_context context;
-  tcp::acceptor acceptor(context, {tcp::v4(), static_cast<unsigned short>(port)});
+  tcp::acceptor acceptor(
+      context, *tcp::resolver(context).resolve(host_of(address), port_of(address)).begin());
   accept_next(acceptor, node);
   std::vector<std::thread> pool(4);
   for (std::thread& thread : pool) thread = std::thread([&] { context.run(); });
@@ -162,10 +166,10 @@ int take(int count, const Addresses& nodes) {
 
 int tickets_main(int argc, char** argv) {
   const Addresses words(argv, argv + argc);
-  if (argc >= 3 && words[1] == "serve")
-    return serve(std::stoi(words[2]), {words.begin() + 3, words.end()});
+  if (argc >= 3 && words[1] == "serve") return serve(words[2], {words.begin() + 3, words.end()});
   if (argc >= 4 && words[1] == "take")
     return take(std::stoi(words[2]), {words.begin() + 3, words.end()});
-  std::fputs("usage: tickets serve PORT OTHER_HOST:PORT... | take COUNT HOST:PORT...\n", stderr);
+  std::fputs("usage: tickets serve HOST:PORT OTHER_HOST:PORT... | take COUNT HOST:PORT...\n",
+             stderr);
   return 2;
 }

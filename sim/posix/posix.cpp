@@ -19,8 +19,7 @@ Exit run(io::Process& host, const std::function<int()>& main, const Options& opt
   framework::Simulation::Run* const current = framework::Simulation::Run::current();
   const bool is_called_in_a_simulation = current != nullptr;
   CHECK(is_called_in_a_simulation);
-  const bool is_called_by_the_scenario_and_not_by_a_guest = !is_guest;
-  CHECK(is_called_by_the_scenario_and_not_by_a_guest);
+  sim::refuse_in_guest_process();
   std::string mistake = main ? "" : "posix::run() has no function to run";
   for (const std::string& variable : options.environment) {
     if (!variable.contains('=') || variable.starts_with('='))

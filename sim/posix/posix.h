@@ -9,7 +9,8 @@
 //
 // Each run is a process that is forked from the simulation. It sees the scenario's variables as
 // they are at that moment, and its changes to them, or to global variables, stay its own. It
-// reports to the scenario through its standard output and its exit status.
+// reports to the scenario through its standard output and its exit status. A call on the
+// Simulation, a History or the io::Process fails the seed.
 #pragma once
 
 #include <functional>
@@ -23,8 +24,8 @@ namespace perdure::posix {
 
 struct Options {
   std::vector<std::string> environment = {};  // "NAME=value". Otherwise it has only TZ=UTC.
-  // Receives each line of the standard output, without its newline, as soon as it is written. It
-  // runs in the scenario's process, and must not wait.
+  // Receives each line of the standard output, without its newline, as soon as it is written, or
+  // each MiB of a longer line. It runs in the scenario's process, and must not wait.
   std::function<void(std::string_view line)> on_line = {};
 };
 

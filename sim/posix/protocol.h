@@ -57,7 +57,8 @@ struct Command {
   long result = 0;  // of the thread's last call
   SystemCall call = {};
   std::int64_t monotonic_ns = 0, real_ns = 0;
-  std::uint64_t locks_left = 0;  // until call_switch_threads; 0: no limit
+  std::uint64_t locks_left = 0;   // until call_switch_threads; 0: no limit
+  bool wakes_spuriously = false;  // from its next wait for a condition
 };
 
 struct Report {

@@ -61,6 +61,13 @@ TEST(InATest, AFailedCheckOfTheUsersCodeIsAFinding) {
   EXPECT_TRUE(message.contains("failed: check-failed (/home/sim/node.cpp:7)")) << message;
 }
 
+TEST(InATest, AFailedExpectationInTheScenarioIsAFinding) {
+  const auto expects = [](Simulation&, io::Process&) { EXPECT_EQ(1, 2) << "in a node"; };
+  const std::string message = passes(node_that_runs(expects), {"--seeds", "1"}).message();
+  EXPECT_TRUE(message.contains("failed: assertion (")) << message;
+  EXPECT_TRUE(message.contains("in a node")) << message;
+}
+
 TEST(InATest, ARunThatDependsOnItsProcessIsReported) {
   const auto uses_pid = [](Simulation&, io::Process& process) {
     process.trace.event(io::Level::info, "started", {{"process", ::getpid()}});

@@ -78,6 +78,23 @@ class Mistakes(unittest.TestCase):
                                  "-ex", "backtrace 1", "--args", "./plain", "replay", token)
             self.assertRegex(output, rf"(?s)SIGSEGV.*#0 .*{place_of('segfault')}")
 
+    def test_a_swallowed_crash_is_a_hang(self):
+        self.assertIn("failed: hang (", self.find("./plain", "swallow")[0])
+
+    @unittest.skipUnless(HAS_POSIX, "needs x86-64")
+    def test_gdb_follows_a_chosen_guest(self):
+        _, token = self.find("./plain", "guest_segfault")
+        token = token.replace("guest_segfault", "guest")
+        output = self.output(0, "gdb", "-batch", "-ex", "handle SIGSYS nostop noprint", "-ex", "break write_address",
+                             "-ex", "run", "--args", "./plain", "replay", token, "--debug", "n1.2")
+        self.assertRegex(output, r"Breakpoint 1, .*write_address")
+        self.assertIn("needs a debugger", self.output(64, "./plain", "replay", token, "--debug", "n1.2"))
+
+    @unittest.skipUnless(HAS_POSIX, "needs x86-64")
+    def test_a_program_that_always_fails_gets_a_warning(self):
+        output = self.output(0, "./plain", "run", "--scenario", "guest_fails", "--seeds", "20")
+        self.assertIn("programs on n1 exited with an error", output)
+
     def test_the_real_runner_reports_an_overflow(self):
         self.assertIn("fiber 'greedy' overflowed", self.output(-signal.SIGSEGV, "./plain", "real", "65536"))
         self.output(0, "./plain", "real", "200000")

@@ -26,7 +26,7 @@
 
 namespace {
 
-constexpr int first_descriptor = 3, descriptor_count = 8;
+constexpr int first_descriptor = 64, descriptor_count = 8;
 
 class Sequence {
  public:
@@ -231,7 +231,7 @@ void Sequence::readiness_call() {
 }
 
 void Sequence::pipe_call() {
-  constexpr int epoll = 20;
+  constexpr int epoll = 100;
   if (log.empty()) ::dup2(::epoll_create1(0), epoll), ::close(first_descriptor);
   const int descriptor = any_descriptor();
   std::array<int, 2> ends = {-1, -1};
@@ -280,7 +280,7 @@ void Sequence::pipe_call() {
 }
 
 void Sequence::socket_call() {
-  constexpr int listener = 20;
+  constexpr int listener = 100;
   auto* const address = reinterpret_cast<sockaddr*>(&listening_);
   socklen_t size = sizeof listening_;
   if (log.empty()) {

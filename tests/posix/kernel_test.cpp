@@ -20,12 +20,10 @@ std::string on_real_kernel(CallFamily family, std::uint64_t seed, int calls, uns
   EXPECT_NE(::mkdtemp(directory.data()), nullptr);
   sim::cli::Heard heard = sim::cli::in_child(60, [&](const sim::cli::Say& say) {
     CHECK(::chdir(directory.c_str()) == 0);
-    // The sequence needs the low descriptors.
-    constexpr int spare = 100, count = 30;
-    for (int each = 3; each < count; ++each) ::dup2(each, spare + each), ::close(each);
-    const std::string log = run_call_sequence(family, seed, calls, settle_us);
-    for (int each = 3; each < count; ++each) ::dup2(spare + each, each);
-    say("log", log);
+    constexpr int first_given = 64;  // to a guest
+    while (::dup(STDERR_FILENO) < first_given - 1) continue;
+    ::close_range(first_given, ~0U, 0);
+    say("log", run_call_sequence(family, seed, calls, settle_us));
   });
   std::filesystem::remove_all(directory);
   return heard.pieces["log"];

@@ -7,6 +7,7 @@
 #include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -151,6 +152,44 @@ TEST(GuestThreads, ALoopThatPollsLetsTimePass) {
   EXPECT_EQ(run_guest(main).exit.status, 7);
 }
 
+TEST(GuestThreads, ALoopThatPollsUnderALockLetsOthersRun) {
+  const auto main = [] {
+    std::mutex mutex;
+    pthread_spinlock_t spin = {};
+    ::pthread_spin_init(&spin, 0);
+    bool is_done = false;
+    const std::jthread worker([&] {
+      std::this_thread::sleep_for(1ms);
+      ::pthread_spin_lock(&spin);
+      std::scoped_lock{mutex}, is_done = true;
+      std::this_thread::sleep_for(10ms);
+      ::pthread_spin_unlock(&spin);
+    });
+    while (std::scoped_lock{mutex}, !is_done) continue;
+    return ::pthread_spin_lock(&spin);
+  };
+  EXPECT_EQ(outputs_of(20, main), std::set<std::string>{""});
+}
+
+TEST(GuestThreads, AWaitForAConditionMayEndEarly) {
+  const auto main = [] {
+    std::mutex mutex;
+    std::condition_variable changed;
+    bool is_set = false;
+    std::unique_lock lock(mutex);
+    const std::jthread setter([&] {
+      std::this_thread::sleep_for(1s);
+      std::scoped_lock{mutex}, is_set = true;
+      changed.notify_one();
+    });
+    changed.wait(lock);  // NOLINT(bugprone-spuriously-wake-up-functions): the bug to be found
+    std::cout << is_set;
+    lock.unlock();
+    return 0;
+  };
+  EXPECT_EQ(outputs_of(150, main), (std::set<std::string>{"0", "1"}));
+}
+
 TEST(GuestThreads, ACycleOfMutexesIsADeadlockAlthoughAnotherThreadRuns) {
   const Outcome outcome = run_guest([] {
     const auto lock_both = [](std::mutex& first, std::mutex& second) {
@@ -217,7 +256,8 @@ TEST(GuestProcess, ASeedDecidesTimeRandomnessAndAddresses) {
     ::close(::mkstemp(name.data()));
     std::cout << drawn << " " << std::random_device()() << " "
               << std::ifstream("/dev/urandom").get() << " " << std::time(nullptr) << " "
-              << Clock::now().time_since_epoch().count() << " " << ::getpid();
+              << Clock::now().time_since_epoch().count() << " " << ::getpid() << " "
+              << __builtin_ia32_rdtsc();
     // The sanitizer's allocator is the simulator's.
     if (!host::has_address_sanitizer())
       std::cout << name << " " << std::make_unique<int>().get() << " " << &drawn;
@@ -279,7 +319,10 @@ TEST(GuestNetwork, ALargeStreamArrivesWholeAfterItsWriterHasClosed) {
   constexpr std::size_t size = 3'000'000;
   const io::Main node = server([](int connection) {
     const std::string bytes(size, 'x');
-    CHECK(::write(connection, bytes.data(), size) == size);
+    constexpr std::size_t piece = 1000;
+    CHECK(::write(connection, bytes.data(), size / 2) == size / 2);
+    for (std::size_t i = 0; i < size / 2; i += piece)
+      CHECK(::write(connection, bytes.data(), piece) == piece);
     ::close(connection);
   });
   const auto main = [] {
@@ -329,8 +372,8 @@ TEST(GuestNetwork, ARequestToAHostWithoutPowerIsResetWhenItReturns) {
 }
 
 TEST(GuestFindings, AnUnsupportedCallIsNamedWithItsPlace) {
-  expect_finding(run_guest([] { return ::symlink("a", "b") + 1; }), "unsupported-call", "symlink()",
-                 "::symlink");
+  expect_finding(run_guest([] { return ::mkfifo("a", 0600) + 1; }), "unsupported-call", "mknodat()",
+                 "::mkfifo");
   expect_finding(run_guest([] { return ::fork() + 1; }), "unsupported-call", "a new process",
                  "::fork");
   const auto udp = [] { return ::socket(AF_INET, SOCK_DGRAM, 0) + 1; };
@@ -341,6 +384,33 @@ TEST(GuestFindings, AnUnsupportedCallIsNamedWithItsPlace) {
     return result;
   };
   expect_finding(run_guest(raw), "unsupported-call", "acct()", "asm volatile");
+}
+
+TEST(GuestFindings, ARealFileIsRefused) {
+  const int real = ::open("/dev/null", O_WRONLY);
+  const auto main = [real] {
+    for (int i = 0; i < 20; ++i) ::open("simulated", O_WRONLY | O_CREAT, 0600);
+    return static_cast<int>(::write(real, "x", 1));
+  };
+  expect_finding(run_guest(main), "unsupported-call", "a real file", "::write");
+  ::close(real);
+}
+
+TEST(GuestFindings, ACallOnTheSimulationIsRefused) {
+  using Call = void (*)(framework::Simulation&, io::Process&);
+  for (const Call call : std::initializer_list<Call>{
+           [](auto& simulation, auto& /*host*/) { simulation.fail("lost", ""); },
+           [](auto& simulation, auto& /*host*/) { simulation.crash("n1", 1s); },
+           [](auto& /*simulation*/, auto& host) { (void)host.fibers.sleep_until(io::never); },
+           [](auto& /*simulation*/, auto& host) { (void)host.disk.list(""); }}) {
+    const auto body = [call](framework::Simulation& simulation) {
+      simulation.add_node("n1", [&](io::Process& host) {
+        posix::run(host, [&] { return call(simulation, host), 0; });
+      });
+      simulation.run();
+    };
+    EXPECT_TRUE(framework::detail_of({.body = body}).contains("cannot use Simulation"));
+  }
 }
 
 int* volatile nowhere = nullptr;

@@ -42,7 +42,8 @@ Symptom symptom_of(const Death& death, std::string_view last_line) {
       return {"exit", "exit() was called", "return from the node's function instead"};
     case Death::Cause::hang:
       return {"hang", fmt::format("no wait for {} of processor time", message),
-              "if that is right, raise Scenario::hang_after"};
+              "a `catch (...)` in a loop may have swallowed a crash; if the code only computes, "
+              "raise Scenario::hang_after"};
     case Death::Cause::blocked:
       return {"deadlock", "a wait for a real lock blocks the whole simulation",
               "another fiber may hold it across a wait; use io::Event, or Perdure::posix"};

@@ -114,6 +114,8 @@ void on_tick(const siginfo_t& info, const void* context) {
 
 void on_signal(int signal, siginfo_t* info, void* context) {
   if (signal == tick_signal) return on_tick(*info, context);
+  const auto& emulate = watch_state().options.emulate;
+  if (signal == SIGSEGV && info->si_code == SI_KERNEL && emulate && emulate(context)) return;
   const bool is_overflow = host::is_stack_overflow(*info, context);
   report_death(is_overflow ? Death::Cause::overflow : Death::Cause::signal, context,
                [&](Death& death) {

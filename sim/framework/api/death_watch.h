@@ -21,6 +21,8 @@ class DeathWatch {
     Duration hang_after = {};  // of processor time
     // The code's calls reach a simulated kernel, so it may exit, and cannot wait for a real lock.
     bool is_guest_process = false;
+    // Gets the context of a SIGSEGV. Returns true if the code can go on.
+    std::function<bool(void* context)> emulate = {};
     std::function<void()> before_report = {};
     std::function<void(Death&)> report;
   };

@@ -12,6 +12,9 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <cstdio>
+#include <cstdlib>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,6 +22,18 @@
 #include "sim/framework/api/in_test.h"
 
 namespace perdure::framework {
+
+// The seeds run in other processes, where GoogleTest would only record a failed expectation. This
+// makes it a failed assertion of the seed.
+class AbortAtFailure : public testing::EmptyTestEventListener {
+  void OnTestPartResult(const testing::TestPartResult& result) override {
+    if (!result.failed()) return;
+    std::string summary = result.summary();
+    std::ranges::replace(summary, '\n', ' ');
+    std::fprintf(stderr, "\nAssertion of GoogleTest failed: %s\n", summary.c_str());
+    std::abort();
+  }
+};
 
 // `options` are those of the subcommand `run`. A failure's message has the command that replays it.
 inline testing::AssertionResult passes(Scenario scenario,
@@ -34,6 +49,8 @@ inline testing::AssertionResult passes(Scenario scenario,
     }
   }
   testing::Test::RecordProperty("scenario", scenario.name);
+  if (std::getenv("PERDURE_SIM") != nullptr)
+    testing::UnitTest::GetInstance()->listeners().Append(new AbortAtFailure());
   const TestRun run = run_in_test(std::move(scenario), options, "--gtest_filter=" + name);
   return testing::AssertionResult(run.exit_code == 0) << "\n" << run.output;
 }

@@ -1,6 +1,7 @@
 // The two ways into the command line: from main(), and from a unit test.
 #include <fmt/format.h>
 #include <sys/mman.h>
+#include <sys/personality.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -71,11 +72,21 @@ Result<void> validate(const Scenario& scenario) {
   return {};
 }
 
+// The libraries of a guest process may print or hash the address of a global variable. Returns
+// whether the next exec() will change that. A container may forbid it.
+bool fix_addresses() {
+  constexpr unsigned long query = 0xffffffff;
+  const auto current = static_cast<unsigned>(::personality(query));
+  return sim::cli::self().has_guest_processes && (current & ADDR_NO_RANDOMIZE) == 0 &&
+         ::personality(current | ADDR_NO_RANDOMIZE) >= 0;
+}
+
 int run_subcommand(std::vector<Scenario> scenarios, std::vector<std::string> arguments) {
   if (scenarios.empty()) {
     std::cerr << "the program has no scenario; pass at least one to run_program()\n";
     return sim::cli::bad_usage;
   }
+  if (fix_addresses()) sim::cli::exec_subcommand(sim::cli::this_executable, arguments);
   CHECK(own_scenarios().empty());  // The registry below points into this vector.
   own_scenarios() = std::move(scenarios);
   std::vector<sim::Scenario> registered;
@@ -113,6 +124,7 @@ TestRun run_in_child(const std::vector<std::string>& arguments) {
       ::unsetenv(name);
     }
     ::setenv("GTEST_ALSO_RUN_DISABLED_TESTS", "1", 1);
+    (void)fix_addresses();
     sim::cli::exec_subcommand(sim::cli::this_executable, arguments);
   }
   int status = 0;

@@ -12,6 +12,7 @@
 #include "sim/framework/api/real_world.h"
 #include "sim/framework/api/simulation.h"
 #include "sim/framework/scenario.h"
+#include "sim/framework/world/guest_process.h"
 
 namespace perdure::framework {
 
@@ -35,7 +36,10 @@ struct Simulation::Run {
   Run& operator=(const Run&) = delete;
   static Run* current();  // null outside of a seed
 
-  sim::Universe& universe() { return experiment.universe(); }
+  sim::Universe& universe() {
+    sim::refuse_in_guest_process();
+    return experiment.universe();
+  }
   void misuse(std::string detail);
   // Reports a misuse, and returns false, if run() has been called.
   bool is_setting_up(std::string_view function);

@@ -70,9 +70,9 @@ Simulation::Run::~Run() { current_run = nullptr; }
 Simulation::Run* Simulation::Run::current() { return current_run; }
 
 sim::Host* Simulation::Run::running_host() {
-  if (universe().loop.fiber() == 0) return nullptr;
+  if (!has_run) return nullptr;
   for (const Member& member : members) {
-    if (member.host != nullptr && member.host->up() &&
+    if (member.host != nullptr && member.host->guest() != nullptr &&
         member.host->shard(0).fibers().self() != io::FiberId())
       return member.host;
   }
@@ -80,6 +80,7 @@ sim::Host* Simulation::Run::running_host() {
 }
 
 void Simulation::Run::misuse(std::string detail) {
+  sim::refuse_in_guest_process();
   experiment.report({.check = "harness.usage", .subject = "scenario", .detail = std::move(detail)});
 }
 
@@ -256,6 +257,7 @@ bool Simulation::run() {
 }
 
 void Simulation::fail(std::string check, std::string detail) {
+  sim::refuse_in_guest_process();
   run_.experiment.report(
       {.check = std::move(check), .subject = "scenario", .detail = std::move(detail)});
 }
@@ -273,7 +275,7 @@ sim::Verdict run_seed(const Scenario& scenario, const sim::Config& config) {
   Simulation::Run run(scenario, exempted);
   const DeathWatch watch(
       {.progress =
-           [&run] { return run.universe().loop.fiber() != 0 ? run.universe().loop.event() : 0; },
+           [&run] { return run.running_host() != nullptr ? run.universe().loop.event() : 0; },
        .hang_after = scenario.hang_after,
        .report = [&run](Death& death) { report_to_parent(run, death); }});
   Simulation simulation(run);

@@ -28,8 +28,10 @@ bool is_standard_template(const SourceFrame& frame) {
 }
 
 bool is_of_framework(const SourceFrame& frame) {
+  if (frame.line.contains("/sim/framework/api/")) return true;  // also in an installed header
   if (!frame.line.empty()) return is_source_in(frame.line, {"sim/", "host/", "engine/"});
-  return is_in_namespace(frame.function, "perdure::") || frame.function == "make_fcontext";
+  return is_in_namespace(frame.function, "perdure::") ||
+         is_in_namespace(frame.function, "testing::") || frame.function == "make_fcontext";
 }
 
 std::vector<SourceFrame> frames_of(const Stack& stack) {

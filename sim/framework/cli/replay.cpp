@@ -30,6 +30,12 @@ class Replay final : public Verb {
         .add_option("--break-at", break_at_,
                     "Raise SIGTRAP for a debugger before this event, given as event:N")
         ->type_name("EVENT");
+    if (self().has_guest_processes) {
+      command
+          .add_option("--debug", debugged_,
+                      "Under gdb, follow this process, such as n1.2 or client1.1/7")
+          ->type_name("PROCESS");
+    }
     command.add_option("--history", history_, "Write the client operations as JSON lines")
         ->type_name("FILE");
     command.add_flag("-v,--verbose", verbose_,
@@ -41,6 +47,11 @@ class Replay final : public Verb {
     const auto seed = find_seed(token_, force_);
     if (!seed) {
       std::cerr << seed.error().detail << "\n";
+      return bad_usage;
+    }
+    if (!debugged_.empty() && (!is_under_debugger() || !break_at_.empty())) {
+      std::cerr
+          << "--debug needs a debugger, as in `gdb --args`, and cannot be used with --break-at\n";
       return bad_usage;
     }
     Config config;
@@ -75,13 +86,14 @@ class Replay final : public Verb {
 
  private:
   // The first run was in a child process, which a debugger does not follow.
-  static void run_for_debugger(const OneSeed& seed, const trace::About& about) {
+  void run_for_debugger(const OneSeed& seed, const trace::About& about) const {
     std::cout << "\nrunning the seed again in this process, for the debugger\n";
     if (self().has_guest_processes)
       std::cout << "in gdb, first enter: handle SIGSYS nostop noprint\n";
     std::cout.flush();
     self().is_debugged = true;
-    self().debugged_incarnation = about.detail.substr(0, about.detail.find_first_of(" ,:"));
+    self().debugged_incarnation =
+        !debugged_.empty() ? debugged_ : about.detail.substr(0, about.detail.find_first_of(" ,:"));
     (void)seed.run({});
   }
 
@@ -158,7 +170,7 @@ class Replay final : public Verb {
     std::raise(SIGTRAP);
   }
 
-  std::string token_, break_at_, history_;
+  std::string token_, break_at_, history_, debugged_;
   bool force_ = false, verbose_ = false;
 };
 

@@ -41,6 +41,21 @@ void print_failure(const SeedResult& result) {
             << std::flush;
 }
 
+// A program of Perdure::posix with a wrong argument would otherwise pass every check.
+template <class Marks>
+void print_failing_programs(const Marks& marks) {
+  constexpr std::string_view prefix = "programs.failed.";
+  for (const auto& [mark, failed] : marks) {
+    if (!mark.starts_with(prefix)) continue;
+    const std::string host = mark.substr(prefix.size());
+    const std::uint64_t started = marks.at("programs.started." + host);
+    if (failed * 100 < started * 98) continue;
+    std::cout << fmt::format(
+        "warning: {} of the {} programs on {} exited with an error; `trace` shows their output\n",
+        failed, started, host);
+  }
+}
+
 }  // namespace
 
 std::string xml_escaped(std::string_view text) { return escaped(text); }
@@ -216,6 +231,7 @@ ExitCode Report::finish(double wall_seconds) {
     if (history->second.applicable > 1) missed.push_back(history->first);  // One may be unlucky.
   }
   print_unfired_triggers();
+  print_failing_programs(marks_);
   print_sums(wall_seconds);
   if (interruption() != 0) std::cout << "interrupted: the rest did not run\n";
   for (const auto& [scenario, why] : skipped_) std::cout << scenario << ": " << why << "\n";

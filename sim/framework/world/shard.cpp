@@ -13,6 +13,7 @@
 #include "sim/framework/system.h"
 #include "sim/framework/tables/tables.h"
 #include "sim/framework/world/choices.h"
+#include "sim/framework/world/guest_process.h"
 #include "sim/framework/world/held_fibers.h"
 #include "sim/framework/world/host.h"
 #include "sim/framework/world/ledger.h"
@@ -25,8 +26,14 @@ namespace perdure::sim {
 // Stands still within a turn.
 class Shard::ShardClock final : public io::Clock {
  public:
-  Instant steady() const override { return steady_; }
-  WallTime wall() const override { return wall_; }
+  Instant steady() const override {
+    refuse_in_guest_process();
+    return steady_;
+  }
+  WallTime wall() const override {
+    refuse_in_guest_process();
+    return wall_;
+  }
   void set(const HostClocks& clocks, Nanos t) {
     steady_ = clocks.steady(t);
     wall_ = clocks.wall(t);
@@ -183,7 +190,10 @@ io::World Shard::world() {
 
 Loop& Shard::loop() { return universe_.loop; }
 
-bool Shard::dead() const { return !universe_.loop.alive(life_); }
+bool Shard::dead() const {
+  refuse_in_guest_process();
+  return !universe_.loop.alive(life_);
+}
 
 bool Shard::effect() { return !dead() && host_.effect(); }
 

@@ -26,8 +26,6 @@ std::string prepare_guests();
 // After the fork. `channel` is the socket to the kernel.
 [[noreturn]] void become_guest(int channel, const GuestProgram& program);
 
-extern bool is_guest;
-
 // --- within guest/ ---
 
 // Returns once the kernel has resumed this thread. From then on its calls are simulated.
@@ -41,7 +39,8 @@ void maybe_switch_threads();  // at a lock
 Command& current_command();
 // Handles a call that needs nothing of the kernel. Returns false for any other.
 bool handle_locally(SystemCall& call, Address instruction, long& result);
-long real_call(const SystemCall& call);  // returns -errno
+long real_call(const SystemCall& call);     // returns -errno
+bool emulate_cycle_counter(void* context);  // of a fault; false for another instruction
 void find_sanitizer();
 
 }  // namespace perdure::posix

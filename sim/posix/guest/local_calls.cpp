@@ -5,8 +5,10 @@
 #include <sys/syscall.h>
 #include <sys/time.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <cstring>
 #include <ctime>
 #include <optional>
 #include <span>
@@ -112,6 +114,7 @@ std::optional<long> result_of_local(SystemCall& call, Address instruction) {
   }
   if (instruction >= sanitizer_begin && instruction < sanitizer_end) return real_call(call);
   switch (call.number) {
+    case SYS_mincore: return real_call(call);
     case SYS_brk:
     case SYS_mmap:
     case SYS_munmap:
@@ -137,6 +140,22 @@ bool handle_locally(SystemCall& call, Address instruction, long& result) {
   const std::optional<long> local = result_of_local(call, instruction);
   result = local.value_or(0);
   return local.has_value();
+}
+
+// The counter runs at 1 GHz, and never gives the same value twice.
+bool emulate_cycle_counter(void* context) {
+  constexpr std::string_view rdtsc = "\x0f\x31", rdtscp = "\x0f\x01\xf9";
+  static std::int64_t cycles = 0;
+  greg_t* const registers = static_cast<ucontext_t*>(context)->uc_mcontext.gregs;
+  const char* const code = pointer_in<const char>(registers[REG_RIP]);
+  const bool has_processor_id = std::strncmp(code, rdtscp.data(), rdtscp.size()) == 0;
+  if (!has_processor_id && std::strncmp(code, rdtsc.data(), rdtsc.size()) != 0) return false;
+  cycles = std::max(cycles + 100, current_command().monotonic_ns);
+  registers[REG_RAX] = cycles & 0xffffffff;
+  registers[REG_RDX] = cycles >> 32;
+  if (has_processor_id) registers[REG_RCX] = 0;
+  registers[REG_RIP] += std::ssize(has_processor_id ? rdtscp : rdtsc);
+  return true;
 }
 
 void find_sanitizer() {

@@ -3,12 +3,15 @@
 #include <arpa/inet.h>
 #include <dlfcn.h>
 #include <netdb.h>
+#include <pthread.h>
 #include <sys/socket.h>
 
 #include <cerrno>
 #include <string>
+#include <utility>
 
 #include "engine/base/check.h"
+#include "sim/framework/world/guest_process.h"
 #include "sim/posix/guest/guest.h"
 
 namespace perdure::posix {
@@ -52,6 +55,27 @@ PERDURE_LOCK_FUNCTION(pthread_rwlock_rdlock, true, false)
 PERDURE_LOCK_FUNCTION(pthread_rwlock_wrlock, true, false)
 PERDURE_LOCK_FUNCTION(pthread_rwlock_unlock, false, true)
 
+[[gnu::visibility("default")]] int replaced_spin_lock(pthread_spinlock_t* lock) asm(
+    "pthread_spin_lock");
+int replaced_spin_lock(pthread_spinlock_t* lock) {
+  maybe_switch_threads();
+  while (::pthread_spin_trylock(lock) != 0) ::sched_yield();
+  return 0;
+}
+
+[[gnu::visibility("default")]] int replaced_cond_wait(void* condition,
+                                                      void* mutex) asm("pthread_cond_wait");
+int replaced_cond_wait(void* condition, void* mutex) {
+  if (sim::is_guest_process && std::exchange(current_command().wakes_spuriously, false)) {
+    const int error = replaced_pthread_mutex_unlock(mutex);
+    return error != 0 ? error : replaced_pthread_mutex_lock(mutex);
+  }
+  // Without a version, dlsym() may return a function for an older layout of the condition.
+  static auto* const next = reinterpret_cast<decltype(&replaced_cond_wait)>(
+      ::dlvsym(RTLD_NEXT, "pthread_cond_wait", "GLIBC_2.3.2"));
+  return next(condition, mutex);
+}
+
 [[gnu::visibility("default")]] int replaced_getaddrinfo(const char* node, const char* service,
                                                         const addrinfo* hints,
                                                         addrinfo** found) asm("getaddrinfo");
@@ -59,7 +83,7 @@ int replaced_getaddrinfo(const char* node, const char* service, const addrinfo* 
                          addrinfo** found) {
   static decltype(&replaced_getaddrinfo) next = nullptr;
   original(next, "getaddrinfo");
-  if (!is_guest) return next(node, service, hints, found);
+  if (!sim::is_guest_process) return next(node, service, hints, found);
   addrinfo wanted = hints != nullptr ? *hints : addrinfo();
   std::string name = node != nullptr ? node : "";
   if (node != nullptr && (wanted.ai_flags & AI_NUMERICHOST) == 0) {
@@ -77,7 +101,7 @@ int replaced_getaddrinfo(const char* node, const char* service, const addrinfo* 
 hostent* replaced_gethostbyname(const char* node) {
   static decltype(&replaced_gethostbyname) next = nullptr;
   std::string name = node;
-  const int error = is_guest ? replace_by_address(name) : 0;
+  const int error = sim::is_guest_process ? replace_by_address(name) : 0;
   if (error == 0) return original(next, "gethostbyname")(name.c_str());
   h_errno = error == EAI_AGAIN ? TRY_AGAIN : HOST_NOT_FOUND;
   return nullptr;
@@ -85,7 +109,7 @@ hostent* replaced_gethostbyname(const char* node) {
 
 // AddressSanitizer calls these. Its leak check would trace the threads, which Linux does not know.
 [[gnu::weak, gnu::visibility("default")]] int has_no_leak_check() asm("__lsan_is_turned_off");
-int has_no_leak_check() { return is_guest ? 1 : 0; }
+int has_no_leak_check() { return sim::is_guest_process ? 1 : 0; }
 [[gnu::weak, gnu::visibility("default")]] void before_sanitizer_report() asm("__asan_on_error");
 void before_sanitizer_report() { stop_dispatch(); }
 

@@ -20,11 +20,10 @@
 #include "host/sanitizer.h"
 #include "sim/framework/api/death_watch.h"
 #include "sim/framework/api/real_world.h"
+#include "sim/framework/world/guest_process.h"
 #include "sim/posix/guest/guest.h"
 
 namespace perdure::posix {
-
-bool is_guest = false;
 
 namespace {
 
@@ -65,6 +64,7 @@ void set_up_memory() {
   // These would otherwise depend on what the simulator has freed.
   ::mallopt(M_MMAP_THRESHOLD, 1 << 20);
   ::mallopt(M_TRIM_THRESHOLD, 2 << 20);
+  ::mallopt(M_PERTURB, 0);  // Fresh arenas make even uninitialized bytes repeat.
   pthread_attr_t attributes;
   ::pthread_attr_init(&attributes);
   ::pthread_attr_setstacksize(&attributes, thread_stack_bytes);
@@ -107,7 +107,7 @@ std::string prepare_guests() {
 }
 
 void become_guest(int channel, const GuestProgram& program) {
-  is_guest = true;
+  sim::is_guest_process = true;
   const framework::RealWorldGuard::Exemption exemption;
   const auto own = static_cast<unsigned>(channel);
   if (own > STDERR_FILENO + 1) ::close_range(STDERR_FILENO + 1, own - 1, 0);
@@ -122,8 +122,10 @@ void become_guest(int channel, const GuestProgram& program) {
   const framework::DeathWatch watch({.progress = calls_reported,
                                      .hang_after = program.hang_after,
                                      .is_guest_process = true,
+                                     .emulate = emulate_cycle_counter,
                                      .before_report = stop_dispatch,
                                      .report = report_death});
+  ::prctl(PR_SET_TSC, PR_TSC_SIGSEGV);  // A virtual machine then switches processes more slowly.
   start_dispatch(channel);
   // This thread has the simulator's thread-local variables and a fiber's stack, so it ends here.
   pthread_t main_thread = {};

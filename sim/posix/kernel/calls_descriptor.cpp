@@ -53,13 +53,13 @@ class EventCounter final : public Description {
 };
 
 std::size_t read_into(Thread& thread, int descriptor, const Buffers& into) {
-  const std::shared_ptr<Description> source = thread.descriptors.get(descriptor);
+  const std::shared_ptr<Description> source = thread.descriptors.get_for_transfer(descriptor);
   fail_if(!source->is_readable(), EBADF);
   return into.scatter(source->read(thread, into.size(), 0));
 }
 
 std::size_t write_from(Thread& thread, int descriptor, const Buffers& from) {
-  const std::shared_ptr<Description> target = thread.descriptors.get(descriptor);
+  const std::shared_ptr<Description> target = thread.descriptors.get_for_transfer(descriptor);
   fail_if(!target->is_writable(), EBADF);
   return target->write(thread, from.gather(), 0);
 }
@@ -194,6 +194,13 @@ void add_descriptor_calls(CallTable& table) {
     return descriptor == target ? target : duplicate_to(thread, descriptor, target, 0);
   });
   table.add(SYS_dup3, duplicate_to);
+  table.add(SYS_close_range, [](Thread& thread, unsigned first, unsigned last, int flags) {
+    fail_if(first > last || flags != 0, EINVAL);
+    for (const auto& [number, entry] : std::map(thread.descriptors.entries)) {
+      if (std::cmp_greater_equal(number, first) && std::cmp_less_equal(number, last))
+        thread.process.close(number);
+    }
+  });
   table.add(SYS_fcntl, control_descriptor);
   table.add(SYS_ioctl, control_device);
   table.add(SYS_pipe2, open_pipe);

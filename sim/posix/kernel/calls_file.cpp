@@ -121,7 +121,8 @@ void add_file_calls(CallTable& table) {
     table.add(number,
               [](Thread& thread, int descriptor) { (void)thread.descriptors.at(descriptor); });
   // Libraries then use older calls.
-  table.add_constant({SYS_statx, SYS_copy_file_range, SYS_sendfile, SYS_io_uring_setup}, -ENOSYS);
+  table.add_constant({SYS_statx, SYS_copy_file_range, SYS_io_uring_setup}, -ENOSYS);
+  table.add_constant({SYS_sendfile}, -EINVAL);
 }
 
 }  // namespace perdure::posix

@@ -49,8 +49,8 @@ void sync_mapping(Thread& thread, Address address, std::size_t /*bytes*/, int fl
   fail_if(address % page_bytes != 0, EINVAL);
   const Mapping* const mapping = thread.machine.mappings.find(thread.guest, address);
   if (mapping == nullptr) return;
-  thread.machine.mappings.copy_to_file(mapping->file);
-  if ((flags & MS_SYNC) != 0) std::static_pointer_cast<RegularFile>(mapping->open_file)->sync();
+  if ((flags & MS_SYNC) == 0) return;  // Any later read of the file sees the changes anyway.
+  std::static_pointer_cast<RegularFile>(mapping->open_file)->sync();
 }
 
 long protect_mapping(Thread& thread, Address address, long bytes, int protection) {

@@ -263,6 +263,7 @@ void add_path_calls(CallTable& table) {
   });
   table.add(SYS_linkat, link_path);
   table.add(SYS_readlinkat, read_link);
+  table.add_constant({SYS_symlink, SYS_symlinkat}, -EPERM);  // as on a file system without them
   table.add(SYS_truncate, truncate_path);
   table.add(SYS_getcwd, get_directory);
   table.add(SYS_chdir, [](Thread& thread, Address path) {

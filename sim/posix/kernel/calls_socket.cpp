@@ -74,6 +74,7 @@ void require_plain_flags(int flags) {
 }
 
 std::size_t receive_into(Thread& thread, int descriptor, const Buffers& into, int flags) {
+  fail_if((flags & MSG_ERRQUEUE) != 0, EAGAIN);  // That queue is always empty.
   require_plain_flags(flags);
   const std::shared_ptr<Socket> socket = socket_at(thread, descriptor);
   std::string bytes = socket->read(thread, into.size(), flags);

@@ -7,6 +7,7 @@
 #include <sys/times.h>
 #include <sys/utsname.h>
 
+#include <algorithm>
 #include <csignal>
 
 #include "sim/posix/kernel/calls.h"
@@ -75,6 +76,12 @@ void control_process(Thread& thread, int option, Address argument) {
 
 void add_signal_calls(CallTable& table) {
   table.add(SYS_rt_sigaction, change_signal_action);
+  table.add(SYS_tgkill, [](Thread& thread, int /*process*/, int id, int signal) {
+    if (signal != 0) throw CallUnsupported{"any signal but SIGABRT"};
+    fail_if(std::ranges::none_of(thread.process.threads,
+                                 [id](const Thread& each) { return each.state.id == id; }),
+            ESRCH);
+  });
   table.add(SYS_sigaltstack, [](Thread& thread, Address /*wanted*/, Address earlier) {
     if (earlier != 0) thread.guest.write(earlier, stack_t{.ss_flags = SS_DISABLE});
   });

@@ -79,8 +79,9 @@ void Connection::send() {
 
       if (!count && count.error().code != Code::timed_out)
         return fail_with(has_peer_finished ? EPIPE : ECONNRESET);
+      const bool was_full = !has_space();
       unsent.erase(0, count.value_or(0));
-      if (count && part.size() >= buffer_bytes / 2) notify(POLLOUT);
+      if (was_full && has_space()) notify(POLLOUT);
     } else if (is_write_shut && !has_finished) {
       stream_->finish();
       has_finished = true;

@@ -21,6 +21,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void connect(const std::string& address);  // returns at once
   void adopt(std::unique_ptr<io::Stream> stream);
   void close(bool resets);
+  bool has_space() const { return unsent.size() < buffer_bytes / 2; }
   void wake_fibers() { changed_.notify_all(); }  // after a change to the members below
 
   Description* socket = nullptr;  // null before accept() and after close()

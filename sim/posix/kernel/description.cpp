@@ -1,6 +1,7 @@
 #include "sim/posix/kernel/description.h"
 
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <utility>
 
@@ -33,12 +34,17 @@ void Description::await(Thread& thread, std::uint32_t events, int message_flags,
 
 int Descriptors::add(std::shared_ptr<Description> description, int flags, int least) {
   int number = least;
-  for (auto at = entries.lower_bound(least); at != entries.end() && at->first == number; ++at)
-    ++number;
+  while (entries.contains(number)) number = number == STDERR_FILENO ? first_given : number + 1;
   fail_if(number >= count_max, EMFILE);
   entries[number] = {.description = std::move(description),
                      .closes_on_exec = (flags & O_CLOEXEC) != 0};
   return number;
+}
+
+std::shared_ptr<Description> Descriptors::get_for_transfer(int number) {
+  if (number > STDERR_FILENO && number < first_given && !entries.contains(number))
+    throw CallUnsupported{"a real file that was opened before the process started"};
+  return get(number);
 }
 
 Descriptors::Entry& Descriptors::at(int number) {

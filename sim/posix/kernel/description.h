@@ -64,14 +64,19 @@ class Description {
 class Descriptors {
  public:
   static constexpr int count_max = 4096;
+  // The numbers from 3 up to this one are not given out. A stream that was opened before the fork
+  // still has one of them, and must not write to a simulated file.
+  static constexpr int first_given = 64;
   struct Entry {
     std::shared_ptr<Description> description;
     bool closes_on_exec = false;
   };
 
-  // Returns the lowest free number from `least` on. Of `flags`, only O_CLOEXEC counts.
+  // Returns the lowest free number from `least` on, which may be any. Of `flags`, only O_CLOEXEC
+  // counts.
   int add(std::shared_ptr<Description> description, int flags, int least = 0);
-  Entry& at(int number);  // or fails with EBADF
+  std::shared_ptr<Description> get_for_transfer(int number);  // refuses such a stream
+  Entry& at(int number);                                      // or fails with EBADF
   std::shared_ptr<Description> get(int number) { return at(number).description; }
   template <class Kind>
   std::shared_ptr<Kind> get(int number, int error_if_other_kind) {

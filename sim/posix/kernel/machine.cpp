@@ -22,8 +22,8 @@ Machine::Machine(sim::Host& of_host)
       locks(world.fibers),
       mappings(store),
       became_idle_(world.fibers) {
-  const bool is_new_disk = store.list("").value().empty();
-  if (is_new_disk) CHECK(store.make_folder("tmp") && store.sync_folder(""));
+  if (!store.look_up(sim::DiskStore::root, "tmp"))
+    CHECK(store.make_folder("tmp") && store.sync_folder(""));
 }
 
 // The host's wall clock has only milliseconds. The rest comes from its steady clock.

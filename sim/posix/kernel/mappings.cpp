@@ -101,22 +101,30 @@ void Mappings::fill(Mapping& mapping, std::uint64_t begin, std::uint64_t end) {
 }
 
 void Mappings::write_changes(Mapping& mapping) {
+  constexpr std::size_t piece_bytes = std::size_t{64} << 10;  // so that it stays in the cache
   const std::uint64_t size = store_.size(mapping.file).value();
   if (!mapping.is_writable() || size <= mapping.offset) return;
-  const std::string now =
-      mapping.guest->read_bytes(mapping.address, std::min(mapping.bytes, size - mapping.offset));
-  mapping.copied.resize(now.size());
-  for (std::size_t page = 0; page < now.size(); page += page_bytes) {
-    std::size_t begin = page;
-    std::size_t end = std::min(page + page_bytes, now.size());
-    if (now.compare(begin, end - begin, mapping.copied, begin, end - begin) == 0) continue;
-    while (now[begin] == mapping.copied[begin]) ++begin;
-    while (now[end - 1] == mapping.copied[end - 1]) --end;
-    // The file does not grow, so this cannot fail.
-    CHECK(store_.write(mapping.file, mapping.offset + begin, now.substr(begin, end - begin))
-              .has_value());
+  mapping.copied.resize(std::min(mapping.bytes, size - mapping.offset));
+  for (std::size_t at = 0; at < mapping.copied.size(); at += piece_bytes) {
+    const std::string piece = mapping.guest->read_bytes(
+        mapping.address + at, std::min(piece_bytes, mapping.copied.size() - at));
+    for (std::size_t page = 0; page < piece.size(); page += page_bytes)
+      write_page(mapping, at + page, std::string_view(piece).substr(page, page_bytes));
   }
-  mapping.copied = now;
+}
+
+// Only the bytes that have changed, because a write() to others may be under way.
+void Mappings::write_page(Mapping& mapping, std::size_t at, std::string_view page) {
+  const std::string_view known = std::string_view(mapping.copied).substr(at, page.size());
+  if (page == known) return;
+  std::size_t begin = 0;
+  std::size_t end = page.size();
+  while (page[begin] == known[begin]) ++begin;
+  while (page[end - 1] == known[end - 1]) --end;
+  // The file does not grow, so this cannot fail.
+  CHECK(store_.write(mapping.file, mapping.offset + at + begin, page.substr(begin, end - begin))
+            .has_value());
+  mapping.copied.replace(at, page.size(), page);
 }
 
 }  // namespace perdure::posix

@@ -41,6 +41,7 @@ class Mappings {
  private:
   void fill(Mapping& mapping, std::uint64_t begin, std::uint64_t end);
   void write_changes(Mapping& mapping);
+  void write_page(Mapping& mapping, std::size_t at, std::string_view page);
 
   sim::DiskStore& store_;
   std::list<Mapping> mappings_;

@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::size_t output_bytes_max = std::size_t{1} << 20;
 constexpr std::size_t explained_threads_max = 8;
+constexpr int killed_status = 128 + SIGKILL;
 
 std::string name_next_process(framework::Simulation::Run& run, const sim::Host& host) {
   const std::string name = fmt::format("{}.{}", host.name(), host.incarnation());
@@ -24,7 +25,7 @@ std::string name_next_process(framework::Simulation::Run& run, const sim::Host& 
 }
 
 std::uint64_t draw_preemption_period(const sim::Universe& universe) {
-  constexpr std::array<std::uint64_t, 5> periods = {0, 2, 4, 16, 64};
+  constexpr std::array<std::uint64_t, 6> periods = {0, 2, 4, 16, 64, 256};
   return periods.at(universe.dice("posix.preemption").below(periods.size()));
 }
 
@@ -70,9 +71,10 @@ Exit Process::run() {
         "a guest process died before it could run; it needs write access to /proc/self/mem");
     return {.status = 127};
   }
+  machine->world.trace.count("programs.started." + machine->host.name());
   start_thread(first.thread);
   while (!has_ended()) {
-    if (!ended_.wait()) exit(128 + SIGKILL);
+    if (!ended_.wait()) exit(killed_status);
   }
   fibers_.join();
   for (const int descriptor : {STDOUT_FILENO, STDERR_FILENO}) {
@@ -102,8 +104,10 @@ Thread& Process::start_thread(ThreadState state) {
 void Process::exit(int status) {
   if (has_ended()) return;
   status_ = status;
-  if (status != 0)
+  if (status != 0 && status != killed_status) {
     machine->world.trace.event(io::Level::info, "process.failed", {{"status", status}});
+    machine->world.trace.count("programs.failed." + machine->host.name());
+  }
   fibers_.cancel();
   ended_.notify_all();
 }
@@ -139,7 +143,7 @@ void Process::print_line(int descriptor, std::string_view line) {
 void Process::report(const Thread& thread, sim::Finding finding) {
   if (guest.is_debugged()) guest.exchange({.kind = Command::Kind::stop, .thread = thread.state});
   run_.experiment.report(std::move(finding));
-  exit(128 + SIGKILL);
+  exit(killed_status);
 }
 
 void Process::died(const Thread& thread, framework::Death death) {

@@ -188,7 +188,7 @@ std::uint32_t TcpSocket::readiness() const {
   if (!state.is_established) return 0;
   const bool has_input_ended = state.has_peer_finished || state.is_read_shut;
   return (state.received.empty() ? 0 : POLLIN) | (has_input_ended ? POLLIN | POLLRDHUP : 0) |
-         (state.unsent.size() < Connection::buffer_bytes / 2 || state.is_write_shut ? POLLOUT : 0) |
+         (state.has_space() || state.is_write_shut ? POLLOUT : 0) |
          (has_input_ended && state.is_write_shut ? POLLHUP : 0);
 }
 

@@ -36,12 +36,12 @@ void Thread::run() {
   try {
     for (long result = 0; !has_exited && !process.has_ended();) {
       const std::uint64_t period = preemption_period();
-      const Report& report =
-          guest.exchange({.thread = state,
-                          .result = result,
-                          .monotonic_ns = machine.monotonic_ns(),
-                          .real_ns = machine.real_ns(),
-                          .locks_left = period == 0 ? 0 : dice.between(1, (2 * period) - 1)});
+      const Report& report = guest.exchange({.thread = state,
+                                             .result = result,
+                                             .monotonic_ns = machine.monotonic_ns(),
+                                             .real_ns = machine.real_ns(),
+                                             .locks_left = draw_locks_until_switch(),
+                                             .wakes_spuriously = period != 0 && dice.chance(0.05)});
       if (report.kind == Report::Kind::death) return process.died(*this, report.death);
       state = report.thread;
       result = carry_out(SystemCall(report.call));
@@ -72,6 +72,14 @@ long Thread::carry_out(const SystemCall& call) {
   if (!only_waits && machine.world.fibers.now() != began)
     quick_calls_ = back_offs_ = preemptions_ = 0;
   return result;
+}
+
+// A thread may poll under a lock for what another one will do, so there is always a limit.
+std::uint64_t Thread::draw_locks_until_switch() {
+  constexpr std::uint64_t locks_max = 4096;
+  if (process.threads.size() < 2) return 0;
+  const std::uint64_t period = preemption_period();
+  return period == 0 ? locks_max : dice.between(1, std::min(locks_max, (2 * period) - 1));
 }
 
 std::uint64_t Thread::preemption_period() const {

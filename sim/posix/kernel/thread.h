@@ -59,6 +59,7 @@ class Thread final : private Watcher {
   void changed(Description& /*description*/, std::uint32_t /*events*/) override { wake(); }
   long carry_out(const SystemCall& call);
   std::uint64_t preemption_period() const;
+  std::uint64_t draw_locks_until_switch();
 
   const std::uint32_t ordinal_;
   io::FiberId fiber_;

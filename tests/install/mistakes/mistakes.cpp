@@ -3,6 +3,7 @@
 #include <array>
 #include <cassert>
 #include <cstdlib>
+#include <fstream>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -69,12 +70,26 @@ int follow_null() {
   return *nowhere;  // at: segfault
 }
 
+int write_address() {
+  std::ofstream("address") << &seeds_in_this_process;
+  return 0;
+}
+
 void loop_for_ever(io::Process& /*process*/) {
   while (is_true) continue;  // at: hang
 }
 
 void call_exit(io::Process& /*process*/) {
   std::exit(0);  // at: exit
+}
+
+void swallow_crash(io::Process& process) {
+  while (true) {
+    try {
+      nap(process, 1h);
+    } catch (...) {  // NOLINT(bugprone-empty-catch): the mistake
+    }
+  }
 }
 
 // The mistake is made in the node's second incarnation, so it needs a fault.
@@ -119,6 +134,7 @@ int main(int argc, char** argv) {
       after_a_crash("segfault", [](io::Process& /*process*/) { follow_null(); }),
       after_a_crash("hang", loop_for_ever),
       after_a_crash("exit", call_exit),
+      after_a_crash("swallow", swallow_crash),
       {.name = "never_succeeds", .body = never_succeeds}};
 #ifdef __x86_64__
   const auto in_guest = [](int (*function)()) {
@@ -127,7 +143,9 @@ int main(int argc, char** argv) {
       posix::run(host, [&] { return std::jthread(function).joinable() ? 0 : 1; });
     };
   };
-  scenarios.push_back(after_a_crash("guest", in_guest([] { return 0; })));
+  scenarios.push_back(after_a_crash("guest", in_guest(write_address)));
+  scenarios.push_back(
+      after_a_crash("guest_fails", [](io::Process& host) { posix::run(host, [] { return 2; }); }));
   scenarios.push_back(after_a_crash("guest_heap", in_guest(read_beyond_end)));
   scenarios.push_back(after_a_crash("guest_segfault", in_guest(follow_null)));
 #endif
