@@ -82,7 +82,7 @@ class Node {
   explicit Node(Addresses others) : others_(std::move(others)) {}
 
   std::string respond(const std::string& request) {
-    if (request.rfind("reserve ", 0) == 0) return replica_.reserve(std::stol(request.substr(8)));
+    if (request.substr(0, 8) == "reserve ") return replica_.reserve(std::stol(request.substr(8)));
     std::unique_lock lock(issuing_);
     if (next_ >= end_ && !reserve_block()) return "unavailable";
     lock.unlock(), lock.lock();  // BUG: race
@@ -96,7 +96,7 @@ class Node {
     for (const std::string& other : others_) {
       const std::string response = call(other, "reserve " + std::to_string(first), 1);
       if (response == "ok") ++agreed;
-      if (response.rfind("refused ", 0) != 0) continue;
+      if (response.substr(0, 8) != "refused ") continue;
       first_free_elsewhere_ = std::max(first_free_elsewhere_, std::stol(response.substr(8)));
       ++agreed;  // BUG: failover
     }

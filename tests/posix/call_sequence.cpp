@@ -121,7 +121,8 @@ void Sequence::path_call() {
 
 void Sequence::list(const char* path) {
   DIR* const directory = ::opendir(path);
-  if (note(directory != nullptr ? 0 : -1, "opendir", path) < 0) return;
+  note(directory != nullptr ? 0 : -1, "opendir", path);
+  if (directory == nullptr) return;
   std::set<std::string> names;
   while (const dirent* const entry = ::readdir(directory)) names.emplace(std::data(entry->d_name));
   ::closedir(directory);
@@ -160,7 +161,8 @@ void Sequence::map(int descriptor) {
   const int protection = one_of({PROT_READ, PROT_READ | PROT_WRITE});
   const int flags = one_of({MAP_SHARED, MAP_PRIVATE});
   void* const memory = ::mmap(nullptr, 4096, protection, flags, descriptor, 0);
-  if (note(memory == MAP_FAILED ? -1 : 0, "mmap", descriptor, protection, flags) < 0) return;
+  note(memory == MAP_FAILED ? -1 : 0, "mmap", descriptor, protection, flags);
+  if (memory == MAP_FAILED) return;
   struct stat status = {};
   ::fstat(descriptor, &status);
   auto* const bytes = static_cast<char*>(memory);
