@@ -71,6 +71,12 @@ class Mistakes(unittest.TestCase):
             for expected in ("failed: sanitizer (", "n1.2, ", "heap-buffer-overflow", place_of("heap")):
                 self.assertIn(expected, line)
 
+    @unittest.skipUnless(HAS_POSIX, "needs x86-64")
+    def test_undefined_behaviour_in_a_guest_is_a_finding(self):
+        line, _ = self.find("./sanitized", "guest_undefined")
+        self.assertIn("undefined behaviour: Signed integer overflow", line)
+        self.assertIn(place_of("undefined"), line)
+
     def test_gdb_stops_at_the_death(self):
         for scenario in ("segfault", "guest_segfault")[:1 + HAS_POSIX]:
             _, token = self.find("./plain", scenario)

@@ -413,7 +413,8 @@ TEST(GuestFindings, ACallOnTheSimulationIsRefused) {
   }
 }
 
-int* volatile nowhere = nullptr;
+// NOLINTNEXTLINE(performance-no-int-to-ptr): UBSan would report a null pointer first
+int* volatile nowhere = reinterpret_cast<int*>(0xfa0);
 volatile bool is_true = true;
 
 int recurse(const int* depth) {
@@ -422,8 +423,7 @@ int recurse(const int* depth) {
 }
 
 TEST(GuestFindings, ADeathIsNamedWithItsPlace) {
-  expect_finding(run_guest([] { return nowhere[1000]; }), "segfault", "address 0xfa0",
-                 "nowhere[1000]");
+  expect_finding(run_guest([] { return *nowhere; }), "segfault", "address 0xfa0", "*nowhere");
   expect_finding(run_guest([] { return std::stoi("x"); }), "exception", "std::invalid_argument",
                  "std::stoi");
   const auto give_up = [] { return std::fputs("no way\n", stderr), std::abort(), 0; };

@@ -49,8 +49,9 @@ std::vector<SourceFrame> frames_of(const Stack& stack) {
 SourceFrame frame_of_user(const Stack& stack) {
   const std::vector<SourceFrame> frames = frames_of(stack);
   auto found = std::ranges::find_if(frames, [](const SourceFrame& frame) {
-    // The framework defines some functions of the C library itself.
-    const bool is_replacement = frame.line.empty() && frame.function.starts_with("pthread_");
+    // The framework defines some functions of the C library and of the sanitizers itself.
+    const bool is_replacement = frame.line.empty() && (frame.function.starts_with("pthread_") ||
+                                                       frame.function.starts_with("__ubsan_"));
     return frame.library.empty() && !frame.line.starts_with("/usr/include/") && !is_replacement;
   });
   if (found == frames.end()) {

@@ -6,7 +6,10 @@
 #include <pthread.h>
 #include <sys/socket.h>
 
+#include <array>
 #include <cerrno>
+#include <cstdio>
+#include <cstdlib>
 #include <string>
 #include <utility>
 
@@ -112,5 +115,20 @@ hostent* replaced_gethostbyname(const char* node) {
 int has_no_leak_check() { return sim::is_guest_process ? 1 : 0; }
 [[gnu::weak, gnu::visibility("default")]] void before_sanitizer_report() asm("__asan_on_error");
 void before_sanitizer_report() { stop_dispatch(); }
+
+// A report of UndefinedBehaviorSanitizer would otherwise only end the guest with a status of 1.
+[[gnu::weak]] void get_ubsan_report(const char** kind, const char** message, const char** file,
+                                    unsigned* line, unsigned* column,
+                                    char** address) asm("__ubsan_get_current_report_data");
+[[gnu::weak, gnu::visibility("default")]] void on_ubsan_report() asm("__ubsan_on_report");
+void on_ubsan_report() {
+  if (!sim::is_guest_process) return;
+  std::array<const char*, 3> texts = {};
+  std::array<unsigned, 2> position = {};
+  char* address = nullptr;
+  get_ubsan_report(texts.data(), &texts[1], &texts[2], position.data(), &position[1], &address);
+  std::fprintf(stderr, "\nundefined behaviour: %s\n", texts[1]);
+  std::abort();
+}
 
 }  // namespace perdure::posix

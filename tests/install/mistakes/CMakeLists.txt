@@ -13,5 +13,5 @@ target_link_libraries(plain PRIVATE ${framework} Perdure::runner)
 
 add_executable(sanitized mistakes.cpp)
 target_link_libraries(sanitized PRIVATE ${framework} Perdure::runner)
-target_compile_options(sanitized PRIVATE -fsanitize=address)
-target_link_options(sanitized PRIVATE -fsanitize=address)
+target_compile_options(sanitized PRIVATE -fsanitize=address,undefined)
+target_link_options(sanitized PRIVATE -fsanitize=address,undefined)

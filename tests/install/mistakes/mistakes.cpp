@@ -2,6 +2,7 @@
 // that the report must name. `mistakes real STACK_BYTES` runs the large frame on the real runner.
 #include <array>
 #include <cassert>
+#include <climits>
 #include <cstdlib>
 #include <fstream>
 #include <mutex>
@@ -56,6 +57,11 @@ void hold_mutex(io::Process& process) {
 int read_beyond_end() {
   const std::vector<int> numbers(1);
   return *(numbers.data() + (is_true ? 1 : 0));  // at: heap
+}
+
+int overflow_integer() {
+  const int largest = is_true ? INT_MAX : 0;
+  return largest + 1;  // at: undefined
 }
 
 void fail_assertion(io::Process& /*process*/) {
@@ -146,6 +152,7 @@ int main(int argc, char** argv) {
   scenarios.push_back(after_a_crash("guest", in_guest(write_address)));
   scenarios.push_back(
       after_a_crash("guest_fails", [](io::Process& host) { posix::run(host, [] { return 2; }); }));
+  scenarios.push_back(after_a_crash("guest_undefined", in_guest(overflow_integer)));
   scenarios.push_back(after_a_crash("guest_heap", in_guest(read_beyond_end)));
   scenarios.push_back(after_a_crash("guest_segfault", in_guest(follow_null)));
 #endif
