@@ -30,6 +30,8 @@ constexpr long block_size = 5;
 std::string host_of(const std::string& address) { return address.substr(0, address.find(':')); }
 std::string port_of(const std::string& address) { return address.substr(address.find(':') + 1); }
 
+std::string verb_of(const std::string& line) { return line.substr(0, line.find(' ')); }
+
 // Returns the response, or nothing.
 std::string call(const std::string& address, const std::string& request, int timeout_s) {
   tcp::iostream stream;
@@ -82,7 +84,7 @@ class Node {
   explicit Node(Addresses others) : others_(std::move(others)) {}
 
   std::string respond(const std::string& request) {
-    if (request.substr(0, 8) == "reserve ") return replica_.reserve(std::stol(request.substr(8)));
+    if (verb_of(request) == "reserve") return replica_.reserve(std::stol(request.substr(8)));
     std::unique_lock lock(issuing_);
     if (next_ >= end_ && !reserve_block()) return "unavailable";
     lock.unlock(), lock.lock();  // BUG: race
@@ -96,7 +98,7 @@ class Node {
     for (const std::string& other : others_) {
       const std::string response = call(other, "reserve " + std::to_string(first), 1);
       if (response == "ok") ++agreed;
-      if (response.substr(0, 8) != "refused ") continue;
+      if (verb_of(response) != "refused") continue;
       first_free_elsewhere_ = std::max(first_free_elsewhere_, std::stol(response.substr(8)));
       ++agreed;  // BUG: failover
     }
