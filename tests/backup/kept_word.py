@@ -6,6 +6,7 @@ import json
 import pathlib
 import random
 import shutil
+import signal
 import sys
 import threading
 import time
@@ -144,6 +145,8 @@ def loglet_cannot_be_sealed(binary, folder):
             return metric(worker, f'perdure_partitions{{mode="{mode}"}}')
 
         members = [site.nodes[member - 1] for member in nodesets(worker)[0] - {1}]
+        for node in members:  # Otherwise the leader could replace the loglet between two deaths.
+            node.process.send_signal(signal.SIGSTOP)
         for node in members:
             node.kill()
         wait_until(lambda: partitions("stalled"), PATIENT, "a metric shows the seal that waits")

@@ -38,6 +38,8 @@ WORDS = [
 EXEMPT = {"tests/tidy/tidy.py", "tests/symbols.py"}
 HOST_FILES = {  # what each pattern may be excused in, with the reason
     ("engine/query/virtual_tables.h", r"catch \(\.\.\.\)"): "SQLite is C: what unwinds is thrown again behind it",
+    ("tests/posix/process_test.cpp", r"sleep_for"): "a guest process sleeps in virtual time",
+    ("tests/posix/call_sequence.cpp", r"usleep"): "the same; on the real kernel, the test repeats with a longer sleep",
     ("engine/base/check.cpp", r"printf"): "the last words of a process",
     ("sim/perdure/contract/api_document.h", r"nlohmann"): "only the contract includes it, and each of its files needs JSON",
 }
