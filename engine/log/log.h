@@ -55,6 +55,8 @@
 
 namespace perdure::log {
 
+struct Nodeset;
+
 struct Options {
   NodeId node;
   Incarnation incarnation;
@@ -159,7 +161,9 @@ class Log final : private CopyWatcher, private Replicated {
   const Loglet& open() const { return chain_.chain.loglets.back(); }
   void attach(const Options& options);
   std::vector<std::string> detach();
-  Result<VersionedChain> extend_own_chain(const Options& options);
+  std::optional<Cluster> cluster() const;
+  Result<Nodeset> choose_next_nodeset(const Options& options);
+  Result<VersionedChain> extend_own_chain(const Options& options, Nodeset responsive);
   Result<void> continue_with(VersionedChain chain, const Options& options,
                              std::vector<std::string> in_flight);
   void durable(LogletId loglet, Offset last) override;

@@ -4,6 +4,7 @@
 
 #include "engine/base/check.h"
 #include "engine/log/log.h"
+#include "engine/log/responsive_nodeset.h"
 
 namespace perdure::log {
 
@@ -27,11 +28,29 @@ class Opening {
   }
 
   // Error: fenced, if another writer has extended the chain beyond `own`.
-  Result<VersionedChain> run_after(LogletId own) {
+  Result<VersionedChain> run_after(LogletId own, Nodeset responsive) {
     CHECK(places_.size() == 1);
+    responsive_.push_back(std::move(responsive));
     TRY(chains, extend_chains(own));
     TRY_VOID(drop_strays(places_.front(), chains.front().chain));
     return std::move(chains.front());
+  }
+
+  Result<Nodeset> choose_nodes(LogletId loglet, const std::vector<Nodeset>& responsive) const {
+    const auto choose = [this, loglet]() -> Result<Nodeset> {
+      if (options_.is_writer && !options_.is_writer())
+        return fail(Code::fenced, "another node is to write the log");
+      const Replication replication =
+          options_.current_replication ? options_.current_replication() : options_.replication;
+      TRY(members, choose_nodeset({.partition = partition_of(loglet),
+                                   .replication = replication,
+                                   .size = options_.nodeset_size,
+                                   .sequencer = options_.node,
+                                   .readers = options_.readers},
+                                  candidates()));
+      return Nodeset{.members = std::move(members), .replication = replication};
+    };
+    return choose_responsive_nodeset(reach_to(loglet), loglet, choose, responsive, deadline_);
   }
 
  private:
@@ -55,6 +74,7 @@ class Opening {
       if (!swapped && !worth_another_look(swapped.error())) {
         return std::unexpected(swapped.error());
       }
+      responsive_.clear();
     }
   }
 
@@ -181,6 +201,8 @@ class Opening {
         const auto end = seal_with_spares(reach_to(last.id), trace_, last, deadline_,
                                           options_.current_replication);
         if (end) {
+          // A seal also ends without the nodes that have lost their data, but those are not chosen.
+          responsive_.push_back({.members = last.nodeset, .replication = last.replication});
           tails_[i] = last.base + (end->last - Offset(0));
           last.nodeset.insert(last.nodeset.end(), end->added.begin(), end->added.end());
           last.replication = end->replication.value_or(last.replication);
@@ -219,18 +241,12 @@ class Opening {
   }
 
   Result<Chain> extend(PartitionId partition, Chain chain, Lsn tail) {
-    const Replication replication =
-        options_.current_replication ? options_.current_replication() : options_.replication;
-    TRY(nodeset, choose_nodeset({.partition = partition,
-                                 .replication = replication,
-                                 .size = options_.nodeset_size,
-                                 .sequencer = options_.node,
-                                 .readers = options_.readers},
-                                candidates()));
-    Loglet next{.id = next_loglet_id(partition, chain),
+    const LogletId id = next_loglet_id(partition, chain);
+    TRY(nodeset, choose_nodes(id, responsive_));
+    Loglet next{.id = id,
                 .base = chain.loglets.empty() ? Lsn(1) : tail,
-                .nodeset = std::move(nodeset),
-                .replication = replication,
+                .nodeset = std::move(nodeset.members),
+                .replication = nodeset.replication,
                 .sequencer = options_.node,
                 .incarnation = options_.incarnation};
     proposed_[next.id] = next;
@@ -297,16 +313,28 @@ class Opening {
   const Instant deadline_;
   std::vector<PartitionId> partitions_;
   std::vector<Lsn> tails_;
+  std::vector<Nodeset> responsive_;  // An f-majority of each has responded.
   std::map<LogletId, Loglet> proposed_;
   std::map<PartitionId, Loglet> replaced_;  // the last proposal's
 };
 
-Result<VersionedChain> Log::extend_own_chain(const Options& options) {
+Result<Nodeset> Log::choose_next_nodeset(const Options& options) {
   const std::vector<Place> places = {{.partition = partition_, .store = store_}};
-  std::optional<Cluster> cluster;
-  if (server_ != nullptr) cluster.emplace(Cluster{.servers = *reach_.servers, .server = *server_});
-  return Opening(places, chains_, fibers_, trace_, options, cluster ? &*cluster : nullptr)
-      .run_after(open().id);
+  const std::optional<Cluster> nodes = cluster();
+  return Opening(places, chains_, fibers_, trace_, options, nodes ? &*nodes : nullptr)
+      .choose_nodes(open().id, {});
+}
+
+Result<VersionedChain> Log::extend_own_chain(const Options& options, Nodeset responsive) {
+  const std::vector<Place> places = {{.partition = partition_, .store = store_}};
+  const std::optional<Cluster> nodes = cluster();
+  return Opening(places, chains_, fibers_, trace_, options, nodes ? &*nodes : nullptr)
+      .run_after(open().id, std::move(responsive));
+}
+
+std::optional<Cluster> Log::cluster() const {
+  if (server_ == nullptr) return std::nullopt;
+  return Cluster{.servers = *reach_.servers, .server = *server_};
 }
 
 Result<std::vector<std::unique_ptr<Log>>> open_logs(const std::vector<Place>& places,

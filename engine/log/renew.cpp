@@ -12,20 +12,22 @@
 #include "engine/base/check.h"
 #include "engine/base/probe.h"
 #include "engine/log/log.h"
+#include "engine/log/responsive_nodeset.h"
 
 namespace perdure::log {
 
 Result<void> Log::renew(const Options& options, Duration drain_timeout) {
   CHECK(!draining_);
-  // Without the metadata store, a seal would only stop the writes that still succeed.
+  // Without the metadata store or the new nodes, a seal would only stop the writes that succeed.
   TRY_VOID(chains_.read({partition_}));
+  TRY(nodeset, choose_next_nodeset(options));
   while (trimming_chain_)
     TRY_VOID(fibers_.sleep_until(fibers_.now() + std::chrono::milliseconds(5)));
   trimming_chain_ = true;
   (void)drain(fibers_.now() + drain_timeout);  // It saves the seal a repair.
   if (!ended_) {
     std::vector<std::string> in_flight = detach();
-    Result<VersionedChain> chain = extend_own_chain(options);
+    Result<VersionedChain> chain = extend_own_chain(options, std::move(nodeset));
     const Result<void> done = chain
                                   ? continue_with(*std::move(chain), options, std::move(in_flight))
                                   : std::unexpected(chain.error());

@@ -262,6 +262,14 @@ void LogHistory::chain_changed(PartitionId partition, std::uint64_t version,
   }
 }
 
+void LogHistory::loglet_added(const log::Loglet& loglet, const std::set<NodeId>& dead) {
+  if (!are_enough(loglet, dead)) return;
+  fail("log-chain", "dead-nodeset",
+       fmt::format("loglet {} cannot be sealed: a write quorum of its nodes was already dead when "
+                   "its writer chose them",
+                   loglet.id.raw()));
+}
+
 void LogHistory::still_waits(PartitionId partition, Lsn lsn, Lsn committed) {
   if (lsn > committed) return;
   fail("log-progress", "commit",

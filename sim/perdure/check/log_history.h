@@ -8,7 +8,8 @@
 //   log-invented        each committed record is that of one append, at the Lsn it was given
 //   log-sealed          a loglet's tail, once in the chain, never changes; nothing is
 //                       acknowledged at or above it
-//   log-chain           loglets join without gap or overlap; versions form one line
+//   log-chain           loglets join without gap or overlap; versions form one line. A new loglet
+//                       can be sealed without the nodes that were dead when it was chosen.
 //   log-quorum          when a record is acknowledged so many disks have it, durably, and so
 //                       they do when its loglet ends above it, though nobody waits for a disk
 //                       that is gone: looked up on the disks, not asked.  How many are so many
@@ -59,6 +60,8 @@ class LogHistory {
   void may_trim(PartitionId, Lsn up_to);
   void chain_changed(PartitionId, std::uint64_t version, const log::Chain& before,
                      const log::Chain& after);
+  // The nodes in `dead` have been down since before the loglet's writer began to choose its nodes.
+  void loglet_added(const log::Loglet& loglet, const std::set<NodeId>& dead);
   void wiped(NodeId node);
   void returned(NodeId node);  // with another disk
 

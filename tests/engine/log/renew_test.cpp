@@ -71,6 +71,53 @@ TEST(Renewal, DoesNotMakeARunningScrubMissRecords) {
   }));
 }
 
+// Node 1 is drained. Node 2 would get the only copy, and has died unnoticed.
+TEST(Renewal, KeepsWritingWhileTheChosenNodeIsSilent) {
+  LogNodes nodes(3);
+  nodes.replication = {.copies = 1};
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& log = *nodes.must_open(1);
+    nodes.members[0].state = StorageState::read_only;
+    nodes.members[2].alive = false;
+    nodes.isolate(2);
+    io::Group renewing(nodes.loop.fibers);
+    renewing.start("renew", [&] { EXPECT_TRUE(log.renew(options_of_first(1), {})); });
+    EXPECT_TRUE(nodes.loop.fibers.sleep_until(nodes.loop.in(std::chrono::seconds(1))));
+    EXPECT_TRUE(nodes.commits(log, "a"));
+    nodes.members[1].alive = false;
+    nodes.members[2].alive = true;
+    renewing.join();
+    EXPECT_EQ(log.chain().loglets.back().nodeset.front().node, NodeId(3));
+    EXPECT_TRUE(nodes.commits(log, "b"));
+    log.stop();
+  }));
+}
+
+// A loglet on nodes 4 and 5 and one other could never be sealed.
+TEST(Opening, ChoosesNoNodesThatHaveDiedUnnoticed) {
+  LogNodes nodes(5);
+  nodes.start();
+  ASSERT_TRUE(nodes.run([&] {
+    Log& first = *nodes.must_open(1, {.readers = {NodeId(2), NodeId(3)}});
+    EXPECT_TRUE(nodes.commits(first, "a"));
+    first.stop();
+    nodes.isolate(4);
+    nodes.isolate(5);
+    io::Group detecting(nodes.loop.fibers);
+    detecting.start("detect", [&] {
+      EXPECT_TRUE(nodes.loop.fibers.sleep_until(nodes.loop.in(std::chrono::seconds(1))));
+      nodes.members[3].alive = nodes.members[4].alive = false;
+    });
+    Log& second = *nodes.must_open(2, {.readers = {NodeId(4), NodeId(5)}});
+    EXPECT_TRUE(nodes.commits(second, "b"));
+    detecting.join();
+    second.stop();
+    Log* const third = nodes.must_open(3);
+    if (third != nullptr) third->stop();
+  }));
+}
+
 TEST(Opening, AReplacedWriterLeavesTheLogletOfItsSuccessorAlone) {
   LogNodes nodes(3);
   nodes.start();

@@ -59,8 +59,25 @@ void LogHosts::start(std::uint64_t count, std::uint64_t zones) {
     registers_.nodes[node] = {
         .member = {.node = node, .zone = fmt::format("z{}", i % zones), .region = {}}};
   }
-  registers_.seems_alive = [this](NodeId node) { return hosts_.at(node.raw() - 1)->up(); };
+  registers_.seems_alive = [this](NodeId node) { return seems_alive(node); };
+  registers_.dead_nodes = [this] {
+    DeadNodes dead;
+    for (const Host* host : hosts_) {
+      if (!host->up()) dead[host->node()] = host->incarnation();
+    }
+    return dead;
+  };
   for (Host* host : hosts_) host->start(log_node(*host, arena_));
+}
+
+// As with gossip, a death goes unnoticed for a while.
+bool LogHosts::seems_alive(NodeId node) {
+  constexpr Nanos detection_time = 200 * millisecond;
+  const Host& host = *hosts_.at(node.raw() - 1);
+  if (host.up()) return true;
+  const Nanos now = experiment_->universe().loop.now();
+  return now <
+         suspected_.try_emplace({node, host.incarnation()}, now).first->second + detection_time;
 }
 
 // A record is mostly a little behind the one that was found last, so the search begins there.

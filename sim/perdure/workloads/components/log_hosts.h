@@ -33,12 +33,14 @@ class LogHosts {
   };
 
   const DiskStore& disk_of(NodeId node) const { return hosts_.at(node.raw() - 1)->disk(); }
+  bool seems_alive(NodeId node);
   bool is_durable_on(NodeId node, std::string_view bytes);
   void diagnose(Finding& finding) const;
 
   std::optional<Experiment> experiment_;
   const LogHistory::Report report_;
   std::map<NodeId, Found> last_found_;
+  std::map<std::pair<NodeId, std::uint32_t>, Nanos> suspected_;  // since when, by incarnation
   LogHistory history_;
   DiskMemory memory_;
   CopyWords words_;

@@ -43,6 +43,7 @@ class Writing final : public log::Observer {
     // Any of these may be appended again, and be found by a sealer before renew() returns.
     const LogletId next = log::next_loglet_id(log_.partition(), log_.chain());
     for (const auto& [lsn, bytes] : in_flight_) arena_.history.may_append_again(next, lsn, bytes);
+    arena_.registers.opening_begins(options.node, log_.partition());
     if (log_.renew(options, drain_timeout) && !in_flight_.empty())
       arena_.history.still_waits(log_.partition(), in_flight_.front().first, log_.committed());
   }
@@ -220,6 +221,7 @@ class LogNode final : public Guest, private wal::Listener {
     while (pause(arena_.calm ? milliseconds(100) : draw("writer.rest", arena_.rest_most))) {
       if (!may_write()) continue;
       const std::vector<log::Place> places = {{.partition = partition, .store = *store_}};
+      arena_.registers.opening_begins(host_.node(), partition);
       auto opened = log::open_logs(places, chains_, world_.fibers, world_.trace, log_options(),
                                    cluster_.get());
       if (!opened) {

@@ -6,6 +6,17 @@
 #include "engine/io/random.h"
 
 namespace perdure::sim {
+namespace {
+
+std::set<NodeId> dead_throughout(const DeadNodes& before, const DeadNodes& now) {
+  std::set<NodeId> dead;
+  for (const auto& [node, incarnation] : now) {
+    if (before.contains(node) && before.at(node) == incarnation) dead.insert(node);
+  }
+  return dead;
+}
+
+}  // namespace
 
 Result<std::vector<std::uint64_t>> LogRegisters::swap(
     const std::vector<log::ChainChange>& changes) {
@@ -22,6 +33,11 @@ Result<std::vector<std::uint64_t>> LogRegisters::swap(
   for (const log::ChainChange& change : changes) {
     log::VersionedChain& held = chains[change.partition];
     history.chain_changed(change.partition, held.version + 1, held.chain, change.chain);
+    const log::Loglet& open = change.chain.loglets.back();
+    if (held.chain.loglets.empty() || held.chain.loglets.back().id != open.id) {
+      history.loglet_added(
+          open, dead_throughout(dead_at_opening[{open.sequencer, change.partition}], dead_nodes()));
+    }
     held = {.version = held.version + 1, .chain = change.chain};
     versions.push_back(held.version);
   }

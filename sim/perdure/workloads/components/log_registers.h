@@ -16,6 +16,8 @@
 
 namespace perdure::sim {
 
+using DeadNodes = std::map<NodeId, std::uint32_t>;  // with their last incarnations
+
 struct LogRegisters {
   LogHistory& history;
   double lose_answers = 0;
@@ -24,9 +26,15 @@ struct LogRegisters {
   std::map<NodeId, log::Candidate> nodes = {};
   std::map<NodeId, std::uint64_t> incarnations = {};
   std::function<bool(NodeId)> seems_alive = {};
+  std::function<DeadNodes()> dead_nodes = {};
+  // By writer and log: the nodes that were down when the writer began to open or renew it.
+  std::map<std::pair<NodeId, PartitionId>, DeadNodes> dead_at_opening = {};
   // If set, it plays the failure detector: a request to a silent node fails early, as in Rpc.
   std::function<bool(NodeId)> is_silent = {};
 
+  void opening_begins(NodeId writer, PartitionId partition) {
+    dead_at_opening[{writer, partition}] = dead_nodes();
+  }
   // All or none; the new versions.
   Result<std::vector<std::uint64_t>> swap(const std::vector<log::ChainChange>& changes);
 };
