@@ -154,6 +154,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Attempts at {{ $labels.service }}/{{ $labels.handler }} fail more often than they succeed."
+      - alert: PerdureInvocationsPaused
+        expr: sum by (namespace, job, service, handler) (increase(perdure_invocations_paused_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Invocations of {{ $labels.service }}/{{ $labels.handler }} have paused in the last hour, and keep their objects locked. Run `perdure invocations list --status paused`."
       - alert: PerdureInvocationsQueued
         expr: perdure_invocations{state="queued"} > 1000
         for: 15m

@@ -60,6 +60,8 @@ tests:
       - {series: 'perdure_invocation_attempt_failures_total{job="sick",service="S",handler="h"}', values: 0+9x70}
       - {series: 'perdure_invocations_completed_total{job="well",service="S",handler="h",outcome="success"}', values: 0+9x70}
       - {series: 'perdure_invocations_completed_total{job="sick",service="S",handler="h",outcome="success"}', values: 0x70}
+      - {series: 'perdure_invocations_paused_total{job="well",service="S",handler="h"}', values: 1x70}
+      - {series: 'perdure_invocations_paused_total{job="sick",service="S",handler="h"}', values: 0x50 1x19}
       - {series: 'perdure_invocations{job="well",instance="a",state="queued"}', values: 5x70}
       - {series: 'perdure_invocations{job="sick",instance="a",state="queued"}', values: 5000x70}
       - {series: 'perdure_trace_spans_dropped_total{job="well",reason="queue_full"}', values: 7x70}
@@ -74,7 +76,7 @@ tests:
       - expr: count by (job) (count by (job, alertname) (ALERTS{alertstate="firing"}))
         eval_time: 65m
         exp_samples:
-          - {labels: '{job="sick"}', value: 24}
+          - {labels: '{job="sick"}', value: 25}
   - name: releases of one name in several namespaces, and targets that go
     interval: 1m
     input_series:
