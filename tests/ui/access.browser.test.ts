@@ -76,6 +76,7 @@ consoleTest("a read token sees everything, changes nothing, and is signed out wh
     "/deployments": ["Register a deployment", "Remove"],
     "/services?name=Cart": ["Call", "Save"],
     "/state?service=Cart&key=ann": ["Add an entry", "Delete all", "Edit", "Delete"],
+    "/hooks": ["Create a hook"],
     "/jobs": [],
     "/invocations": ["Act on all matching"],
   };

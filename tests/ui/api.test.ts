@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { loadCallTree } from "../../ui/src/api/callTree.ts";
-import { countInvocations, countPinned, getInvocations, listInvocations, searchInvocations, total } from "../../ui/src/api/invocations.ts";
+import { countInvocations, countPinned, getInvocations, isOnlyLabel, listInvocations, searchInvocations, total } from "../../ui/src/api/invocations.ts";
 import { loadEntry, loadEvents, loadSteps } from "../../ui/src/api/journal.ts";
 import { ROOT } from "../../ui/src/api/root.ts";
 import { selectExact } from "../../ui/src/api/sql.ts";
@@ -106,6 +106,19 @@ test("a search stops at its bound and says so", async () => {
   assert.deepEqual(await search("hay", 2), [2, false]);
   assert.deepEqual(await search("needle", 1000), [1, false]);
   assert.deepEqual(await search("needle", Infinity), [1, false]);
+});
+
+test("a search finds a label beyond its bound, once", async () => {
+  for (const key of ["l1", "l2", "l3", "l4", "l5", "l6"]) {
+    const label = key === "l1" || key === "l6" ? `order=${encodeURIComponent(MARKUP)}` : "order=l1,other=O-2";
+    await shop.call(`/Ledger/${key}/fill`, 1, { "x-perdure-label": label });
+  }
+  for (const search of [MARKUP, `order=${MARKUP}`, `other=${MARKUP}`]) {
+    const { rows, isPartial } = await searchInvocations({ filter: { service: "Ledger", search } }, 10, 2);
+    const keys = rows.map((row) => row.target_service_key).sort();
+    assert.deepEqual([keys, isPartial], [search.startsWith("other") ? [] : ["l1", "l6"], true]);
+  }
+  assert.deepEqual(await Promise.all(["O-2", "l1", "O-"].map(isOnlyLabel)), [true, false, false]);
 });
 
 test("a period of completion ignores unfinished invocations", async () => {

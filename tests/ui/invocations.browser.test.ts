@@ -66,7 +66,7 @@ consoleTest("filters narrow the list, and the URL reproduces it", shop, async (u
   await ui.sees(ui.main, "No invocation matches");
 
   await ui.button("Clear").click();
-  await ui.enter("Go to an id, a service or a key", "BANK'S certificate");
+  await ui.enter("Go to an id, a service, a key or a label", "BANK'S certificate");
   await ui.link("Search for the key as text").click();
   await ui.counts(rows, 1);
   assert.ok(!(await ui.page.getByRole("switch", { name: "Live" }).isChecked()), "a scan is not repeated");

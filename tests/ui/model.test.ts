@@ -6,7 +6,8 @@ import { exampleOf } from "../../ui/src/model/example.ts";
 import { condition, type Filter, mayScan, parseView, viewQuery } from "../../ui/src/model/filter.ts";
 import { formatDuration, formatRelative, formatTime } from "../../ui/src/model/format.ts";
 import { awakeableId, findInvocationId } from "../../ui/src/model/ids.ts";
-import type { Invocation } from "../../ui/src/model/invocation.ts";
+import { expiryOf, type Invocation } from "../../ui/src/model/invocation.ts";
+import { type Job, type JobPreview, mayHaveEffect, verdictOf } from "../../ui/src/model/jobs.ts";
 import { stepsOf } from "../../ui/src/model/journal.ts";
 import { destinationOf } from "../../ui/src/model/links.ts";
 import { compactJson, render, SHOWN_BYTES_MAX } from "../../ui/src/model/payload.ts";
@@ -127,7 +128,7 @@ test("text cannot leave an SQL string or a path segment", () => {
 
 test("a filter survives its URL, and unknown values in the URL are ignored", () => {
   const view = {
-    filter: { status: ["paused", "failed"], key: "", search: MARKUP, since: "1h" },
+    filter: { status: ["paused", "failed"], key: "", label: "a=b", search: MARKUP, since: "1h" },
     order: "oldest",
     after: { at: 5, id: ID },
   };
@@ -148,6 +149,28 @@ test("only free text and SQL over completed invocations may need a scan", () => 
     { service: "Cart", ended: "1h" },
   ];
   assert.deepEqual(filters.map(mayScan), [true, true, false, false, false, false]);
+});
+
+test("a label is looked up by its value, or by its name and value", () => {
+  assert.equal(condition({ label: "o'b" }), "has_label_value('o''b')");
+  assert.equal(condition({ label: "order = a=b" }), "(label('order') = 'a=b' OR has_label_value('order = a=b'))");
+  assert.equal(condition({ label: "YQ=" }), "has_label_value('YQ=')");
+  assert.ok(!mayScan({ label: "a", search: "timeout" }));
+});
+
+test("a job is green only if it has left nothing undone", () => {
+  const verdict = ([succeeded, skipped, failed]: number[]) =>
+    Object.values(verdictOf({ state: "done", succeeded, skipped, failed } as Job)).join(" ");
+  assert.deepEqual([[2, 0, 0], [1, 1, 0], [0, 2, 0], [1, 1, 1], [0, 0, 2], [0, 0, 0]].map(verdict), [
+    "green Done", "amber Some skipped", "amber All skipped", "red Some failed", "red All failed", "gray Nothing to do",
+  ]);
+  const refused = (matched: number) => ({ matched, checked: 1000, would_succeed: 0 }) as JobPreview;
+  assert.deepEqual([mayHaveEffect(refused(1000)), mayHaveEffect(refused(1001))], [false, true]);
+});
+
+test("only a failure is kept for the retention of failures", () => {
+  const times = { completed_at: 100, completion_retention: 10, failure_retention: 50 };
+  assert.deepEqual(["failed", "succeeded"].map((status) => expiryOf({ ...invocation(status), ...times })), [150, 110]);
 });
 
 test("the go-to field understands targets", () => {

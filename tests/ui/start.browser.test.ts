@@ -34,6 +34,7 @@ consoleTest("every empty page says how to begin", shop, async (ui) => {
     SQL: "Run a query",
     Services: "No services yet",
     Deployments: "No deployments yet",
+    Hooks: "No hooks yet",
     "Bulk jobs": "No jobs yet",
     Cluster: "The server has no backup destination",
   };

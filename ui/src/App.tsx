@@ -9,6 +9,7 @@ import { Shell } from "./components/Shell.tsx";
 import { ClusterPage } from "./pages/Cluster.tsx";
 import { DeploymentsPage } from "./pages/deployments/Deployments.tsx";
 import { FlowPage } from "./pages/flow/Flow.tsx";
+import { HooksPage } from "./pages/Hooks.tsx";
 import { InvocationPage } from "./pages/invocation/Invocation.tsx";
 import { InvocationsPage } from "./pages/invocations/Invocations.tsx";
 import { JobsPage } from "./pages/Jobs.tsx";
@@ -58,6 +59,7 @@ export function App() {
             <Route path="/flow" element={<FlowPage />} />
             <Route path="/schedules" element={<SchedulesPage />} />
             <Route path="/subscriptions" element={<SubscriptionsPage />} />
+            <Route path="/hooks" element={<HooksPage />} />
             <Route path="/services" element={<ServicesPage />} />
             <Route path="/deployments" element={<DeploymentsPage />} />
             <Route path="/state" element={<StatePage />} />

@@ -1,6 +1,7 @@
 // Queries and actions on invocations.
 import { condition, type Filter, type ListView, mayScan, ORDERS, pageClauses } from "../model/filter.ts";
 import { type Action, type Invocation, type InvocationSummary, type Status, statusOf } from "../model/invocation.ts";
+import type { ActionOptions } from "../model/jobs.ts";
 import { sqlList, urlPath, urlQuery } from "../model/quote.ts";
 import { request } from "./http.ts";
 import { select } from "./sql.ts";
@@ -24,7 +25,7 @@ const COLUMNS = `${summaryColumns(10_000)}, target_service_ty, idempotency_key, 
   pinned_deployment_id, last_attempt_deployment_id, last_attempt_server, trace_id, journal_size, scheduled_start_at, running_at,
   next_retry_at, retry_count, last_failure_related_command_name, completion_retention, suspended_waiting_future_json,
   last_awaiting_on_future_json, scope, limit_key, vqueue_id, inboxed_at, invoked_by_subscription_id,
-  invoked_by_schedule`;
+  invoked_by_schedule, invoked_by_hook, labels, restarted_as, retries_in_place, failure_retention`;
 
 export const listInvocations = (view: ListView, limit: number, signal?: AbortSignal, until?: number) =>
   selectWithStatus<InvocationSummary>(
@@ -32,22 +33,38 @@ export const listInvocations = (view: ListView, limit: number, signal?: AbortSig
     signal,
   );
 
-/** Like `listInvocations`, but a filter that no index serves is tried on only about `searchedMax` invocations. */
+/**
+ * Like `listInvocations`, but a filter that no index serves is tried on only about `searchedMax` invocations.
+ * A search finds labels among the others too.
+ */
 export async function searchInvocations(
   view: ListView,
   limit: number,
   searchedMax: number,
   signal?: AbortSignal,
 ): Promise<{ rows: InvocationSummary[]; isPartial: boolean }> {
+  const { column, isDescending } = ORDERS[view.order ?? "newest"];
   let until: number | undefined;
   if (mayScan({ ...view.filter, scope: undefined }) && searchedMax < Infinity) {
     const filter = { ...view.filter, search: undefined, where: undefined };
-    const { column } = ORDERS[view.order ?? "newest"];
     const query = `SELECT ${column} FROM sys_invocation ${pageClauses({ ...view, filter }, 1)} OFFSET ${searchedMax}`;
     until = (await select<Record<typeof column, number>>(query, signal)).at(0)?.[column];
   }
   const rows = await listInvocations(view, limit, signal, until);
-  return { rows, isPartial: until !== undefined && rows.length < limit };
+  if (until === undefined || rows.length === limit) return { rows, isPartial: false };
+
+  const { search, ...others } = view.filter;
+  const byLabel = { ...view, filter: { ...others, label: search } };
+  const labelled = search ? await listInvocations(byLabel, limit, signal) : [];
+  const beyond = labelled.filter((row) => (isDescending ? row[column] < until : row[column] > until));
+  return { rows: [...rows, ...beyond].slice(0, limit), isPartial: true };
+}
+
+/** Whether some invocation has the text as a label, and none has it as its key. */
+export async function isOnlyLabel(text: string): Promise<boolean> {
+  const exists = async (filter: Filter) =>
+    (await select(`SELECT id FROM sys_invocation ${pageClauses({ filter }, 1)}`)).length > 0;
+  return (await exists({ label: text })) && !(await exists({ key: text }));
 }
 
 /** Invocations that no longer exist are left out. */
@@ -83,11 +100,16 @@ export async function countPinned(signal?: AbortSignal): Promise<Map<string | nu
 }
 
 /** Returns the id of the new invocation after a restart. */
-export async function act(
-  id: string,
-  action: Action,
-  options: { deployment?: string; from?: string },
-): Promise<string | undefined> {
-  const response = await request("PATCH", urlPath("invocations", id, action) + urlQuery(options));
+export async function act(id: string, action: Action, options: ActionOptions): Promise<string | undefined> {
+  const query = urlQuery({ ...options, force: options.force ? "true" : undefined });
+  const response = await request("PATCH", urlPath("invocations", id, action) + query);
   return action === "restart-as-new" ? (await response.json()).new_invocation_id : undefined;
 }
+
+/** `text` is a JSON value, which is sent as it was typed, or the message of a failure. */
+export const sendSignal = (id: string, name: string, how: "resolve" | "reject", text: string) =>
+  request("POST", urlPath("invocations", id, "signals"), {
+    body:
+      how === "resolve" ? `{"name":${JSON.stringify(name)},"value":${text}}` : JSON.stringify({ name, failure: text }),
+    headers: { "content-type": "application/json" },
+  });

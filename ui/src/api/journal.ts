@@ -1,7 +1,7 @@
 // Reads journals. The list of steps has no payloads; those are fetched for the steps on screen.
 import { contentOf, type EntryContent, summaryOf, wholePayload } from "../model/entryContent.ts";
 import { formatBytes } from "../model/format.ts";
-import type { Invocation } from "../model/invocation.ts";
+import { type Invocation, journalKey } from "../model/invocation.ts";
 import { type Entry, eventOf, type JournalEvent, type Step, stepsOf } from "../model/journal.ts";
 import { SHOWN_BYTES_MAX } from "../model/payload.ts";
 import { sqlText } from "../model/quote.ts";
@@ -18,8 +18,7 @@ const journals = new Map<string, { entries: Entry[]; steps: Step[] }>();
 export const forgetJournals = (): void => journals.clear();
 
 export async function loadSteps(invocation: Invocation, signal?: AbortSignal): Promise<Step[]> {
-  // A purged id can be used again.
-  const key = `${invocation.id} ${invocation.created_at}`;
+  const key = journalKey(invocation);
   const size = Math.min(invocation.journal_size ?? 0, ENTRIES_MAX);
   let journal = (size > 0 && journals.get(key)) || { entries: [], steps: [] };
   while (journal.entries.length < size) {

@@ -19,6 +19,8 @@ export interface ServiceSettings {
   idempotency_retention: string;
   journal_retention: string;
   workflow_completion_retention?: string;
+  /** Absent if it is zero. */
+  failure_retention?: string;
   inactivity_timeout: string;
   abort_timeout: string;
   /** Null, in a change, switches expiry off. */

@@ -26,13 +26,15 @@ import {
   Search,
   SquareTerminal,
   Sun,
+  Webhook,
 } from "lucide-react";
 import { type ReactNode, useEffect, useRef, useState } from "react";
 import { Link, NavLink, useLocation, useNavigate } from "react-router";
+import { isOnlyLabel } from "../api/invocations.ts";
 import { useServices, useVersion } from "../api/registry.ts";
 import { ROOT } from "../api/root.ts";
 import { signOut, useSession } from "../api/session.ts";
-import { destinationOf } from "../model/links.ts";
+import { destinationOf, links } from "../model/links.ts";
 import { Toasts } from "./actions.tsx";
 
 const SECTIONS = [
@@ -53,6 +55,7 @@ const SECTIONS = [
       ["/flow", "Flow control", Gauge],
       ["/schedules", "Schedules", CalendarClock],
       ["/subscriptions", "Subscriptions", Rss],
+      ["/hooks", "Hooks", Webhook],
       ["/jobs", "Bulk jobs", ListChecks],
       ["/cluster", "Cluster", Network],
     ],
@@ -80,9 +83,14 @@ function GoTo() {
     ["/", () => input.current?.focus()],
     ["mod+K", () => input.current?.focus()],
   ]);
-  function go() {
-    if (text.trim()) navigate(destinationOf(text.trim(), services.data ?? []));
+  async function go() {
+    const typed = text.trim();
     setText("");
+    if (!typed) return;
+    const destination = destinationOf(typed, services.data ?? []);
+    // If the lookup fails, the list of the key's invocations shows the error.
+    const isLabel = destination === links.invocations({ key: typed }) && (await isOnlyLabel(typed).catch(() => false));
+    navigate(isLabel ? links.invocations({ label: typed }) : destination);
   }
   return (
     <form
@@ -90,14 +98,14 @@ function GoTo() {
       aria-label="Everywhere"
       onSubmit={(event) => {
         event.preventDefault();
-        go();
+        void go();
       }}
     >
       <TextInput
         ref={input}
         size="xs"
-        aria-label="Go to an id, a service or a key"
-        placeholder="Id, service or key"
+        aria-label="Go to an id, a service, a key or a label"
+        placeholder="Id, key or label"
         autoComplete="off"
         spellCheck={false}
         leftSection={<Search size={14} />}

@@ -124,3 +124,26 @@ export function ConfirmDialog({
     </Dialog>
   );
 }
+
+/** A button for a destructive change, which asks first. */
+export function ConfirmButton(props: { label: string; title: string; effect: string; change: () => Promise<string> }) {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <>
+      <ChangeButton size="xs" variant="default" onClick={() => setOpen(true)}>
+        {props.label}
+      </ChangeButton>
+      {isOpen && (
+        <ConfirmDialog
+          title={props.title}
+          confirm={props.label}
+          isDestructive
+          change={props.change}
+          onClose={() => setOpen(false)}
+        >
+          <p>{props.effect}</p>
+        </ConfirmDialog>
+      )}
+    </>
+  );
+}

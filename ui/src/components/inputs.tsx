@@ -2,7 +2,7 @@ import { Button, Textarea, type TextareaProps, TextInput, type TextInputProps } 
 import { ChevronLeft, ChevronRight } from "lucide-react";
 import { useState } from "react";
 
-/** A text field whose value is in the URL. It applies what was typed on Enter, or when it loses the focus. */
+/** A text field whose value starts a request. It applies what was typed on Enter, or when it loses the focus. */
 export function AppliedInput({
   value = "",
   onApply,

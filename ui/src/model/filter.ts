@@ -19,6 +19,8 @@ export interface Filter {
   key?: string;
   scope?: string;
   deployment?: string;
+  /** A label's value, or `name=value`. */
+  label?: string;
   /** Created within this period. */
   since?: Age;
   /** Completed within this period. */
@@ -59,6 +61,7 @@ export function parseView(params: URLSearchParams): ListView {
       key: params.get("key") ?? undefined, // The empty key is a key.
       scope: text("scope"),
       deployment: text("deployment"),
+      label: text("label"),
       since: oneOf(AGES, params.get("since")),
       ended: oneOf(AGES, params.get("ended")),
       search: text("search"),
@@ -88,11 +91,19 @@ function statusCondition(statuses: Status[]): string {
   return either.length > 1 ? `(${either.join(" OR ")})` : either[0];
 }
 
+/** The server's index of labels serves it. A value may itself contain `=`. */
+export function labelCondition(text: string): string {
+  const named = /^([\w.-]+)\s*=\s*(.+)$/s.exec(text);
+  const anyName = `has_label_value(${sqlText(text)})`;
+  return named ? `(label(${sqlText(named[1])}) = ${sqlText(named[2])} OR ${anyName})` : anyName;
+}
+
 function searchCondition(search: string): string {
   const id = findInvocationId(search);
   if (id) return `id = ${sqlText(id)}`;
   const columns = ["target", "idempotency_key", "last_failure", "completion_failure", "trace_id"];
-  return `(${columns.map((column) => `contains(lower(${column}), lower(${sqlText(search)}))`).join(" OR ")})`;
+  const inText = columns.map((column) => `contains(lower(${column}), lower(${sqlText(search)}))`);
+  return `(${[...inText, labelCondition(search)].join(" OR ")})`;
 }
 
 export function condition(filter: Filter): string {
@@ -105,6 +116,7 @@ export function condition(filter: Filter): string {
     equals("target_service_key", filter.key),
     equals("scope", filter.scope),
     equals("pinned_deployment_id", filter.deployment),
+    filter.label && labelCondition(filter.label),
     within("created_at", filter.since),
     within("completed_at", filter.ended),
     filter.search && searchCondition(filter.search),
@@ -118,11 +130,12 @@ export function condition(filter: Filter): string {
 export const mayScan = (filter: Filter): boolean =>
   Boolean(filter.where || filter.scope || (filter.search && !findInvocationId(filter.search))) &&
   filter.key === undefined &&
+  !filter.label &&
   (filter.status?.some(isCompleted) ?? true);
 
 /** Whether the server counts the matching invocations from its counters, without reading them. */
 export const isCountable = (filter: Filter): boolean =>
-  filter.key === undefined && !filter.scope && !filter.search && !filter.where;
+  filter.key === undefined && !filter.scope && !filter.label && !filter.search && !filter.where;
 
 /**
  * Everything that follows `FROM sys_invocation` in the query for one page.

@@ -45,10 +45,15 @@ export interface Invocation extends InvocationSummary {
   idempotency_key: string | null;
   invoked_by_subscription_id: string | null;
   invoked_by_schedule: string | null;
+  invoked_by_hook: string | null;
+  /** A JSON object. */
+  labels: string | null;
   /** Null unless it has been queued for its key. */
   inboxed_at: number | null;
   invoked_by_id: string | null;
   restarted_from: string | null;
+  restarted_as: string | null;
+  retries_in_place: number;
   pinned_deployment_id: string | null;
   last_attempt_deployment_id: string | null;
   last_attempt_server: string | null;
@@ -60,8 +65,23 @@ export interface Invocation extends InvocationSummary {
   retry_count: number | null;
   last_failure_related_command_name: string | null;
   completion_retention: number | null;
+  failure_retention: number | null;
   suspended_waiting_future_json: string | null;
   last_awaiting_on_future_json: string | null;
+}
+
+/** Entries never change within one such key. A purged id can be used again, and a retry in place discards entries. */
+export const journalKey = ({ id, created_at: created, retries_in_place: retries }: Invocation): string =>
+  `${id} ${created} ${retries}`;
+
+export const labelsOf = (invocation: Invocation): [string, string][] =>
+  Object.entries(JSON.parse(invocation.labels ?? "{}") as Record<string, string>);
+
+/** When a completed invocation is deleted. */
+export function expiryOf(invocation: Invocation): number | undefined {
+  const ofFailure = invocation.status === "failed" ? invocation.failure_retention : null;
+  const retention = Math.max(invocation.completion_retention ?? 0, ofFailure ?? 0);
+  return invocation.completed_at !== null && retention > 0 ? invocation.completed_at + retention : undefined;
 }
 
 export interface Target {
@@ -90,7 +110,7 @@ interface ActionInfo {
   isDestructive?: boolean;
 }
 
-export type Action = "resume" | "pause" | "cancel" | "kill" | "restart-as-new" | "purge-journal" | "purge";
+export type Action = "resume" | "pause" | "cancel" | "kill" | "retry" | "restart-as-new" | "purge-journal" | "purge";
 
 export const ACTIONS: Record<Action, ActionInfo> = {
   resume: {
@@ -119,6 +139,12 @@ export const ACTIONS: Record<Action, ActionInfo> = {
     done: "Killed",
     statuses: UNFINISHED,
     isDestructive: true,
+  },
+  retry: {
+    label: "Retry in place",
+    effect: "Runs the handler again under the same id. Earlier steps keep their results, and do not run again.",
+    done: "Retry started",
+    statuses: ["failed"],
   },
   "restart-as-new": {
     label: "Restart",

@@ -149,9 +149,9 @@ export interface Failure {
   step?: string;
 }
 
-/** A failed attempt or a pause, from `sys_journal_events`. */
+/** A failed attempt, a pause or a retry in place, from `sys_journal_events`. A retry has the old outcome. */
 export interface JournalEvent {
-  type: "TransientError" | "Paused";
+  type: "TransientError" | "Paused" | "Retried";
   afterIndex: number;
   at: number;
   failure?: Failure;

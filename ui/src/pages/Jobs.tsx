@@ -1,20 +1,16 @@
 import { Button, Progress } from "@mantine/core";
 import { ListChecks } from "lucide-react";
 import { Link } from "react-router";
-import { type Job, stopJob, useJobs } from "../api/jobs.ts";
+import { stopJob, useJobs } from "../api/jobs.ts";
 import { ChangeButton, useChange } from "../components/actions.tsx";
-import { Card, Empty, Loaded, Page, Problem } from "../components/layout.tsx";
+import { Card, Empty, Facts, Loaded, Page, Problem } from "../components/layout.tsx";
 import { CodeBlock } from "../components/Payload.tsx";
+import { Reasons } from "../components/repairs.tsx";
 import { InvocationLink, Tag, When } from "../components/values.tsx";
 import { clip, formatCount, formatDuration, plural } from "../model/format.ts";
 import { ACTIONS } from "../model/invocation.ts";
+import { type Job, verdictOf } from "../model/jobs.ts";
 
-const STATES = {
-  running: ["blue", "Running"],
-  done: ["green", "Done"],
-  cancelled: ["gray", "Stopped"],
-  failed: ["red", "Failed"],
-} as const;
 const OUTCOMES = [
   ["succeeded", "teal"],
   ["skipped", "gray"],
@@ -23,8 +19,16 @@ const OUTCOMES = [
 
 function JobCard({ job }: { job: Job }) {
   const stop = useChange(() => stopJob(job.id).then(() => "Job stopped"));
-  const [tone, state] = STATES[job.state];
+  const { tone, text: state } = verdictOf(job);
   const size = Math.max(1, job.matched, job.succeeded + job.skipped + job.failed);
+  const options = {
+    Deployment: job.deployment,
+    From: job.from,
+    Forced: job.force && "Yes",
+    Rate: job.rate && `${job.rate} per second`,
+  };
+  // A job of an earlier release has errors but no reasons.
+  const errors = job.reasons.length > 0 ? [] : job.errors;
   return (
     <Card
       title={`${ACTIONS[job.action].label}: ${plural(job.matched, "invocation")}`}
@@ -64,8 +68,10 @@ function JobCard({ job }: { job: Job }) {
           ))}
         </div>
         <CodeBlock label="the condition" code={job.filter} />
+        {Object.values(options).some(Boolean) && <Facts facts={options} />}
         <Problem error={stop.error ?? (job.error ? new Error(job.error) : null)} />
-        {job.errors.map((error) => (
+        <Reasons reasons={job.reasons} />
+        {errors.map((error) => (
           <p key={error.invocation_id}>
             <InvocationLink id={error.invocation_id} /> <span className="muted">{clip(error.message, 400)}</span>
           </p>

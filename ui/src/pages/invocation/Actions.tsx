@@ -1,20 +1,23 @@
 import { Checkbox } from "@mantine/core";
-import { Ban, Eraser, type LucideIcon, OctagonX, Pause, Play, RotateCcw, Trash2 } from "lucide-react";
+import { Ban, Eraser, type LucideIcon, OctagonX, Pause, Play, RotateCcw, StepForward, Trash2 } from "lucide-react";
 import { useState } from "react";
 import { useNavigate } from "react-router";
 import { act } from "../../api/invocations.ts";
 import { forgetJournals } from "../../api/journal.ts";
 import { useServices } from "../../api/registry.ts";
 import { ChangeButton, ConfirmDialog } from "../../components/actions.tsx";
+import { Notice } from "../../components/layout.tsx";
 import { TargetName } from "../../components/values.tsx";
 import { type Action, ACTIONS, actionsFor, type Invocation, targetOf } from "../../model/invocation.ts";
 import { links } from "../../model/links.ts";
+import { RetryDialog } from "./RetryDialog.tsx";
 
 const ICONS: Record<Action, LucideIcon> = {
   resume: Play,
   pause: Pause,
   cancel: Ban,
   kill: OctagonX,
+  retry: StepForward,
   "restart-as-new": RotateCcw,
   "purge-journal": Eraser,
   purge: Trash2,
@@ -63,6 +66,9 @@ export function ActionDialog({ invocation, action, keepThrough, onClose }: Dialo
           ? effect
           : "A new invocation keeps the results of the earlier steps, and runs this step and all later ones again."}
       </p>
+      {action === "restart-as-new" && invocation.restarted_as && (
+        <Notice>It has been restarted before. Another restart may do its work twice.</Notice>
+      )}
       {canMove && (
         <Checkbox
           label="Use the service's latest deployment"
@@ -77,6 +83,7 @@ export function ActionDialog({ invocation, action, keepThrough, onClose }: Dialo
 
 export function Actions({ invocation }: { invocation: Invocation }) {
   const [chosen, setChosen] = useState<Action>();
+  const close = () => setChosen(undefined);
   return (
     <>
       {actionsFor(invocation).map((action) => {
@@ -84,7 +91,7 @@ export function Actions({ invocation }: { invocation: Invocation }) {
         return (
           <ChangeButton
             key={action}
-            variant={action === "resume" ? "filled" : "default"}
+            variant={action === "resume" || action === "retry" ? "filled" : "default"}
             leftSection={<Icon size={15} />}
             onClick={() => setChosen(action)}
           >
@@ -92,7 +99,8 @@ export function Actions({ invocation }: { invocation: Invocation }) {
           </ChangeButton>
         );
       })}
-      {chosen && <ActionDialog invocation={invocation} action={chosen} onClose={() => setChosen(undefined)} />}
+      {chosen === "retry" && <RetryDialog invocation={invocation} onClose={close} />}
+      {chosen && chosen !== "retry" && <ActionDialog invocation={invocation} action={chosen} onClose={close} />}
     </>
   );
 }

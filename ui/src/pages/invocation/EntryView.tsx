@@ -3,12 +3,12 @@ import { useLive } from "../../api/live.ts";
 import { Loaded } from "../../components/layout.tsx";
 import { CodeBlock, FailureView, Payload } from "../../components/Payload.tsx";
 import { clip, plural } from "../../model/format.ts";
-import type { Invocation } from "../../model/invocation.ts";
+import { type Invocation, journalKey } from "../../model/invocation.ts";
 
 /** Loads one journal entry, and shows what it carries. */
 export function EntryView({ invocation, index, label }: { invocation: Invocation; index: number; label: string }) {
   const entry = useLive(
-    ["entry", invocation.id, invocation.created_at, index],
+    ["entry", journalKey(invocation), index],
     (signal) => loadEntry(invocation.id, index, signal),
     { every: false },
   );

@@ -7,8 +7,8 @@ import { useLive } from "../../api/live.ts";
 import { Card, Empty, Facts, Loaded, Page, Problem } from "../../components/layout.tsx";
 import { FailureView } from "../../components/Payload.tsx";
 import { Copyable, InvocationLink, StatusTag, TargetName, When } from "../../components/values.tsx";
-import { clip, formatTime, shortId } from "../../model/format.ts";
-import { type Invocation, isCompleted, targetOf, targetText } from "../../model/invocation.ts";
+import { clip, formatTime, plural, shortId } from "../../model/format.ts";
+import { expiryOf, type Invocation, isCompleted, labelsOf, targetOf, targetText } from "../../model/invocation.ts";
 import { links } from "../../model/links.ts";
 import { Elapsed } from "../invocations/InvocationTable.tsx";
 import { Actions } from "./Actions.tsx";
@@ -27,18 +27,17 @@ async function load(id: string, signal: AbortSignal) {
   return { invocation, steps, events };
 }
 
-function originOf({ invoked_by_schedule: schedule, invoked_by_subscription_id: subscription }: Invocation): string {
+function originOf(invocation: Invocation): string {
+  const { invoked_by_hook: hook, invoked_by_schedule: schedule, invoked_by_subscription_id: subscription } = invocation;
+  if (hook !== null) return `Hook ${clip(hook)}`;
   if (schedule !== null) return `Schedule ${clip(schedule)}`;
   return subscription === null ? "Ingress" : `Subscription ${subscription}`;
 }
 
 function Details({ invocation }: { invocation: Invocation }) {
-  const {
-    target_service_name: service,
-    target_service_key: key,
-    completed_at: completedAt,
-    completion_retention: retention,
-  } = invocation;
+  const { target_service_name: service, target_service_key: key, completed_at: completedAt } = invocation;
+  const labels = labelsOf(invocation);
+  const expiry = expiryOf(invocation);
   const scope = invocation.scope ?? undefined;
   const deployment = invocation.pinned_deployment_id ?? invocation.last_attempt_deployment_id;
   const facts = {
@@ -49,6 +48,15 @@ function Details({ invocation }: { invocation: Invocation }) {
         <Link to={links.invocations({ service, key, scope })}>calls</Link>
       </>
     ),
+    Labels:
+      labels.length > 0 &&
+      labels.map(([name, value]) => (
+        <div key={name}>
+          <Link to={links.invocations({ label: `${name}=${value}` })}>
+            {name}=<bdi>{clip(value)}</bdi>
+          </Link>
+        </div>
+      )),
     Scope: scope && <Link to={links.invocations({ scope })}>{scope}</Link>,
     "Limit key": invocation.limit_key,
     Caller: invocation.invoked_by_id ? (
@@ -59,10 +67,12 @@ function Details({ invocation }: { invocation: Invocation }) {
       !invocation.restarted_from && originOf(invocation)
     ),
     "Restart of": invocation.restarted_from && <InvocationLink id={invocation.restarted_from} />,
+    "Restarted as": invocation.restarted_as && <InvocationLink id={invocation.restarted_as} />,
+    Retried: invocation.retries_in_place > 0 && `${plural(invocation.retries_in_place, "time")} in place`,
     Created: formatTime(invocation.created_at),
     Completed: completedAt && formatTime(completedAt),
     Duration: <Elapsed invocation={invocation} />,
-    Expires: completedAt && retention && <When at={completedAt + retention} />,
+    Expires: expiry && <When at={expiry} />,
     Deployment: deployment && (
       <Link to={links.deployment(deployment)}>
         <code>{shortId(deployment)}</code>

@@ -7,7 +7,7 @@ import { useLive } from "../../api/live.ts";
 import { Card, Empty, Notice } from "../../components/layout.tsx";
 import { useNow } from "../../components/values.tsx";
 import { formatCount, formatDuration, plural } from "../../model/format.ts";
-import { type Invocation, isCompleted, targetText } from "../../model/invocation.ts";
+import { type Invocation, isCompleted, journalKey, targetText } from "../../model/invocation.ts";
 import { type JournalEvent, type Step, verbOf } from "../../model/journal.ts";
 import { timeScale } from "../../model/timeScale.ts";
 import { type Axis, EventRow, StepRow, valueIndex } from "./TimelineRows.tsx";
@@ -58,7 +58,7 @@ function Rows({ rows, invocation }: { rows: Row[]; invocation: Invocation }) {
   const isTimed = rows.some(({ step }) => step?.startedAt !== null);
   const indexes = rows.flatMap(({ step }) => (step ? (valueIndex(step) ?? []) : []));
   const previews = useLive(
-    ["previews", invocation.id, invocation.created_at, indexes],
+    ["previews", journalKey(invocation), indexes],
     (signal) => loadPreviews(invocation.id, indexes, signal),
     { every: false, keepPrevious: true },
   );

@@ -9,6 +9,7 @@ import { type JournalEvent, type Step, verbOf } from "../../model/journal.ts";
 import type { TimeScale } from "../../model/timeScale.ts";
 import { ActionDialog } from "./Actions.tsx";
 import { EntryView } from "./EntryView.tsx";
+import { RetryDialog } from "./RetryDialog.tsx";
 
 export interface Axis {
   scale: TimeScale;
@@ -123,10 +124,9 @@ function ExpandableRow({
 const moment = (at: number, axis: Axis) => `${formatTime(at)} (+${formatDuration(at - axis.origin)})`;
 
 function StepDetail({ step, invocation, axis }: { step: Step; invocation: Invocation; axis: Axis }) {
-  const [isRestarting, setRestarting] = useState(false);
+  const [chosen, setChosen] = useState<"retry" | "restart">();
   const own = OWN_PAYLOADS[step.type];
-  const canRestart =
-    actionsFor(invocation).includes("restart-as-new") && step.index > 1 && step.type !== "Output" && !step.signal;
+  const actions = step.type === "Output" || step.signal ? [] : actionsFor(invocation);
   return (
     <>
       <div className="row muted">
@@ -140,11 +140,18 @@ function StepDetail({ step, invocation, axis }: { step: Step; invocation: Invoca
             Invocation <InvocationLink id={step.otherId} />
           </span>
         )}
-        {canRestart && (
-          <ChangeButton className="push" size="compact-xs" variant="default" onClick={() => setRestarting(true)}>
-            Restart from this step
-          </ChangeButton>
-        )}
+        <span className="row push">
+          {actions.includes("retry") && step.index > 0 && (
+            <ChangeButton size="compact-xs" variant="default" onClick={() => setChosen("retry")}>
+              Retry from this step
+            </ChangeButton>
+          )}
+          {actions.includes("restart-as-new") && step.index > 1 && (
+            <ChangeButton size="compact-xs" variant="default" onClick={() => setChosen("restart")}>
+              Restart from this step
+            </ChangeButton>
+          )}
+        </span>
       </div>
       <div className="step-payloads">
         {own && (
@@ -164,12 +171,15 @@ function StepDetail({ step, invocation, axis }: { step: Step; invocation: Invoca
           </div>
         )}
       </div>
-      {isRestarting && (
+      {chosen === "retry" && (
+        <RetryDialog invocation={invocation} from={step.index} onClose={() => setChosen(undefined)} />
+      )}
+      {chosen === "restart" && (
         <ActionDialog
           invocation={invocation}
           action="restart-as-new"
           keepThrough={step.index - 1}
-          onClose={() => setRestarting(false)}
+          onClose={() => setChosen(undefined)}
         />
       )}
     </>
@@ -216,21 +226,29 @@ export function StepRow({
   );
 }
 
+function describe({ type, failure }: JournalEvent): { tone: Tone; verb: string; name: string; note?: string } {
+  if (type === "Paused")
+    return { tone: "orange", verb: "paused", name: failure ? "after too many attempts" : "on request" };
+  if (type === "Retried") {
+    const name = failure?.step ? `after ${clip(failure.step)} failed` : "after it failed";
+    return { tone: "blue", verb: "retried", name, note: "The invocation had ended with this failure." };
+  }
+  const note = "Attempts that fail in the same way one after another are listed once.";
+  return { tone: "amber", verb: "error", name: "attempt failed", note };
+}
+
 export function EventRow({ event, axis }: { event: JournalEvent; axis: Axis }) {
-  const isPause = event.type === "Paused";
+  const { note, ...row } = describe(event);
   return (
     <ExpandableRow
-      tone={isPause ? "orange" : "amber"}
-      verb={isPause ? "paused" : "error"}
-      name={isPause ? (event.failure ? "after too many attempts" : "on request") : "attempt failed"}
+      {...row}
       value={event.failure && <code>{clip(event.failure.message)}</code>}
       track={<Track axis={axis} from={event.at} to={event.at} />}
     >
       {() => (
         <>
           <p className="muted">
-            At {moment(event.at, axis)}.
-            {!isPause && " Attempts that fail in the same way one after another are listed once."}
+            At {moment(event.at, axis)}. {note}
           </p>
           {event.failure && <FailureView failure={event.failure} open />}
         </>

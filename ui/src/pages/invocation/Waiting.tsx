@@ -24,7 +24,7 @@ import {
   type WaitGraph,
   waitOf,
 } from "../../model/waiting.ts";
-import { AwakeableDialog } from "./AwakeableDialog.tsx";
+import { CompleteDialog } from "./CompleteDialog.tsx";
 
 const LISTED_WAITS_MAX = 6;
 const CHAIN_LENGTH_MAX = 8;
@@ -153,15 +153,15 @@ function phrase(wait: Wait, invocation: Invocation, graph: WaitGraph): ReactNode
   }
 }
 
-function Awakeable({ id }: { id: string }) {
+function CompleteButton({ id, signal }: { id: string; signal?: string }) {
   const [isOpen, setOpen] = useState(false);
   return (
     <div className="row">
-      <Copyable text={id} label="Copy the awakeable's id" />
+      {signal === undefined && <Copyable text={id} label="Copy the awakeable's id" />}
       <ChangeButton size="compact-xs" variant="default" onClick={() => setOpen(true)}>
-        Complete
+        {signal === undefined ? "Complete" : "Send the signal"}
       </ChangeButton>
-      {isOpen && <AwakeableDialog id={id} onClose={() => setOpen(false)} />}
+      {isOpen && <CompleteDialog id={id} signal={signal} onClose={() => setOpen(false)} />}
     </div>
   );
 }
@@ -176,7 +176,8 @@ interface ChainProps {
 
 /** What stands behind a wait: the parts of a group, or the wait of the blocking invocation. */
 function Causes({ wait, invocation, graph, path }: ChainProps): ReactNode {
-  if (wait.kind === "awakeable") return <Awakeable id={wait.id} />;
+  if (wait.kind === "awakeable") return <CompleteButton key={wait.id} id={wait.id} />;
+  if (wait.kind === "signal") return <CompleteButton key={wait.name} id={invocation.id} signal={wait.name} />;
   if (wait.kind === "any" || wait.kind === "all") {
     // Lists get shorter with depth, because their sizes multiply.
     const listed = wait.of.slice(0, Math.max(2, LISTED_WAITS_MAX - 2 * (path.length - 1)));
@@ -305,7 +306,7 @@ function remark(
     );
   if (failure) return <>The previous attempt failed{where}.</>;
   if (wait.kind === "code")
-    return "No step is open. The handler is computing, or it awaits an awakeable or a signal, which appears here once it suspends.";
+    return "No step is open. The handler is computing, or its SDK reports an awakeable or a signal only once it suspends.";
   if (wait.kind === "capacity") return <CapacityAdvice invocation={invocation} />;
   if (wait.kind !== "key" || ahead === undefined) return null;
   return ahead === 0

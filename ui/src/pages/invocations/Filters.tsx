@@ -6,7 +6,7 @@ import { useServices } from "../../api/registry.ts";
 import { AppliedInput } from "../../components/inputs.tsx";
 import { STATUS_TONES } from "../../components/values.tsx";
 import { type Age, AGES, condition, type Filter } from "../../model/filter.ts";
-import { formatCount, shortId } from "../../model/format.ts";
+import { clip, formatCount, shortId } from "../../model/format.ts";
 import { ALL_STATUSES, type Status, STATUSES } from "../../model/invocation.ts";
 
 interface Props {
@@ -50,7 +50,7 @@ export function Filters({ filter, onChange }: Props) {
       <AppliedInput
         className="grow"
         aria-label="Search"
-        placeholder="Search errors, targets and ids"
+        placeholder="Search labels, errors, targets and ids"
         leftSection={<Search size={15} />}
         value={filter.search}
         onApply={(search) => change({ search: search?.trim() || undefined })}
@@ -95,6 +95,11 @@ export function Filters({ filter, onChange }: Props) {
       {filter.deployment && (
         <Button variant="light" rightSection={<X size={14} />} onClick={() => change({ deployment: undefined })}>
           On {shortId(filter.deployment)}
+        </Button>
+      )}
+      {filter.label && (
+        <Button variant="light" rightSection={<X size={14} />} onClick={() => change({ label: undefined })}>
+          Label {clip(filter.label, 40)}
         </Button>
       )}
       {!wantsSql && !filter.where && (

@@ -92,7 +92,8 @@ function PartialSearch({ onSearchAll }: { onSearchAll: () => void }) {
         </Button>
       }
     >
-      Others may match too. Choose a service or a status, or search all, which takes long on a large server.
+      Labels are found in all invocations, but other text may match more. Choose a service or a status, or search all,
+      which takes long on a large server.
     </Empty>
   );
 }

@@ -31,7 +31,8 @@ export function Settings({ service }: { service: Service }) {
   const shown = { ...service, ...changes };
   const save = useChange(
     async () => {
-      setSaved(await changeService(service.name, changes));
+      const isCleared = changes.failure_retention?.trim() === "";
+      setSaved(await changeService(service.name, isCleared ? { ...changes, failure_retention: "0s" } : changes));
       await queryClient.refetchQueries({ queryKey: ["services"] });
       return "Settings saved";
     },
@@ -66,6 +67,14 @@ export function Settings({ service }: { service: Service }) {
               onChange={(event) => setChanges({ ...changes, [name]: event.currentTarget.value })}
             />
           ))}
+          <TextInput
+            label="Failure retention"
+            description="Keeps failures and their steps at least this long."
+            placeholder="As long as successes"
+            readOnly={disabled}
+            value={shown.failure_retention ?? ""}
+            onChange={(event) => setChanges({ ...changes, failure_retention: event.currentTarget.value })}
+          />
           {service.ty === "VirtualObject" && (
             <TextInput
               label="State time to live"

@@ -10,7 +10,7 @@ import {
   useKafka,
   useSubscriptionStatus,
 } from "../../api/subscriptions.ts";
-import { ChangeButton, ConfirmDialog } from "../../components/actions.tsx";
+import { ChangeButton, ConfirmButton } from "../../components/actions.tsx";
 import { Pager } from "../../components/inputs.tsx";
 import { Card, DataTable, Empty, Facts, Loaded, Page, Problem } from "../../components/layout.tsx";
 import { Tag } from "../../components/values.tsx";
@@ -26,28 +26,6 @@ const STATES = {
   blocked: ["red", "Blocked"],
   orphaned: ["red", "No Kafka cluster"],
 } as const;
-
-function ConfirmButton(props: { label: string; title: string; effect: string; change: () => Promise<string> }) {
-  const [isOpen, setOpen] = useState(false);
-  return (
-    <>
-      <ChangeButton size="xs" variant="default" onClick={() => setOpen(true)}>
-        {props.label}
-      </ChangeButton>
-      {isOpen && (
-        <ConfirmDialog
-          title={props.title}
-          confirm={props.label}
-          isDestructive
-          change={props.change}
-          onClose={() => setOpen(false)}
-        >
-          <p>{props.effect}</p>
-        </ConfirmDialog>
-      )}
-    </>
-  );
-}
 
 function PartitionRow({ id, row }: { id: string; row: TopicPartition }) {
   const { partition, blocked_offset: blocked } = row;
