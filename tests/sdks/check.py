@@ -9,6 +9,9 @@ Each language's folder implements the same three services, and takes a port as i
                         ask(key): resolves the promise of Signup/key with an awakeable's id, and waits
     Signup (workflow)   run() -> the promise's value;  click(value): resolves the promise
 
+Except in Rust, Greeter has order(path): a run that appends a UUID and a random number to the file, and a run that fails
+for good unless path.fixed exists. It returns the same two values.
+
 Python also has Basket, a SessionObject, which needs discovery V5.
 """
 import concurrent.futures
@@ -94,6 +97,19 @@ class Sdk(unittest.TestCase):
         self.node.start()
         self.call(f"/restate/awakeables/{awakeable}/resolve", "yes")
         self.assertEqual(self.call(f"/restate/attach/{asking}", method="GET"), "yes")
+
+    def test_a_retry_in_place_keeps_earlier_steps_and_random_values(self):
+        if self.language == "rust":
+            self.skipTest("the Rust services have no order")
+        charges = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "charges")
+        order = self.call("/Greeter/order/send", str(charges))["invocationId"]
+        status, error, _ = self.request(f"/restate/attach/{order}", method="GET")
+        self.assertEqual(status, 500)
+        self.assertIn("unknown carrier", error["message"])
+        charges.with_suffix(".fixed").touch()
+        self.call(f"/invocations/{order}/retry", port="admin", method="PATCH")
+        drawn = self.call(f"/restate/attach/{order}", method="GET")
+        self.assertEqual(charges.read_text().splitlines(), [drawn])
 
     def test_a_session_object_keeps_its_database(self):
         if self.language != "python":

@@ -58,6 +58,29 @@ func ask(ctx restate.Context, key string) (string, error) {
 	return answer.Result()
 }
 
+func order(ctx restate.Context, path string) (string, error) {
+	drawn := fmt.Sprint(restate.UUID(ctx), " ", restate.Rand(ctx).Float64())
+	if _, err := restate.Run(ctx, func(restate.RunContext) (int, error) {
+		charges, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
+		if err != nil {
+			return 0, err
+		}
+		defer charges.Close()
+		return fmt.Fprintln(charges, drawn)
+	}); err != nil {
+		return "", err
+	}
+	if _, err := restate.Run(ctx, func(restate.RunContext) (bool, error) {
+		if _, err := os.Stat(path + ".fixed"); err != nil {
+			return false, restate.ToTerminalError(errors.New("unknown carrier"))
+		}
+		return true, nil
+	}); err != nil {
+		return "", err
+	}
+	return drawn, nil
+}
+
 func run(ctx restate.WorkflowContext, _ restate.Void) (string, error) {
 	return restate.Promise[string](ctx, "clicked").Result()
 }
@@ -74,6 +97,7 @@ func endpoint() *server.Restate {
 		Bind(restate.NewService("Greeter").
 			Handler("greet", restate.NewServiceHandler(greet)).
 			Handler("refuse", restate.NewServiceHandler(refuse)).
+			Handler("order", restate.NewServiceHandler(order)).
 			Handler("ask", restate.NewServiceHandler(ask))).
 		Bind(restate.NewWorkflow("Signup").
 			Handler("run", restate.NewWorkflowHandler(run)).

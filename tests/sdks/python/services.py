@@ -1,6 +1,7 @@
 """The services of ../check.py, with the Python SDK."""
 import asyncio
 import datetime
+import os
 import sys
 
 import hypercorn.asyncio
@@ -53,6 +54,23 @@ async def ask(ctx: restate.Context, key: str) -> str:
     awakeable, answer = ctx.awakeable(type_hint=str)
     await ctx.workflow_call(click, key, awakeable)
     return await answer
+
+
+@greeter.handler()
+async def order(ctx: restate.Context, path: str) -> str:
+    drawn = f"{ctx.uuid()} {ctx.random().random()}"
+
+    def charge() -> None:
+        with open(path, "a", encoding="utf-8") as charges:
+            print(drawn, file=charges)
+
+    def ship() -> None:
+        if not os.path.exists(f"{path}.fixed"):
+            raise restate.TerminalError("unknown carrier")
+
+    await ctx.run_typed("charge", charge)
+    await ctx.run_typed("ship", ship)
+    return drawn
 
 
 @signup.main()

@@ -5,6 +5,9 @@ import dev.restate.sdk.Context;
 import dev.restate.sdk.annotation.Handler;
 import dev.restate.sdk.annotation.Service;
 import dev.restate.sdk.common.TerminalException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.Locale;
 
@@ -28,6 +31,24 @@ public class Greeter {
   @Handler
   public String refuse(Context context) {
     throw new TerminalException(418, "no coffee");
+  }
+
+  @Handler
+  public String order(Context context, String path) {
+    String drawn = context.random().nextUUID() + " " + context.random().nextDouble();
+    context.run(
+        "charge",
+        () -> {
+          Files.writeString(Path.of(path), drawn + "\n", StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+        });
+    context.run(
+        "ship",
+        () -> {
+          if (!Files.exists(Path.of(path + ".fixed"))) {
+            throw new TerminalException("unknown carrier");
+          }
+        });
+    return drawn;
   }
 
   @Handler
