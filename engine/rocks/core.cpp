@@ -70,6 +70,10 @@ rocksdb::ColumnFamilyOptions family_options_of(const Options& options) {
   family.table_factory = table_factory_of(options);
   family.prefix_extractor = prefix_extractor_of(options.scanned_prefix);
   family.compression = compression(options.compress);
+  // RocksDB 7.8 gives the bounds of an imported file sequence number 0. It may then take two files
+  // of level 0 that share a key for disjoint, and move them down with the older one first. It moves
+  // no file between levels whose compression differs. Ingested files use the last entry.
+  family.compression_per_level = {compression(!options.compress), family.compression};
   // No memtable is written. Files at level 0 of up to 1.5 times this size have their filters
   // pinned.
   family.write_buffer_size = 2 << 20;

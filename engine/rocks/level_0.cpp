@@ -79,7 +79,7 @@ struct Level0Merger::Job {
         level_0_merge_inputs(merger.db_, family.get(), appended_from);
     if (inputs.empty()) return;
     rocksdb::CompactionOptions options;
-    options.compression = rocksdb::kDisableCompressionOption;  // This means the family's own.
+    options.compression = merger.db_.GetOptions(family.get()).compression;
     merger.db_.CompactFiles(options, family.get(), inputs, /*output_level=*/0)
         .PermitUncheckedError();
   }

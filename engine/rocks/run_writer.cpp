@@ -123,7 +123,8 @@ Result<void> RunWriter::write_appended(rocksdb::Options options, const RunFile& 
   table.block_size = appended_block_bytes;
   table.filter_policy.reset();
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  if (!is_very_compressible(file.changes)) options.compression = rocksdb::kNoCompression;
+  if (!is_very_compressible(file.changes))
+    options.compression_per_level = {rocksdb::kNoCompression};
   options.writable_file_max_buffer_size = 4 << 10;  // blocks go straight to the Env's buffer
 
   const auto has_value = [](const io::Change& change) { return change.value.has_value(); };

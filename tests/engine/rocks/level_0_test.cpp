@@ -98,6 +98,23 @@ TEST(Level0, AMergeKeepsOverwritesErasuresAndTheFileBelow) {
   }
 }
 
+TEST(Level0, ImportedFilesThatShareOneKeyStayInOrder) {
+  tests::RocksHost host;
+  auto family = host.tables().open("p").value();
+  ASSERT_TRUE(family->ingest({.changes = {{"a", "1"}, {"y", "1"}}}));
+  ASSERT_TRUE(family->ingest({.changes = {{"b", "2"}, {"k", "2"}}}));
+  ASSERT_TRUE(family->ingest({.changes = {{"k", std::nullopt}, {"m", "3"}}}));
+  std::string large;  // This adds a level between them and the first file.
+  for (std::uint64_t i = 0; i < 100'000; ++i) large += std::to_string(hash64("value", i));
+  ASSERT_TRUE(family->ingest({.changes = {{"z", large}}}));
+  ASSERT_TRUE(family->export_to("export"));
+  ASSERT_TRUE(host.tables().import_family("copy", "export"));
+
+  family = host.tables().open("copy").value();
+  while (family->reclaim().value()) ASSERT_EQ(family->get("k").value(), std::nullopt);
+  EXPECT_EQ(family->get("m").value(), "3");
+}
+
 // Keeps RocksDB's threads for compactions busy, so that a merge stays in their queue.
 class BusyThreads {
  public:
