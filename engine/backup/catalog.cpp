@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/wire/features.h"
 
 WIRE_CODEC_HERE(perdure::backup::Catalog);
 
@@ -45,6 +46,25 @@ void retain_point(std::vector<Point>& points, const Point& point, std::uint32_t 
   }
 }
 
+// The window begins at the latest mark that is old enough, so its start only moves forward.
+void advance_window(Catalog& catalog, const Point& point, Duration length) {
+  constexpr int marks = 8;
+  std::vector<WindowMark>& window = catalog.window;
+  if (catalog.is_behind || length == Duration() || catalog.features < wire::restore_window)
+    window.clear();
+  if (length == Duration() || catalog.features < wire::restore_window) return;
+  const auto span = std::chrono::ceil<std::chrono::milliseconds>(length);
+  if (window.empty() || std::chrono::abs(point.at - window.back().at) >= span / marks)
+    window.push_back({point.number, point.at, point.from, point.schema_version});
+  while (window.size() > 1 && (point.at - window[1].at >= span || window.size() > 2 * marks))
+    window.erase(window.begin());
+}
+
+Lsn oldest_start(const Catalog& catalog, std::size_t partition) {
+  return (catalog.window.empty() ? catalog.latest.value().from
+                                 : catalog.window.front().from)[partition];
+}
+
 }  // namespace
 
 std::string_view name_of(PointKind kind) {
@@ -72,7 +92,6 @@ Result<Catalog> with_point(Catalog catalog, Point point, const std::vector<Uploa
   CHECK(retention.snapshots > 0 && retention.points > 0);
   point.number = ++catalog.generation;
   point.from.resize(catalog.partitions());
-  catalog.is_behind = false;
   for (std::size_t p = 0; p < catalog.partitions(); ++p) {
     const std::string which = "partition " + std::to_string(p);
     const Lsn archived = catalog.archived(PartitionId(p)), cut = point.cut[p];
@@ -94,12 +113,15 @@ Result<Catalog> with_point(Catalog catalog, Point point, const std::vector<Uploa
     point.from[p] = *from;
   }
   if (point.kind != PointKind::continuous) retain_point(catalog.points, point, retention.points);
+  advance_window(catalog, point, retention.window);
+  catalog.is_behind = false;
   catalog.latest = std::move(point);
   for (std::size_t p = 0; p < catalog.partitions(); ++p) {
     const std::optional<SnapshotRef> newest = catalog.newest_snapshot(PartitionId(p));
     std::erase_if(catalog.snapshots[p].kept, [&](const SnapshotRef& snapshot) {
-      return !any_point(catalog,
-                        [&](const Point& one) { return can_start_from(one, p, snapshot); });
+      return snapshot.lsn < oldest_start(catalog, p) &&
+             !any_point(
+                 catalog, [&](const Point& one) { return can_start_from(one, p, snapshot); });
     });
     CHECK(catalog.newest_snapshot(PartitionId(p)) == newest);  // it holds the sequence number
   }
@@ -119,7 +141,7 @@ std::vector<SnapshotRef> snapshots_for(const Catalog& catalog, const Point& poin
 
 bool is_garbage_log(const Catalog& catalog, PartitionId partition, Lsn first, Lsn last) {
   const std::size_t p = partition.raw();
-  if (!catalog.latest || last > catalog.latest->from[p]) return false;
+  if (!catalog.latest || last > oldest_start(catalog, p)) return false;
   return !any_point(catalog, [&](const Point& one) {
     return one.from[p] < one.cut[p] && last > one.from[p] && first <= one.cut[p];
   });
@@ -127,6 +149,7 @@ bool is_garbage_log(const Catalog& catalog, PartitionId partition, Lsn first, Ls
 
 bool is_garbage_schema(const Catalog& catalog, std::uint64_t version) {
   if (!catalog.latest || version >= catalog.latest->schema_version) return false;
+  if (!catalog.window.empty() && version >= catalog.window.front().schema_version) return false;
   return !any_point(catalog, [version](const Point& one) { return one.schema_version == version; });
 }
 
@@ -146,7 +169,11 @@ Result<void> check_catalog(const Catalog& catalog) {
     }
     return false;
   };
-  if (catalog.partitions() == 0 || any_point(catalog, is_malformed)) {
+  const auto lacks_partitions = [&catalog](const WindowMark& mark) {
+    return mark.from.size() != catalog.partitions();
+  };
+  if (catalog.partitions() == 0 || std::ranges::any_of(catalog.window, lacks_partitions) ||
+      any_point(catalog, is_malformed)) {
     return fail(Code::corrupt, "the catalog contradicts itself");
   }
   return {};

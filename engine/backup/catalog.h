@@ -66,6 +66,18 @@ struct Point {
       wire::field(5, "cut", &Point::cut), wire::field(6, "schema_version", &Point::schema_version));
 };
 
+// A point at which the window of window.h may begin. All that it and later points need is kept.
+struct WindowMark {
+  std::uint64_t number = 0;
+  WallTime at;
+  Cut from;
+  std::uint64_t schema_version = 0;
+  static constexpr auto fields =
+      wire::list(wire::field(1, "number", &WindowMark::number),
+                 wire::field(2, "at", &WindowMark::at), wire::field(3, "from", &WindowMark::from),
+                 wire::field(4, "schema_version", &WindowMark::schema_version));
+};
+
 // The backup that a cluster was restored from.
 struct Origin {
   std::uint64_t cluster = 0;     // 0: the cluster started empty
@@ -88,6 +100,7 @@ struct Catalog {
   std::vector<Point> points;  // scheduled and manual ones, oldest first
   std::uint64_t claim = 0;    // the number of the writer's claim (ownership.h); 0: it made none
   bool is_behind = false;     // It replaced a lost catalog, which may have had later points.
+  std::vector<WindowMark> window = {};  // oldest first; needs `restore_window`
   static constexpr auto fields = wire::list(
       wire::field(1, "cluster", &Catalog::cluster),
       wire::field(2, "cluster_name", &Catalog::cluster_name),
@@ -96,7 +109,8 @@ struct Catalog {
       wire::field(7, "generation", &Catalog::generation),
       wire::field(8, "snapshots", &Catalog::snapshots), wire::field(9, "latest", &Catalog::latest),
       wire::field(10, "points", &Catalog::points), wire::field(11, "claim", &Catalog::claim),
-      wire::field(12, "is_behind", &Catalog::is_behind));
+      wire::field(12, "is_behind", &Catalog::is_behind),
+      wire::field(13, "window", &Catalog::window));
 
   std::size_t partitions() const { return snapshots.size(); }
   Lsn archived(PartitionId) const;  // the cut of `latest`, or 0

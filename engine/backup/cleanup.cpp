@@ -6,8 +6,10 @@
 #include <vector>
 
 #include "engine/backup/parallel.h"
+#include "engine/backup/window.h"
 #include "engine/base/knob.h"
 #include "engine/base/number.h"
+#include "engine/wire/features.h"
 
 namespace perdure::backup {
 namespace {
@@ -31,6 +33,11 @@ class Cleanup {
     TRY_VOID(sweep_numbered(keys_.schemas(), [this](std::uint64_t version) {
       return is_garbage_schema(catalog_, version);
     }));
+    if (catalog_.features >= wire::restore_window) {
+      TRY_VOID(sweep(keys_.window(), [this](const std::string& name) {
+        return is_garbage_timed_point(catalog_, name);
+      }));
+    }
 
     for (std::size_t p = 0; p < catalog_.partitions(); ++p) {
       TRY_VOID(sweep_log(PartitionId(p)));

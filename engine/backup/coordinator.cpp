@@ -7,6 +7,7 @@
 #include "engine/backup/heartbeat.h"
 #include "engine/backup/ownership.h"
 #include "engine/backup/parallel.h"
+#include "engine/backup/window.h"
 #include "engine/base/probe.h"
 #include "engine/io/clock.h"
 #include "engine/io/random.h"
@@ -282,6 +283,11 @@ Result<void> Coordinator::attempt() {
   }
 
   TRY(cut, find_cut());
+  TimedPoint timed{
+      .catalog_id = stored_->catalog.id,
+      .until = parts_.world.clock.wall() + std::chrono::milliseconds(1),
+      .previous_covered_until = status_.covered_until.value_or(WallTime()),
+      .interval = std::chrono::ceil<std::chrono::milliseconds>(parts_.options.archive_every)};
   // The cut may use every deployment that existed at any time while it was taken.
   TRY(schema_after, read_schema());
   if (schema_after.version != schema.version)
@@ -299,8 +305,14 @@ Result<void> Coordinator::attempt() {
   TRY(uploaded, upload_logs(cut));
   point.cut = std::move(cut);
   TRY_VOID(publish(std::move(point), began, uploaded, pending));
+  const bool has_window = !stored_.value().catalog.window.empty();
+  timed.point = stored_->catalog.latest.value();
   (void)ask_leaders(LeaderStep::notify);  // the next attempt repeats it
-  return {};
+  if (!has_window) return {};
+  // Without this object, a restore to a time would not find the point, so another one must follow.
+  const Result<void> stored = put_timed_point(repository_, keys_, timed);
+  if (!stored) owes_point_ = true;
+  return stored;
 }
 
 Result<void> Coordinator::upload_schema(const metadata::Versioned& stored) {
@@ -471,6 +483,7 @@ Result<void> Coordinator::publish(Point point, const Now& began,
                                   const std::vector<Uploaded>& uploaded,
                                   std::set<std::uint64_t> requests) {
   const Retention& retention = parts_.options.retention;
+  stored_->catalog.features = std::max(stored_->catalog.features, parts_.state.nodes().features);
   Result<Catalog> extended = with_point(stored_->catalog, point, uploaded, retention);
   if (!extended) {
     PROBE("backup.point_does_not_fit_catalog");
@@ -490,7 +503,6 @@ Result<void> Coordinator::publish(Point point, const Now& began,
     TRY(revised, with_point(stored_->catalog, point, uploaded, retention));
     next = std::move(revised);
   }
-  next.features = std::max(next.features, parts_.state.nodes().features);
   if (point.kind != PointKind::continuous) TRY_VOID(note_copy(owner(), next.generation));
 
   if (parts_.world.trace.rarely("backup.write_delayed")) {

@@ -112,7 +112,7 @@ class Coordinator {
   bool must_reopen_ = false;                         // The bucket no longer has that catalog.
   std::optional<bool> is_fenced_;                    // The store honours conditional writes.
   std::set<std::uint64_t> neighbours_;  // the other clusters with a catalog at the destination
-  bool owes_point_ = false;             // to show that this cluster is still alive
+  bool owes_point_ = false;             // to show that this cluster is alive, or for the window
   Damage damage_;
   std::string verify_error_;
   Instant next_verification_;

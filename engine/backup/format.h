@@ -6,6 +6,7 @@
 //     data/CLUSTER/probe                                  for a test of conditional writes
 //     data/CLUSTER/heartbeat                              heartbeat.h
 //     data/CLUSTER/schemas/VERSION                        the deployments and services
+//     data/CLUSTER/window/TIME-NUMBER                     a recent point (window.h)
 //     data/CLUSTER/log/PARTITION/FIRST-LAST               consecutive log records
 //     data/CLUSTER/snapshots/PARTITION/SEQUENCE-UPLOAD/manifest-CHECKSUM
 //     data/CLUSTER/snapshots/PARTITION/SEQUENCE-UPLOAD/CHECKSUM-NAME     a file of the tables
@@ -73,6 +74,7 @@ class Keys {
   std::string heartbeat() const;
   std::string points() const;  // this and the other plurals are prefixes
   std::string point(std::uint64_t number) const;
+  std::string window() const { return data() + "window/"; }
   std::string schemas() const;
   std::string schema(std::uint64_t version) const;
   std::string segments(PartitionId) const;

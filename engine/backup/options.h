@@ -18,6 +18,7 @@ namespace perdure::backup {
 struct Retention {
   std::uint32_t snapshots = 2;  // of each partition, for each restore point
   std::uint32_t points = 24;    // scheduled restore points; manual ones are counted separately
+  Duration window = std::chrono::hours(2);  // within which any time can be restored; 0: none
 };
 
 struct Options {
@@ -38,7 +39,7 @@ struct Options {
   Duration cleanup_every = std::chrono::minutes(10);
 
   std::string restore_from;  // a bucket URL; applies only when this node creates a cluster
-  std::string restore_to;    // see choose_point() in histories.h
+  std::string restore_to;    // see choose_point() in histories.h, and window.h
 
   // Supplied by the host. Does no I/O. The result belongs to the shard of that World.
   std::function<Result<std::unique_ptr<io::Objects>>(const io::World&, std::string_view url)> open;

@@ -7,6 +7,7 @@
 #include "engine/backup/histories.h"
 #include "engine/backup/parallel.h"
 #include "engine/backup/seed.h"
+#include "engine/backup/window.h"
 #include "engine/io/clock.h"
 #include "engine/io/trace.h"
 #include "engine/wire/time_text.h"
@@ -28,7 +29,7 @@ class Restore {
   Result<Choice> choose(std::string_view wanted, std::string_view cluster_name) {
     Repository repository(bucket_, world_.fibers, first_contact_timeout);
     TRY(histories, load_histories(repository));
-    TRY(choice, choose_point(histories, wanted));
+    TRY(choice, choose_point_or_time(repository, histories, wanted, world_.clock.wall()));
     const Catalog& catalog = choice.catalog;
     if (!cluster_name.empty() && catalog.cluster_name != cluster_name) {
       return fail(Code::invalid, "the backup is of cluster '" + catalog.cluster_name + "', not '" +

@@ -25,6 +25,7 @@
 //     10  release_10: the head starts of subscriptions, which only an import writes
 //     11  all new formats of release 0.3.0. Each gets a constant below that is named for its
 //         feature, as `births` is.
+//     12  all new formats of release 0.4.0
 //
 //     a node starts ──► its entry says what its build knows
 //     all of them know 2 ──► the nodes configuration says: 2 is in use   (membership/nodes.h)
@@ -38,7 +39,7 @@
 
 namespace perdure::wire {
 
-inline constexpr std::uint32_t features_known = 11;  // by this build
+inline constexpr std::uint32_t features_known = 12;  // by this build
 
 // Those that somebody asks for, by name.
 inline constexpr std::uint32_t release_1 = 1;
@@ -58,5 +59,10 @@ inline constexpr std::uint32_t schema_parts = 11;     // registry/schema_parts.h
 inline constexpr std::uint32_t row_indexes = 11;      // tables/live_index.h, tables/scoped_keys.h
 inline constexpr std::uint32_t ordered_starts = 11;   // tables::Timer::arrival, tables::Times::due
 inline constexpr std::uint32_t older_ids = 11;  // Schema::has_older_ids, which only an import sets
+inline constexpr std::uint32_t invocation_labels = 12;  // labels.h, tables/labels.h
+inline constexpr std::uint32_t invocation_hooks = 12;   // hooks.h
+inline constexpr std::uint32_t repairs = 12;  // Retry, Repair, Retention::failure, options of jobs
+inline constexpr std::uint32_t prompt_cancel = 12;   // A cancel ends a retry delay in a lane.
+inline constexpr std::uint32_t restore_window = 12;  // backup/window.h
 
 }  // namespace perdure::wire

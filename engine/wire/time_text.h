@@ -29,6 +29,9 @@ std::string duration_text(std::chrono::milliseconds);
 
 // RFC 3339.  `digits` of a second's fraction, 0 to 9; `zone` is "Z" or "+00:00".
 std::string instant_text(WallTime, int digits, std::string_view zone);
+// RFC 3339, also with a blank for the T, without seconds, or with "UTC" or "+0200" as the zone. The
+// zone is required. Error: invalid.
+Result<WallTime> instant_from_text(std::string_view text);
 // The last instant whose year has four digits.
 inline constexpr WallTime instant_text_max{std::chrono::milliseconds(253'402'300'799'999)};
 

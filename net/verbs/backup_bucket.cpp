@@ -12,6 +12,7 @@
 
 #include "engine/backup/histories.h"
 #include "engine/backup/verify.h"
+#include "engine/backup/window.h"
 #include "engine/wire/time_text.h"
 #include "net/config/environment.h"
 #include "net/objects/open.h"
@@ -48,14 +49,20 @@ void print_json(const BucketJson& value) {
   std::puts(value.dump(-1, ' ', false, BucketJson::error_handler_t::replace).c_str());
 }
 
-int list_points(const BucketArguments& arguments, const Histories& histories) {
+Result<int> list_points(const BucketArguments& arguments, backup::Repository& repository,
+                        const Histories& histories) {
   Table table({"POINT", "KIND", "TIME", "CLUSTER", "PARTITIONS", "SNAPSHOTS"});
-  BucketJson points = BucketJson::array();
+  BucketJson points = BucketJson::array(), windows = BucketJson::array();
   int code = 0;
   for (const backup::History& history : histories) {
     if (history.damage) code = complain(history.damage->detail, refused);
     if (!history.catalog) continue;
     const backup::Catalog& catalog = *history.catalog;
+    TRY(start,
+        history.damage ? std::optional<WallTime>() : backup::window_start(repository, catalog));
+    if (start)
+      windows.push_back({{"fingerprint", backup::hex_id(catalog.cluster)},
+                         {"from", wire::instant_text(*start, 3, "Z")}});
     for (const backup::Point& point : backup::points_of(catalog)) {
       const std::string name = backup::point_name(catalog.cluster, point.number);
       const std::string kind(backup::name_of(point.kind));
@@ -72,9 +79,14 @@ int list_points(const BucketArguments& arguments, const Histories& histories) {
     }
   }
   if (arguments.json) {
-    print_json({{"points", std::move(points)}});
+    print_json({{"points", std::move(points)}, {"windows", std::move(windows)}});
   } else {
     std::fputs(table.text().c_str(), stdout);
+    std::fflush(stdout);
+    for (const BucketJson& window : windows) {
+      std::fprintf(stderr, "%s can also be restored to any time from %s on\n",
+                   window.value("fingerprint", "").c_str(), window.value("from", "").c_str());
+    }
   }
   return code;
 }
@@ -108,7 +120,9 @@ Result<int> verify_points(const BucketArguments& arguments, backup::Repository& 
                           const Histories& histories) {
   VerifyReport report;
   if (!arguments.point.empty()) {
-    TRY(choice, backup::choose_point(histories, arguments.point));
+    TRY(choice, backup::choose_point_or_time(repository, histories, arguments.point,
+                                             std::chrono::time_point_cast<WallTime::duration>(
+                                                 std::chrono::system_clock::now())));
     TRY_VOID(verify_into(report, repository, choice.catalog, {choice.point}));
   }
   for (const backup::History& history : arguments.point.empty() ? histories : Histories()) {
@@ -145,7 +159,7 @@ int run_on_bucket(BucketArguments arguments, bool verifies) {
         backup::Repository repository(bucket, parts.fibers, bucket_command_timeout);
         TRY(histories, backup::load_histories(repository));
         TRY(outcome, verifies ? verify_points(arguments, repository, histories)
-                              : Result<int>(list_points(arguments, histories)));
+                              : list_points(arguments, repository, histories));
         code = outcome;
         return {};
       });

@@ -1,7 +1,8 @@
 // Drives the decisions of catalog.h from text, for a cluster with one partition.
 //
-//   retain snapshots=2 points=2
+//   retain snapshots=2 points=2 [window=SECONDS]
 //   point cut=30 [from=0] [through=30] [snapshot=SEQUENCE,LSN] [schema=1] [manual|scheduled]
+//         [at=SECONDS]
 //   log first=1 last=10         whether that segment is garbage
 //   schema version=1            whether that schema is garbage
 //   decided sequence=2
@@ -9,6 +10,7 @@
 
 #include <string>
 
+#include "engine/wire/features.h"
 #include "tests/support/script_fields.h"
 
 namespace perdure::backup {
@@ -33,7 +35,9 @@ class Driver {
       return tests::yes_or_no(is_decided(catalog_, only, tests::number(c, "sequence")));
     if (c.verb != "retain") return "unknown command\n";
     retention_ = {.snapshots = static_cast<std::uint32_t>(tests::number(c, "snapshots")),
-                  .points = static_cast<std::uint32_t>(tests::number(c, "points"))};
+                  .points = static_cast<std::uint32_t>(tests::number(c, "points")),
+                  .window = std::chrono::seconds(tests::number(c, "window"))};
+    catalog_.features = wire::restore_window;
     return "";
   }
 
@@ -48,6 +52,7 @@ class Driver {
     const Point point{.kind = tests::has_word(c, "manual")      ? PointKind::manual
                               : tests::has_word(c, "scheduled") ? PointKind::scheduled
                                                                 : PointKind::continuous,
+                      .at = WallTime(std::chrono::seconds(tests::number(c, "at"))),
                       .cut = {Lsn(cut)},
                       .schema_version = tests::number(c, "schema")};
     Result<Catalog> next = with_point(catalog_, point, {uploaded}, retention_);
@@ -56,6 +61,10 @@ class Driver {
     std::string text;
     for (const Point& kept : catalog_.points)
       text += line_of(std::string(name_of(kept.kind)), kept);
+    if (!catalog_.window.empty()) {
+      text += "window from point " + std::to_string(catalog_.window.front().number) + ", with " +
+              std::to_string(catalog_.snapshots[0].kept.size()) + " snapshots\n";
+    }
     return text + line_of("latest", *catalog_.latest);
   }
 

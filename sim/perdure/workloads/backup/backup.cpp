@@ -1,4 +1,5 @@
 #include "sim/perdure/workloads/backup/backup.h"
+#include "engine/wire/time_text.h"
 
 #include <fmt/format.h>
 
@@ -240,6 +241,7 @@ class BackupRun {
     backup::Options options = options_.backup;
     options.restore_from = options.destination;
     options.restore_to = restore_to_ ? std::to_string(*restore_to_) : "";
+    if (restore_time_) options.restore_to = wire::instant_text(*restore_time_, 3, "Z");
     options.open = bucket_opener([this](std::string_view key) { bucket_.check_isolated(key); });
     return options;
   }
@@ -303,6 +305,7 @@ class BackupRun {
         bucket_.damage_newest_snapshots();
       if (restores_manual_point_ && options_.backup.retention.points > 2)
         choose_manual_point(catalog);
+      if (!restore_to_ && !damages_snapshots_) choose_time();
     }
     migration_.start(original_.replicas(), restore_.restored, restore_options());
     for (Host* const host : restored_.fleet().hosts()) restart(*host, /*wipe=*/false);
@@ -315,6 +318,22 @@ class BackupRun {
     for (const backup::Point& point : catalog.points) {
       if (point.kind == backup::PointKind::manual) restore_to_ = point.number;
     }
+  }
+
+  // The window must not pass the time while a write is in flight, and no clock may be behind it.
+  void choose_time() {
+    WallTime slowest = WallTime::max(), fastest;
+    for (const auto& host : universe_.hosts()) {
+      if (host->clocks().stepped()) return;
+      slowest = std::min(slowest, host->clocks().wall(universe_.loop.now()));
+      fastest = std::max(fastest, host->clocks().wall(universe_.loop.now()));
+    }
+    Dice dice = experiment_->dice("backup.time");
+    const auto drawn =
+        bucket_.draw_time(dice, fastest - floor<milliseconds>(options_.backup.retention.window));
+    if (!drawn || drawn->first > slowest || dice.below(3) == 0) return;
+    universe_.recorder.count("check.backup.restores_to_a_time", 1);
+    std::tie(restore_time_, restore_to_) = *drawn;
   }
 
   static void restart(Host& host, bool wipe) {
@@ -495,6 +514,7 @@ class BackupRun {
   bool registered_ = false, restoring_ = false, resumed_ = false;
   std::uint64_t oldest_acceptable_ = 0;
   std::optional<std::uint64_t> restore_to_;
+  std::optional<WallTime> restore_time_;  // by which that point is asked for
 };
 
 }  // namespace

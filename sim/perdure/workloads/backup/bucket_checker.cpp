@@ -149,13 +149,54 @@ std::string BucketChecker::missing_log(const backup::Keys& keys, PartitionId par
   return fmt::format("the record of partition {} at LSN {}", partition.raw(), from.raw() + 1);
 }
 
+std::vector<backup::Point> BucketChecker::needed_points(const backup::Catalog& catalog) const {
+  std::vector<backup::Point> points = backup::points_of(catalog);
+  if (catalog.window.empty() || catalog.cluster != original_) return points;
+  points.push_back(published_.at(catalog.window.front().number));
+  points.push_back(points.back());
+  for (auto next = published_.upper_bound(points.back().number);
+       next != published_.end() && next->first <= catalog.generation; ++next) {
+    const backup::Point& point = next->second;
+    const bool continues = point.schema_version == points.back().schema_version &&
+                           std::ranges::equal(point.from, points.back().cut, std::less_equal());
+    if (!continues) points.push_back(point);
+    points.back().cut = point.cut;
+  }
+  return points;
+}
+
+std::optional<std::pair<WallTime, std::uint64_t>> BucketChecker::draw_time(
+    Dice& dice, WallTime earliest) const {
+  const backup::Catalog& catalog = catalogs_.at(original_);
+  const std::string prefix = backup::Keys(original_).window();
+  std::map<std::uint64_t, WallTime> times;
+  const Nanos now = universe_.loop.now(),
+              lag = std::min(now, nanos(universe_.weather.bucket_list_lag));
+  for (const std::string& key : universe_.bucket().list(prefix, now - lag)) {
+    const std::size_t dash = key.rfind('-');
+    times[number_in(key.substr(dash + 1)).value()] = WallTime(std::chrono::milliseconds(
+        number_in(key.substr(prefix.size(), dash - prefix.size())).value()));
+  }
+  std::vector<std::pair<WallTime, std::uint64_t>> candidates;
+  WallTime latest;
+  for (const auto& [number, time] : times) {
+    const bool is_first_pass = std::exchange(latest, std::max(latest, time)) < time;
+    if (is_first_pass && times.contains(number + 1) && times.at(number + 1) > time &&
+        !catalog.window.empty() && number >= catalog.window.front().number &&
+        published_.at(number).at >= earliest)
+      candidates.emplace_back(time, number);
+  }
+  if (candidates.empty()) return std::nullopt;
+  return candidates[dice.below(candidates.size())];
+}
+
 void BucketChecker::check_complete(const backup::Catalog& catalog, std::string_view deleted) {
   const auto may_lack = [deleted](const std::string& prefix) {
     return deleted.empty() || deleted.starts_with(prefix);
   };
   const backup::Keys keys(catalog.cluster);
   bool is_first = true;
-  for (const backup::Point& point : backup::points_of(catalog)) {
+  for (const backup::Point& point : needed_points(catalog)) {
     std::string missing;
     if (point.schema_version > 0 && !has(keys.schema(point.schema_version))) {
       missing = keys.schema(point.schema_version);
@@ -268,7 +309,9 @@ std::vector<std::string> BucketChecker::garbage(std::uint64_t cluster) const {
   std::vector<std::string> found;
   const backup::Catalog& catalog = catalogs_.at(cluster);
   const backup::Keys keys(cluster);
-  const std::vector<backup::Point> points = backup::points_of(catalog);
+  std::vector<backup::Point> points = backup::points_of(catalog);
+  if (!catalog.window.empty())
+    points.push_back({.from = catalog.window.front().from, .cut = catalog.latest.value().cut});
   for (std::size_t p = 0; p < catalog.partitions(); ++p) {
     const PartitionId partition(p);
     const std::string log = keys.segments(partition), snapshots = keys.snapshots(partition);
@@ -289,6 +332,10 @@ std::vector<std::string> BucketChecker::garbage(std::uint64_t cluster) const {
       const std::uint64_t sequence = *backup::parse_sequence(key.substr(snapshots.size()));
       if (newest && sequence <= newest->sequence && !needed.contains(key)) found.push_back(key);
     }
+  }
+  for (const std::string& key : universe_.bucket().list(keys.window(), without_lag)) {
+    const std::uint64_t number = number_in(key.substr(key.rfind('-') + 1)).value();
+    if (catalog.window.empty() || number < catalog.window.front().number) found.push_back(key);
   }
   return found;
 }

@@ -12,6 +12,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/backup/format.h"
@@ -29,6 +30,8 @@ class BucketChecker {
   const backup::Catalog* catalog(std::uint64_t cluster) const;
   // Every point that the original has published, by number.
   const std::map<std::uint64_t, backup::Point>& published() const { return published_; }
+  // A time that only one of the original's points from `earliest` on can serve, with its number.
+  std::optional<std::pair<WallTime, std::uint64_t>> draw_time(Dice& dice, WallTime earliest) const;
   // In the catalog of that cluster, which is the original if it is 0. LSN 0 if there is none.
   Lsn newest_snapshot(PartitionId partition, std::uint64_t cluster = 0) const;
   // Reports `restore-isolated` if a restored cluster may not write or delete this object.
@@ -55,6 +58,8 @@ class BucketChecker {
   bool has(const std::string& key) const;
   std::set<std::string> list(const std::string& prefix) const;
   std::vector<std::vector<std::string>> needed_by_kind() const;  // by the original's latest point
+  // The listed points, and those of the window, of which a run without a gap counts as one.
+  std::vector<backup::Point> needed_points(const backup::Catalog&) const;
   // If a key is given, only what its deletion may have taken.
   void check_complete(const backup::Catalog&, std::string_view deleted = {});
   std::string missing_log(const backup::Keys&, PartitionId, Lsn from, Lsn cut) const;

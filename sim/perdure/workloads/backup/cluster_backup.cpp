@@ -37,6 +37,8 @@ backup::Options draw_backup_options(Experiment& experiment) {
       .points = static_cast<std::uint32_t>(limit("points_retained", 1 + dice.below(4)))};
   options.cleanup_every = limit_ms("cleanup_every", 200, 5000);
   options.verify_every = limit_ms("verify_every", 2000, 20'000);
+  options.retention.window = std::chrono::milliseconds(experiment.extra(
+      "limit.restore_window_ms", dice.below(3) == 0 ? 0 : dice.log_between(500, 20'000)));
   return options;
 }
 
