@@ -383,6 +383,11 @@ std::vector<Option> backup_options() {
                              "after them. The older ones stand in for a damaged one."},
                             1, 100,
                             [](Settings& s) -> auto& { return s.node.backup.retention.snapshots; }),
+      duration<Duration>({"restore-window",
+                          "How far back 'restore-to' can name any time. The bucket keeps the log "
+                          "and the snapshots of this period; 0 keeps only restore points."},
+                         seconds(0), hours(24 * 7),
+                         [](Settings& s) -> auto& { return s.node.backup.retention.window; }),
       duration<Duration>({"backup-interval", "How often a restore point is made that is kept."},
                          seconds(1), hours(24 * 365),
                          [](Settings& s) -> auto& { return s.node.backup.point_every; }),
@@ -408,7 +413,8 @@ std::vector<Option> backup_options() {
            "harmless on a node that has data or joins others."},
           [](Settings& s) -> std::string& { return s.node.backup.restore_from; }),
       text({"restore-to",
-            "Restore point, as 'perdure backup list' names it. If unset, the latest one."},
+            "Restore point, as 'perdure backup list' names it, or a time such as "
+            "2027-01-05T09:30:00Z. If unset, the latest point."},
            "POINT", [](Settings& s) -> std::string& { return s.node.backup.restore_to; }),
       truth({"restore-beside-original",
              "Let a restored cluster run handlers although another cluster still writes to the "
@@ -491,6 +497,11 @@ std::vector<Option> invocation_options() {
           {"journal-retention", "How long the journal of a completed invocation is kept."},
           milliseconds(0), ever,
           [](Settings& s) -> auto& { return s.node.invocation_defaults.journal_retention; }),
+      duration<milliseconds>(
+          {"failure-retention",
+           "How long the result and the journal of a failed invocation are kept at least."},
+          milliseconds(0), ever,
+          [](Settings& s) -> auto& { return s.node.invocation_defaults.failure_retention; }),
       duration<milliseconds>(
           {"idempotency-retention",
            "How long the result of a client's request, or of a call with an idempotency key, is "

@@ -25,5 +25,9 @@ struct ActionResult {
 // Parks. A restart gives the new invocation a uuid whose low half is that of the request's id.
 ActionResult act(const Needs& needs, const Options& options, Action action,
                  const wire::InvocationId& id, FixedRequest& request);
+// The same with the action's options. A dry run changes nothing.
+ActionResult act(const Needs& needs, const Options& options, Action action,
+                 const wire::InvocationId& id, FixedRequest& request, const JobOptions& job,
+                 bool is_dry_run);
 
 }  // namespace perdure::admin

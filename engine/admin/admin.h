@@ -26,6 +26,7 @@
 #include "engine/base/usage.h"
 #include "engine/io/http.h"
 #include "engine/io/world.h"
+#include "engine/wire/command.h"
 #include "engine/wire/ids.h"
 #include "engine/wire/invocation.h"
 #include "engine/wire/schema.h"
@@ -103,10 +104,15 @@ struct Look {
   std::optional<wire::DeploymentId> pinned;
   std::uint32_t protocol_version = 0;  // pinned with it; 0: none yet
   std::string service;                 // that it calls
-  static constexpr auto fields =
-      wire::list(wire::field(1, "stage", &Look::stage), wire::field(2, "pinned", &Look::pinned),
-                 wire::field(3, "protocol_version", &Look::protocol_version),
-                 wire::field(4, "service", &Look::service));
+  bool has_failed = false;
+  std::optional<wire::Repair> repair = {};
+  std::optional<wire::InvocationId> invoked_by = {}, restarted_from = {};  // if it has completed
+  static constexpr auto fields = wire::list(
+      wire::field(1, "stage", &Look::stage), wire::field(2, "pinned", &Look::pinned),
+      wire::field(3, "protocol_version", &Look::protocol_version),
+      wire::field(4, "service", &Look::service), wire::field(5, "has_failed", &Look::has_failed),
+      wire::field(6, "repair", &Look::repair), wire::field(7, "invoked_by", &Look::invoked_by),
+      wire::field(8, "restarted_from", &Look::restarted_from));
 };
 
 // What is kept of a completed one, for who restarts it as another.
@@ -118,18 +124,36 @@ struct Past {
   std::uint64_t random_seed = 0;
   std::string traceparent;
   std::string journal;  // frames; empty: not kept
+  std::vector<wire::KeyValue> labels = {};
+  bool is_hook_work = false;
+  // These are set only with `whole_journal`. The last three are those of processor::ObjectFacts.
+  Lsn born = {};
+  std::optional<wire::Failure> failure = {};
+  std::string stacktrace = {};
+  std::vector<std::uint64_t> entry_times = {};  // as in wire::Retry
+  std::vector<wire::StateDigest> state = {};
+  std::uint64_t state_keys = 0;
+  bool is_locked = false;
   static constexpr auto fields = wire::list(
       wire::field(1, "target", &Past::target), wire::field(2, "retention", &Past::retention),
       wire::field(3, "pinned", &Past::pinned),
       wire::field(4, "protocol_version", &Past::protocol_version),
       wire::field(5, "random_seed", &Past::random_seed),
-      wire::field(6, "traceparent", &Past::traceparent), wire::field(7, "journal", &Past::journal));
+      wire::field(6, "traceparent", &Past::traceparent), wire::field(7, "journal", &Past::journal),
+      wire::field(8, "labels", &Past::labels), wire::field(9, "is_hook_work", &Past::is_hook_work),
+      wire::field(10, "born", &Past::born), wire::field(11, "failure", &Past::failure),
+      wire::field(12, "stacktrace", &Past::stacktrace), wire::field(13, "state", &Past::state),
+      wire::field(14, "state_keys", &Past::state_keys),
+      wire::field(15, "is_locked", &Past::is_locked),
+      wire::field(16, "entry_times", &Past::entry_times));
 };
+inline constexpr std::uint64_t whole_journal = UINT64_MAX;  // as `from` of Partitions::past()
 
 struct Submitted {
   // Set: nothing was done, since the time in the request's id is too far from this one, by
   // which its partition goes.  An id of that time would do.
   std::optional<WallTime> refused_at = {};
+  bool began = false;  // This submission has started an invocation, or has retried one.
 };
 
 // What it needs of the partitions.
@@ -188,9 +212,12 @@ struct Needs {
   Registry& registry;
   Partitions& partitions;
   Queries& queries;
-  Jobs* jobs = nullptr;                    // null: the routes under /jobs answer 501
-  Schedules* schedules = nullptr;          // the same for /schedules
-  Subscriptions* subscriptions = nullptr;  // null: Kafka clusters cannot be created
+  Jobs* jobs = nullptr;                          // null: the routes under /jobs answer 501
+  Schedules* schedules = nullptr;                // the same for /schedules
+  Subscriptions* subscriptions = nullptr;        // null: Kafka clusters cannot be created
+  std::function<std::uint32_t()> features = {};  // that the cluster uses; if empty, all
+
+  bool uses(std::uint32_t feature) const { return !features || features() >= feature; }
 };
 
 class Admin {

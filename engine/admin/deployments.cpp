@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "engine/admin/option_notices.h"
+#include "engine/admin/removed_handlers.h"
 #include "engine/admin/routes.h"
 #include "engine/admin/text.h"
 #include "engine/admin/traffic.h"
@@ -210,7 +211,7 @@ void note_capped_journals(const wire::Deployment& deployment, const Options& opt
 enum class Update : std::uint8_t { none, address, services };
 
 Reply described(const wire::Schema& schema, wire::DeploymentId id, const Options& options,
-                Update update = Update::none) {
+                Update update = Update::none, const std::vector<std::string>& notices = {}) {
   const wire::Deployment* found = schema.find_deployment(id);
   if (!found) return refused(404, "The requested deployment '" + id.text() + "' does not exist");
   wire::Deployment whole = *found;
@@ -224,7 +225,16 @@ Reply described(const wire::Schema& schema, wire::DeploymentId id, const Options
   }
   if (update == Update::services) note_capped_journals(whole, options, view);
   if (update != Update::none) note_shrinking_delays(*found, view);
+  for (const std::string& notice : notices) view["info"].push_back({{"message", notice}});
   return json_reply(200, view);
+}
+
+Reply updated(const Call& call, wire::DeploymentId id, DeploymentUpdate wanted, Update update) {
+  const std::vector<std::string> handlers_before = offered_handlers(call);
+  const auto schema = call.needs.registry.update(id, std::move(wanted));
+  if (!schema) return refused(schema.error());
+  return described(*schema, id, call.options, update,
+                   removed_handler_notices(call, handlers_before, *schema));
 }
 
 // An update cannot change `metadata` or `auth`, but a client may send back what it has read.
@@ -306,6 +316,7 @@ MaybeReply create_deployment(Call& call) {
     wanted.traffic_share = *share;
   }
 
+  const std::vector<std::string> handlers_before = offered_handlers(call);
   const auto registered = call.needs.registry.add(wanted);
   if (!registered) return refused(registered.error());
   if (is_old && !registered->created && !force) {
@@ -319,6 +330,9 @@ MaybeReply create_deployment(Call& call) {
   }
   note_shrinking_delays(stored, view);
   note_capped_journals(stored, call.options, view);
+  for (const std::string& notice :
+       removed_handler_notices(call, handlers_before, registered->schema))
+    view["info"].push_back({{"message", notice}});
   Reply reply = json_reply(registered->created || is_old ? 201 : 200, view);
   reply.response.headers.push_back(
       {.name = "location", .value = "deployments/" + registered->deployment.text()});
@@ -353,10 +367,7 @@ MaybeReply update_deployment(Call& call) {
   wanted.overwrite = members.flag("overwrite").value_or(false);
   if (!members.wrong.empty()) return wrong_shape(members.wrong);
   const Update update = wanted.overwrite ? Update::services : Update::address;
-  const auto updated =
-      call.needs.registry.update(std::get<wire::DeploymentId>(id), std::move(wanted));
-  if (!updated) return refused(updated.error());
-  return described(*updated, std::get<wire::DeploymentId>(id), call.options, update);
+  return updated(call, std::get<wire::DeploymentId>(id), std::move(wanted), update);
 }
 
 MaybeReply replace_deployment(Call& call) {
@@ -383,10 +394,7 @@ MaybeReply replace_deployment(Call& call) {
   for (const char* flag : {"force", "overwrite"}) members.flag(flag);  // Only their types count.
   if (!members.wrong.empty()) return wrong_shape(members.wrong);
   if (!wanted.uri && !wanted.arn) return wrong_shape(no_address);
-  const auto updated =
-      call.needs.registry.update(std::get<wire::DeploymentId>(id), std::move(wanted));
-  if (!updated) return refused(updated.error());
-  return described(*updated, std::get<wire::DeploymentId>(id), call.options, Update::services);
+  return updated(call, std::get<wire::DeploymentId>(id), std::move(wanted), Update::services);
 }
 
 MaybeReply delete_deployment(Call& call) {

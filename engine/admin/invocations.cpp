@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "engine/admin/actions.h"
+#include "engine/admin/invocation_request.h"
+#include "engine/admin/repeated_work.h"
 #include "engine/admin/requests.h"
 #include "engine/admin/restart.h"
 #include "engine/admin/routes.h"
@@ -15,16 +17,6 @@
 
 namespace perdure::admin {
 namespace {
-
-std::variant<Reply, wire::InvocationId> invocation_id(const Call& call) {
-  const auto id = wire::invocation_id_from_client(call.parameter());
-  if (id) return *id;
-  return refused(400, "The request field 'invocation_id' is invalid. Reason: " + id.error().detail);
-}
-
-Reply unknown_invocation(const wire::InvocationId& id) {
-  return refused(404, "The requested invocation '" + id.text() + "' does not exist");
-}
 
 MaybeReply carry_out(Call& call, const wire::InvocationId& id, Verb verb,
                      std::optional<wire::DeploymentId> move_to = std::nullopt) {
@@ -48,29 +40,6 @@ MaybeReply carry_out(Call& call, Verb verb) {
   return carry_out(call, std::get<wire::InvocationId>(id), verb);
 }
 
-// Where ?deployment= points: nowhere else, the newest, or a given one.
-struct Destination {
-  bool newest = false;
-  std::optional<wire::DeploymentId> given;
-};
-std::variant<Reply, Destination> destination(const Call& call, Destination unsaid) {
-  const auto said = query_parameter(call.query, "deployment");
-  if (!said) return unsaid;
-  if (*said == "Keep" || *said == "keep") return Destination{};
-  if (*said == "Latest" || *said == "latest") return Destination{.newest = true};
-  const auto id = wire::deployment_id_from_client(*said);
-  if (id) return Destination{.given = *id};
-  return refused(400, "The query parameter 'deployment' is invalid. Reason: " + id.error().detail);
-}
-
-// What it means now; null when there is none.
-const wire::Deployment* find(const Destination& to, const wire::Schema& schema,
-                             std::string_view service_name) {
-  if (to.given) return schema.find_deployment(*to.given);
-  const wire::Service* service = schema.find_service(service_name);
-  return service ? schema.find_deployment(service->deployment) : nullptr;
-}
-
 // Those that have not completed are told so.
 std::optional<Refused> too_early_to_restart(const wire::InvocationId& id, Stage stage) {
   const std::string whom = "The invocation '" + id.text() + "' ";
@@ -85,6 +54,10 @@ std::optional<Refused> too_early_to_restart(const wire::InvocationId& id, Stage 
     case Stage::completed: break;
   }
   return std::nullopt;
+}
+
+Reply restarted_reply(const wire::InvocationId& id) {
+  return json_reply(200, nlohmann::ordered_json{{"new_invocation_id", id.text()}});
 }
 
 // Entries are counted from 0, the input; without a word it is only that.
@@ -129,7 +102,7 @@ MaybeReply resume_invocation(Call& call) {
   if (goes_there_anyway) return carry_out(call, invocation, Verb::resume);
   const auto schema = call.needs.registry.current();
   if (!schema) return refused(schema.error());
-  const wire::Deployment* found = find(to, *schema, look->service);
+  const wire::Deployment* found = deployment_at(to, *schema, look->service);
   const std::optional<wire::DeploymentId> move_to = found ? found->id : to.given;
   const Verdict allowed = decide(Verb::resume, invocation, *look, move_to);
   if (!allowed.message.empty()) return refused(allowed.status, allowed.message);
@@ -164,6 +137,17 @@ MaybeReply restart_invocation(Call& call) {
   if (!look && look.error().code == Code::not_found) return unknown_invocation(old);
   if (!look) return unavailable(look.error());
   if (const auto early = too_early_to_restart(old, look->stage)) return refused(*early);
+  // A job runs each piece of work once. An operator who names one invocation is only warned.
+  const bool is_only_restart = call.fixed != nullptr && call.needs.uses(wire::repairs);
+  const auto is_own = [&](const Look& now) {
+    return now.repair && now.repair->restarted_as &&
+           now.repair->restarted_as->uuid.low == call.fixed->id.low;
+  };
+  if (is_only_restart && is_own(*look)) return restarted_reply(look->repair->restarted_as.value());
+  const Result<std::string> repeated = why_restart_repeats_work(call, old, *look);
+  if (!repeated && is_only_restart) return unavailable(repeated.error());
+  if (is_only_restart && !repeated->empty())
+    return refused(409, "The invocation '" + old.text() + "' is not restarted: " + *repeated);
   const auto too_long = [&old](const Error& why) {
     return refused(413, "The journal of the invocation '" + old.text() +
                             "' is too long to be copied: " + why.detail);
@@ -182,12 +166,13 @@ MaybeReply restart_invocation(Call& call) {
   const bool elsewhere = to.newest || to.given;
   const Restart wanted{.id = old,
                        .from = std::get<std::uint64_t>(from),
-                       .on = elsewhere ? find(to, *schema, past->target.service) : nullptr,
+                       .on = elsewhere ? deployment_at(to, *schema, past->target.service) : nullptr,
                        .on_given = elsewhere,
                        .as = {.partition_key = old.partition_key, .uuid = drawn},
                        .random_seed = random.draw("admin.restart")};
   auto made = restarted(wanted, std::move(*past));
   if (const auto* why = std::get_if<Refused>(&made)) return refused(*why);
+  std::get<wire::Invoke>(made).is_only_restart = is_only_restart;
   wire::Command command;
   command.body = std::move(std::get<wire::Invoke>(made));
   const Result<void> submitted = submit(call, old.partition_key, std::move(command));
@@ -195,7 +180,16 @@ MaybeReply restart_invocation(Call& call) {
     return too_long(submitted.error());
   }
   if (!submitted) return unavailable(submitted.error());
-  return json_reply(200, nlohmann::ordered_json{{"new_invocation_id", wanted.as.text()}});
+  if (is_only_restart && !call.is_dry_run) {
+    const Result<Look> after = read_stage(call, old);
+    if (!after && after.error().code != Code::not_found) return unavailable(after.error());
+    if (after && !is_own(*after))
+      return refused(409,
+                     "The invocation '" + old.text() + "' was restarted or retried meanwhile.");
+  }
+  const std::string warning = repeated.value_or("");
+  return with_warning(restarted_reply(wanted.as),
+                      warning.empty() ? "" : "This may run its work twice: " + warning);
 }
 
 // Fire and forget: what it finds or not, the answer is 202.

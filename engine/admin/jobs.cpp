@@ -3,17 +3,21 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <nlohmann/json.hpp>
 
+#include "engine/admin/retry.h"
 #include "engine/admin/routes.h"
 #include "engine/admin/text.h"
+#include "engine/wire/id_text.h"
 #include "engine/wire/time_text.h"
+#include "engine/wire/values.h"
 
 namespace perdure::admin {
 namespace {
 
-constexpr std::array<std::string_view, 7> action_names = {
-    "cancel", "kill", "pause", "resume", "restart-as-new", "purge", "purge-journal"};
+constexpr std::array<std::string_view, 8> action_names = {
+    "cancel", "kill", "pause", "resume", "restart-as-new", "purge", "purge-journal", "retry"};
 constexpr std::array<std::string_view, 4> state_names = {"running", "done", "cancelled", "failed"};
 
 std::optional<Action> action_named(std::string name) {
@@ -29,6 +33,14 @@ std::optional<Action> action_named(std::string name) {
 
 std::string job_name(const Job& job) { return job.id.text(); }
 
+nlohmann::ordered_json reasons_json(const std::vector<JobReason>& reasons) {
+  auto list = nlohmann::ordered_json::array();
+  for (const JobReason& reason : reasons)
+    list.push_back(
+        {{"message", reason.message}, {"count", reason.count}, {"example", reason.example.text()}});
+  return list;
+}
+
 nlohmann::ordered_json job_json(const Job& job) {
   using Json = nlohmann::ordered_json;
   const auto time = [](WallTime at) { return Json(wire::instant_text(at, 3, "Z")); };
@@ -36,32 +48,108 @@ nlohmann::ordered_json job_json(const Job& job) {
   for (const JobError& error : job.errors) {
     errors.push_back({{"invocation_id", error.invocation.text()}, {"message", error.message}});
   }
-  return {{"id", job_name(job)},
-          {"action", action_name(job.action)},
-          {"filter", job.filter},
-          {"state", state_name(job.state)},
-          {"created_at", time(job.created_at)},
-          {"finished_at", job.finished_at ? time(*job.finished_at) : Json()},
-          {"matched", job.matched},
-          {"succeeded", job.succeeded},
-          {"skipped", job.skipped},
-          {"failed", job.failed},
-          {"errors", std::move(errors)},
-          {"error", job.error.empty() ? Json() : Json(job.error)}};
+  Json view{{"id", job_name(job)},
+            {"action", action_name(job.action)},
+            {"filter", job.filter},
+            {"state", state_name(job.state)},
+            {"created_at", time(job.created_at)},
+            {"finished_at", job.finished_at ? time(*job.finished_at) : Json()},
+            {"matched", job.matched},
+            {"succeeded", job.succeeded},
+            {"skipped", job.skipped},
+            {"failed", job.failed},
+            {"errors", std::move(errors)},
+            {"error", job.error.empty() ? Json() : Json(job.error)},
+            {"reasons", reasons_json(job.reasons)}};
+  const JobOptions& options = job.options;
+  if (!options.deployment.empty()) view["deployment"] = options.deployment;
+  if (!options.from.empty()) view["from"] = options.from;
+  if (options.force) view["force"] = true;
+  if (options.interval_us != 0)
+    view["rate"] = std::round(1e8 / static_cast<double>(options.interval_us)) / 100;
+  return view;
+}
+
+Result<std::string> job_deployment_in(const nlohmann::json& value) {
+  const std::string text = value.is_string() ? value.get<std::string>() : value.dump();
+  std::string word = wire::keyword_of(text);
+  if (word == "keep" || word == "latest") return word;
+  const Result<wire::DeploymentId> id = wire::deployment_id_from_client(text);
+  if (id) return id->text();
+  return fail(Code::invalid,
+              "deployment: expected keep, latest or a deployment id: " + id.error().detail);
+}
+
+Result<std::string> job_from_in(const nlohmann::json& value, Action action) {
+  const std::string text = value.is_string() ? value.get<std::string>() : value.dump();
+  const auto from = retry_start_in(text);
+  if (!from) return fail(Code::invalid, "from: " + from.error().detail);
+  std::string word = wire::keyword_of(text);
+  if (word != "failed" && word != "start") return std::to_string(from->value());
+  if (action == retry_action) return word;
+  return fail(Code::invalid, "from: a restart takes the index of the last journal entry to keep");
+}
+
+Result<std::uint64_t> job_interval_in(const nlohmann::json& rate) {
+  const double interval = rate.is_number() && rate > 0 ? std::round(1e6 / rate.get<double>()) : 0;
+  if (interval >= job_interval_us_min && interval <= job_interval_us_max)
+    return static_cast<std::uint64_t>(interval);
+  return fail(Code::invalid, "rate: expected a number of actions per second, from 0.02 to 2500");
+}
+
+Result<JobOptions> job_options(const nlohmann::json& body, Action action) {
+  const auto given = [&body](const char* name) {
+    return !body.value(name, nlohmann::json()).is_null();
+  };
+  const auto not_taken = [action](const std::string& name) {
+    return fail(Code::invalid,
+                name + ": " + std::string(action_name(action)) + " does not take this option");
+  };
+  const bool repeats = action == retry_action || action == Action::restart;
+  JobOptions options{.force = body.value("force", false)};
+  if (options.force && action != retry_action) return not_taken("force");
+  if (given("deployment")) {
+    if (!repeats && action != Action::resume) return not_taken("deployment");
+    TRY(deployment, job_deployment_in(body["deployment"]));
+    options.deployment = std::move(deployment);
+  }
+  if (given("from")) {
+    if (!repeats) return not_taken("from");
+    TRY(from, job_from_in(body["from"], action));
+    options.from = std::move(from);
+  }
+  if (given("rate")) {
+    TRY(interval, job_interval_in(body["rate"]));
+    options.interval_us = interval;
+  }
+  return options;
+}
+
+OrRefused<void> check_job_deployment(const Call& call, const std::string& deployment) {
+  const Result<wire::DeploymentId> id = wire::DeploymentId::from_text(deployment);
+  if (!id) return {};
+  bool exists = false;
+  TRY_VOID(call.needs.registry.read(
+      [&](const wire::Schema& schema) { exists = schema.find_deployment(*id) != nullptr; }));
+  if (exists) return {};
+  return std::unexpected(
+      Refused{.status = 400, .message = "The deployment '" + deployment + "' does not exist"});
 }
 
 // An unknown member is an error, because a misspelt "dry_run" would otherwise start the job.
 Result<JobRequest> job_request(const nlohmann::json& body) {
   if (!body.is_object()) return fail(Code::invalid, "expected an object");
   for (const auto& [name, value] : body.items()) {
-    if (name != "action" && name != "filter" && name != "dry_run") {
-      return fail(Code::invalid,
-                  "unknown field `" + name + "`; expected `action`, `filter` or `dry_run`");
+    if (name == "deployment" || name == "from" || name == "rate") continue;
+    const bool is_flag = name == "dry_run" || name == "force";
+    if (name != "action" && name != "filter" && !is_flag) {
+      return fail(
+          Code::invalid,
+          "unknown field `" + name +
+              "`; expected `action`, `filter`, `deployment`, `from`, `force`, `rate` or `dry_run`");
     }
-    if (name == "dry_run" ? !value.is_boolean() : !value.is_string()) {
-      return fail(Code::invalid,
-                  name + ": expected a " + (name == "dry_run" ? "boolean" : "string"));
-    }
+    if (is_flag ? !value.is_boolean() : !value.is_string())
+      return fail(Code::invalid, name + ": expected a " + (is_flag ? "boolean" : "string"));
   }
   if (!body.contains("action")) return fail(Code::invalid, "missing field `action`");
   if (!body.contains("filter")) {
@@ -69,11 +157,13 @@ Result<JobRequest> job_request(const nlohmann::json& body) {
   }
   const std::optional<Action> action = action_named(body["action"]);
   if (!action) {
-    return fail(Code::invalid, "action: " + body["action"].dump() +
-                                   " is not cancel, kill, pause, resume, restart-as-new, purge or "
-                                   "purge-journal");
+    return fail(Code::invalid,
+                "action: " + body["action"].dump() +
+                    " is not cancel, kill, pause, resume, retry, restart-as-new, purge or "
+                    "purge-journal");
   }
-  return JobRequest{.action = *action, .filter = body["filter"]};
+  TRY(options, job_options(body, *action));
+  return JobRequest{.action = *action, .filter = body["filter"], .options = std::move(options)};
 }
 
 OrRefused<Jobs*> jobs_of(const Call& call) {
@@ -110,14 +200,25 @@ MaybeReply create_job(Call& call) {
   if (!request) return refused(400, "Invalid request body: " + request.error().detail);
   const auto jobs = jobs_of(call);
   if (!jobs) return refused(jobs.error());
+  if ((request->action == retry_action || request->options != JobOptions()) &&
+      !call.needs.uses(wire::repairs))
+    return needs_upgrade("A job that retries, or that has options,");
+  if (const auto known = check_job_deployment(call, request->options.deployment); !known)
+    return refused(known.error());
 
   if (body.value("dry_run", false)) {
     const auto preview = (*jobs)->preview(*request);
     if (!preview) return refused(preview.error());
     auto sample = nlohmann::ordered_json::array();
     for (const wire::InvocationId& id : preview->sample) sample.push_back(id.text());
-    return json_reply(200,
-                      nlohmann::ordered_json{{"matched", preview->matched}, {"sample", sample}});
+    return json_reply(200, nlohmann::ordered_json{
+                               {"matched", preview->matched},
+                               {"sample", sample},
+                               {"checked", preview->succeeded + preview->skipped + preview->failed},
+                               {"would_succeed", preview->succeeded},
+                               {"would_skip", preview->skipped},
+                               {"would_fail", preview->failed},
+                               {"reasons", reasons_json(preview->reasons)}});
   }
   if (const std::string* key = io::find_header(call.request.headers, "idempotency-key")) {
     request->idempotency_key = *key;

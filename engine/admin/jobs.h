@@ -15,6 +15,8 @@ namespace perdure::admin {
 
 // The numbers of both enums are stored.
 enum class Action : std::uint8_t { cancel, kill, pause, resume, restart, purge, purge_journal };
+// It is no enumerator, because that would break the switch statements of existing programs.
+inline constexpr Action retry_action{7};
 enum class JobState : std::uint8_t { running, done, cancelled, failed };
 
 std::string_view action_name(Action action);
@@ -35,6 +37,30 @@ struct JobError {
                                             wire::field(2, "message", &JobError::message));
 };
 
+inline constexpr std::uint64_t job_interval_us_min = 400, job_interval_us_max = 60'000'000;
+
+// Any but the defaults need `wire::repairs`.
+struct JobOptions {
+  std::string deployment, from;  // as in the query of the action's route; empty: not given
+  bool force = false;
+  std::uint64_t interval_us = 0;  // between two actions; 0: the shortest
+  friend bool operator==(const JobOptions&, const JobOptions&) = default;
+  static constexpr auto fields = wire::list(
+      wire::field(1, "deployment", &JobOptions::deployment),
+      wire::field(2, "from", &JobOptions::from), wire::field(3, "force", &JobOptions::force),
+      wire::field(4, "interval_us", &JobOptions::interval_us));
+};
+
+// Why the action was skipped or has failed for some invocations.
+struct JobReason {
+  std::string message;  // without the ids of invocations
+  std::uint64_t count = 0;
+  wire::InvocationId example;
+  static constexpr auto fields = wire::list(wire::field(1, "message", &JobReason::message),
+                                            wire::field(2, "count", &JobReason::count),
+                                            wire::field(3, "example", &JobReason::example));
+};
+
 struct Job {
   JobId id;
   Action action = Action::cancel;
@@ -46,6 +72,8 @@ struct Job {
   std::uint64_t succeeded = 0, skipped = 0, failed = 0;
   std::vector<JobError> errors;  // of the first invocations that failed
   std::string error;             // why the job has failed
+  JobOptions options = {};
+  std::vector<JobReason> reasons = {};  // the first few
   static constexpr auto fields = wire::list(
       wire::field(1, "id", &Job::id), wire::field(2, "action", &Job::action),
       wire::field(3, "filter", &Job::filter), wire::field(4, "state", &Job::state),
@@ -53,18 +81,23 @@ struct Job {
       wire::field(6, "finished_at", &Job::finished_at), wire::field(7, "matched", &Job::matched),
       wire::field(8, "succeeded", &Job::succeeded), wire::field(9, "skipped", &Job::skipped),
       wire::field(10, "failed", &Job::failed), wire::field(11, "errors", &Job::errors),
-      wire::field(12, "error", &Job::error));
+      wire::field(12, "error", &Job::error), wire::field(13, "options", &Job::options),
+      wire::field(14, "reasons", &Job::reasons));
 };
 
 struct JobRequest {
   Action action = Action::cancel;
   std::string filter;
   std::string idempotency_key;  // empty: none
+  JobOptions options = {};
 };
 
 struct JobPreview {
   std::uint64_t matched = 0;
   std::vector<wire::InvocationId> sample;
+  // What the action would do now to the first matches.
+  std::uint64_t succeeded = 0, skipped = 0, failed = 0;
+  std::vector<JobReason> reasons = {};
 };
 
 // All functions park.

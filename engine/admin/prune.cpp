@@ -1,14 +1,16 @@
 // POST /deployments/prune: removes the deployments that nothing needs.
 //
-// A deployment that receives no new invocations can only lose the ones that it has. The route
-// therefore lets every node see the current schema, counts the unfinished invocations, and removes
-// the deployments that have none and still receive none.
+// A deployment that receives no new invocations can only lose the ones that it has. These include
+// the waiting ones of a handler that later revisions lack. The route therefore lets every node see
+// the current schema, counts the unfinished invocations, and removes the deployments that have none
+// and still receive none.
 #include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
 
+#include "engine/admin/removed_handlers.h"
 #include "engine/admin/schema_edit.h"
 #include "engine/admin/text.h"
 #include "engine/io/fibers.h"
@@ -48,22 +50,6 @@ bool receives_new_invocations(const wire::Schema& schema, const wire::Deployment
   });
 }
 
-// Where an invocation that has not begun may run, if no serving deployment has its handler.
-std::vector<wire::DeploymentId> rolled_back_with(const wire::Schema& schema,
-                                                 const std::string& service,
-                                                 const std::string& handler) {
-  std::vector<wire::DeploymentId> ids;
-  const wire::Service* const current = schema.find_service(service);
-  if (current == nullptr || wire::find_handler(*current, handler) != nullptr) return ids;
-  for (const wire::Deployment& deployment : schema.deployments) {
-    const wire::Service* const revision = wire::find_revision(schema, deployment.id, service);
-    if (revision != nullptr && revision->rollout && revision->rollout->is_rolled_back &&
-        wire::find_handler(*revision, handler) != nullptr)
-      ids.push_back(deployment.id);
-  }
-  return ids;
-}
-
 using InvocationCounts = std::map<wire::DeploymentId, std::uint64_t>;
 
 Result<InvocationCounts> count_unfinished(const Call& call, const wire::Schema& schema) {
@@ -79,7 +65,7 @@ Result<InvocationCounts> count_unfinished(const Call& call, const wire::Schema& 
       continue;
     }
     for (const wire::DeploymentId id :
-         rolled_back_with(schema, row.value("service", ""), row.value("handler", "")))
+         fallback_deployments(schema, row.value("service", ""), row.value("handler", "")))
       counts[id] += invocations;
   }
   return counts;

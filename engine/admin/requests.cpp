@@ -62,7 +62,9 @@ Result<Past> read_past(const Call& call, const wire::InvocationId& id, std::uint
 
 // The clock of a partition's leader may have been far from ours when it last looked: then
 // the request gets another id, of its time.
-Result<void> submit(const Call& call, std::uint64_t partition_key, wire::Command command) {
+Result<Submitted> submit_command(const Call& call, std::uint64_t partition_key,
+                                 wire::Command command) {
+  if (call.is_dry_run) return Submitted();
   const Instant give_up = call.deadline();
   io::Random& random = call.needs.random;
   WallTime time = call.needs.clock.wall();
@@ -73,7 +75,7 @@ Result<void> submit(const Call& call, std::uint64_t partition_key, wire::Command
         .high = fixed->id.high, .low = fixed->id.low, .first_attempt = fixed->time};
     TRY(done, submit_until_known(call, partition_key, wire::encode(record), give_up));
     fixed->partition_time = done.refused_at;
-    if (!done.refused_at) return {};
+    if (!done.refused_at) return done;
     return fail(Code::retry_later, "the request is too old, and may have been applied before");
   }
   for (int tries = 0; tries < 3; ++tries) {
@@ -81,11 +83,16 @@ Result<void> submit(const Call& call, std::uint64_t partition_key, wire::Command
                                             .low = random.draw("admin.request"),
                                             .first_attempt = time};
     TRY(done, submit_until_known(call, partition_key, wire::encode(record), give_up));
-    if (!done.refused_at) return {};
+    if (!done.refused_at) return done;
     time = *done.refused_at;
   }
   return fail(Code::retry_later,
               "the clocks of the cluster's nodes disagree: it is safe to retry the request");
+}
+
+Result<void> submit(const Call& call, std::uint64_t partition_key, wire::Command command) {
+  TRY_VOID(submit_command(call, partition_key, std::move(command)));
+  return {};
 }
 
 }  // namespace perdure::admin

@@ -11,6 +11,9 @@ namespace perdure::admin {
 
 // Parks.  Errors as Partitions::submit, after give_up_after.
 Result<void> submit(const Call&, std::uint64_t partition_key, wire::Command);
+// The same, with what the partition has reported.
+Result<Submitted> submit_command(const Call& call, std::uint64_t partition_key,
+                                 wire::Command command);
 
 // These park, and repeat the read while the partition's leader is busy or changes. Errors: those
 // of Partitions, after give_up_after.

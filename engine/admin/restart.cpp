@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "engine/admin/late_signals.h"
 #include "engine/base/probe.h"
 
 namespace perdure::admin {
@@ -52,58 +53,6 @@ std::optional<std::uint32_t> completion_in(const wire::FrameView& frame) {
 void append(std::string& frames, const wire::FrameView& frame) {
   wire::put_frame(frames, frame.header.type, frame.payload, frame.header.flags);
 }
-
-// Whether the command can expose an awakeable's id outside its invocation.
-bool may_hand_out(wire::MessageType type) {
-  using enum wire::MessageType;
-  return type == run_command || type == call_command || type == one_way_call_command ||
-         type == set_state_command || type == complete_promise_command ||
-         type == send_signal_command || type == complete_awakeable_command;
-}
-
-// The highest awakeable of that invocation whose id is in `payload` as text; 0 if there is none.
-std::uint32_t highest_awakeable_in(std::string_view payload, const wire::InvocationId& id) {
-  constexpr std::string_view start = "sign_1";
-  const std::size_t size = wire::AwakeableId().text().size();
-  std::uint32_t highest = 0;
-  for (std::size_t at = 0; (at = payload.find(start, at)) != std::string_view::npos; ++at) {
-    const auto awakeable = wire::AwakeableId::from_text(payload.substr(at, size));
-    if (awakeable && awakeable->invocation == id) highest = std::max(highest, awakeable->signal);
-  }
-  return highest;
-}
-
-// A signal that the outside sent because of the prefix will not be sent to the new invocation.
-// Journals do not record the creation of an awakeable, so the signal must have arrived before any
-// later command could have caused it, or the prefix must show its id. SDKs number them in order.
-class LateSignals {
- public:
-  explicit LateSignals(const wire::InvocationId& id) : id_(id) {}
-
-  void see_in_prefix(const wire::FrameView& frame) {
-    is_known_outside_ |= may_hand_out(frame.header.type);
-    highest_ = std::max(highest_, highest_awakeable_in(frame.payload, id_));
-  }
-
-  // Call it for each later frame, in order.
-  bool belongs_to_prefix(const wire::FrameView& frame) {
-    has_later_cause_ |= may_hand_out(frame.header.type);
-    if (!is_known_outside_ || frame.header.type != wire::MessageType::signal_notification)
-      return false;
-    const auto signal = wire::decode<wire::Notification>(frame.payload);
-    if (!signal) return false;
-    const auto* const number = std::get_if<2>(&signal->id);
-    if (number == nullptr) return !has_later_cause_;
-    if (*number < wire::first_awakeable_signal) return false;
-    if (!has_later_cause_) highest_ = std::max(highest_, *number);
-    return *number <= highest_;
-  }
-
- private:
-  const wire::InvocationId id_;
-  bool is_known_outside_ = false, has_later_cause_ = false;
-  std::uint32_t highest_ = 0;
-};
 
 // Entries up to `from`, and the completions and signals of theirs that came later.
 struct Prefix {
@@ -206,7 +155,9 @@ std::variant<Refused, wire::Invoke> restarted(const Restart& restart, Past past)
                       .random_seed = whole ? restart.random_seed : past.random_seed,
                       .traceparent = std::move(past.traceparent),
                       .inherited = std::move(inherited),
-                      .restarted_from = restart.id};
+                      .restarted_from = restart.id,
+                      .labels = std::move(past.labels),
+                      .is_hook_work = past.is_hook_work};
 }
 
 }  // namespace perdure::admin

@@ -32,6 +32,7 @@ struct Call {
   std::string body;
   int api_version = 0;            // 2 to 4; 0 when the path had no prefix
   FixedRequest* fixed = nullptr;  // null: the command gets a new request id
+  bool is_dry_run = false;        // Its command is not submitted.
 
   const std::string& parameter() const { return parameters[0]; }
   Instant deadline() const;
@@ -107,6 +108,8 @@ MaybeReply resume_invocation(Call&);
 MaybeReply purge_invocation(Call&);
 MaybeReply purge_journal(Call&);
 MaybeReply restart_invocation(Call&);
+MaybeReply retry_invocation(Call&);
+MaybeReply signal_invocation(Call&);
 MaybeReply cancel_batch(Call&);
 MaybeReply kill_batch(Call&);
 MaybeReply pause_batch(Call&);
@@ -118,6 +121,10 @@ MaybeReply create_job(Call&);
 MaybeReply list_jobs(Call&);
 MaybeReply get_job(Call&);
 MaybeReply cancel_job(Call&);
+MaybeReply list_hooks(Call&);
+MaybeReply get_hook(Call&);
+MaybeReply put_hook(Call&);
+MaybeReply delete_hook(Call&);
 MaybeReply run_query(Call&);
 MaybeReply export_cluster(Call&);
 MaybeReply get_openapi(Call&);

@@ -8,6 +8,7 @@
 #include "engine/admin/state_change.h"
 #include "engine/admin/text.h"
 #include "engine/admin/views.h"
+#include "engine/wire/failure_retention.h"
 #include "engine/wire/scope.h"
 #include "engine/wire/time_text.h"
 #include "engine/wire/traffic_split.h"
@@ -60,6 +61,10 @@ std::optional<milliseconds> state_ttl_in(const json& body, std::string& wrong) {
 ordered_json current_view_of(const wire::Service& service, const Call& call) {
   ordered_json view = view_of<ordered_json>(service, call.options.handler_defaults);
   if (service.state_ttl) view["state_ttl"] = wire::duration_text(service.state_ttl->duration);
+  const milliseconds failure_retention =
+      wire::failure_retention_of(service, {}, call.options.handler_defaults);
+  if (failure_retention.count() > 0)
+    view["failure_retention"] = wire::duration_text(failure_retention);
   if (service.split) {
     view["canary"] = {{"deployment_id", service.split->deployment.text()},
                       {"revision", service.split->revision},
@@ -171,7 +176,8 @@ MaybeReply modify_service(Call& call) {
       .inactivity_timeout = span(body, "inactivity_timeout", wrong),
       .abort_timeout = span(body, "abort_timeout", wrong),
       .reads = read_mode_in(body, wrong),
-      .state_ttl = state_ttl_in(body, wrong)};
+      .state_ttl = state_ttl_in(body, wrong),
+      .failure_retention = span(body, "failure_retention", wrong)};
   const auto is_public = body.find("public");
   if (is_public != body.end() && !is_public->is_null()) {
     if (is_public->is_boolean()) {
@@ -181,6 +187,8 @@ MaybeReply modify_service(Call& call) {
     }
   }
   if (!wrong.empty()) return wrong_shape(wrong);
+  if (patch.failure_retention && !call.needs.uses(wire::repairs))
+    return needs_upgrade("failure_retention");
   const auto schema = call.needs.registry.modify(call.parameter(), patch);
   if (!schema) return refused(schema.error());
   const wire::Service* service = schema->find_service(call.parameter());

@@ -17,9 +17,13 @@ constexpr Shape all_shapes[] = {
     {"ClusterLimit",
      "service? text, handler? text, deployment_id? text, concurrency? number, rate? Rate, paused! "
      "bool, info? [Info]"},
-    {"CreateJobRequest", "action! JobAction, filter! text, dry_run? bool"},
+    {"CreateJobRequest",
+     "action! JobAction, filter! text, deployment? text, from? text, force? bool, rate? number, "
+     "dry_run? bool"},
     {"CreateJobResponse",
-     "matched! number, sample? [text], id? text, action? JobAction, filter? text, state? JobState, "
+     "matched! number, sample? [text], checked? number, would_succeed? number, would_skip? number, "
+     "would_fail? number, reasons? [JobReason], deployment? text, from? text, force? bool, rate? "
+     "number, id? text, action? JobAction, filter? text, state? JobState, "
      "created_at? text, "
      "finished_at? text, succeeded? number, skipped? number, failed? number, errors? [JobError], "
      "error? text"},
@@ -50,19 +54,25 @@ constexpr Shape all_shapes[] = {
      "input_description! text, output_description! text, input_json_schema? any, "
      "output_json_schema? any, state_preload_policy? any, retry_policy? RetryPolicyMetadata"},
     {"HandlerType", "Exclusive | Shared | Workflow"},
+    {"Hook", "name! text, source! text, on! [HookEvent], after? text, target! text, info? [Info]"},
+    {"HookEvent", "failed | paused | killed | overdue"},
     {"HttpAuth", "GoogleIdToken! GoogleIdTokenAuth"},
     {"Info", "message! text"},
     {"Job",
      "id! text, action! JobAction, filter! text, state! JobState, created_at! text, finished_at? "
      "text, "
-     "matched! number, succeeded! number, skipped! number, failed! number, errors! [JobError], "
+     "deployment? text, from? text, force? bool, rate? number, reasons! [JobReason], matched! "
+     "number, succeeded! number, skipped! number, failed! number, errors! [JobError], "
      "error? text"},
-    {"JobAction", "cancel | kill | pause | resume | restart-as-new | purge | purge-journal"},
+    {"JobAction",
+     "cancel | kill | pause | resume | restart-as-new | purge | purge-journal | retry"},
     {"JobError", "invocation_id! text, message! text"},
+    {"JobReason", "message! text, count! number, example! text"},
     {"JobState", "running | done | cancelled | failed"},
     {"KafkaClusterResponse",
      "name! text, properties! {text}, created_at! text, subscriptions! [SubscriptionResponse]"},
     {"ListDeploymentsResponse", "deployments! [DeploymentResponse]"},
+    {"ListHooksResponse", "hooks! [Hook]"},
     {"ListJobsResponse", "jobs! [Job]"},
     {"ListKafkaClustersResponse", "clusters! [SimpleKafkaClusterResponse]"},
     {"ListLimitsResponse",
@@ -75,7 +85,7 @@ constexpr Shape all_shapes[] = {
     {"ModifyServiceRequest",
      "public? bool, idempotency_retention? text, workflow_completion_retention? text, "
      "journal_retention? text, inactivity_timeout? text, abort_timeout? text, reads? ReadMode, "
-     "state_ttl? text"},
+     "state_ttl? text, failure_retention? text"},
     {"ModifyServiceStateRequest",
      "object_key! text, new_state! {[number]}, version? text, scope? text"},
     {"OnMaxAttempts", "Pause | Kill"},
@@ -84,6 +94,7 @@ constexpr Shape all_shapes[] = {
     {"ProtocolType", "RequestResponse | BidiStream"},
     {"PruneDeploymentsRequest", "dry_run? bool"},
     {"PruneDeploymentsResponse", "removed! [ReplacedDeployment], draining! [ReplacedDeployment]"},
+    {"PutHookRequest", "source! text, on! [HookEvent], after? text, target! text"},
     {"PutScheduleRequest",
      "target! text, cron? text, every? text, timezone? text, input? any, headers? {text}, overlap? "
      "ScheduleOverlap, catch_up? ScheduleCatchUp, scope? text, limit_key? text, paused? bool"},
@@ -125,10 +136,11 @@ constexpr Shape all_shapes[] = {
      "idempotency_retention? text, workflow_completion_retention? text, journal_retention? text, "
      "inactivity_timeout? text, abort_timeout? text, enable_lazy_state? bool, "
      "state_preload_policy? any, retry_policy? RetryPolicyMetadata, "
-     "state_ttl? text, canary? Canary, info? [Info]"},
+     "state_ttl? text, failure_retention? text, canary? Canary, info? [Info]"},
     {"ServiceNameRevPair", "name! text, revision! number"},
     {"ServiceTraffic", "name! text, revision! number, role! TrafficRole, percent! number"},
     {"ServiceType", "Service | VirtualObject | Workflow"},
+    {"SignalRequest", "name? text, index? number, value? any, failure? text"},
     {"SimpleKafkaClusterResponse", "name! text, properties! {text}, created_at! text"},
     {"SubscriptionConsumer", "node! text, error? text"},
     {"SubscriptionPartition",

@@ -49,6 +49,11 @@ std::optional<std::string> query_parameter(std::string_view query, std::string_v
   return std::nullopt;
 }
 
+Reply needs_upgrade(std::string_view feature) {
+  return refused(
+      409, std::string(feature) + " needs feature level 12; upgrade every node, then try again");
+}
+
 Reply with_warning(Reply reply, const std::string& warning) {
   if (!warning.empty()) reply.response.headers.push_back({"x-perdure-warning", warning});
   return reply;

@@ -32,6 +32,8 @@ template <class Json>  // nlohmann::ordered_json
 Reply json_reply(int status, const Json&);
 Reply refused(const Refused&);
 Reply refused(int status, std::string message);
+// For a feature of level 12, while a node runs an earlier release.
+Reply needs_upgrade(std::string_view feature);
 // Adds the header x-perdure-warning, unless `warning` is empty.
 Reply with_warning(Reply reply, const std::string& warning);
 // A partition could not be asked; nothing when the client is gone.

@@ -24,9 +24,9 @@ constexpr std::size_t unread_fields_max = 64;
 constexpr std::size_t shown_name_bytes_max = 64;
 
 // Their readers refuse every field that they do not know.
-constexpr auto strict_bodies =
-    std::to_array<std::string_view>({"CreateJobRequest", "ModifyHandlerRequest",
-                                     "PutScheduleRequest", "TrafficRequest", "UserLimits"});
+constexpr auto strict_bodies = std::to_array<std::string_view>(
+    {"CreateJobRequest", "ModifyHandlerRequest", "PutHookRequest", "PutScheduleRequest",
+     "SignalRequest", "TrafficRequest", "UserLimits"});
 constexpr auto strict_members = std::to_array<std::string_view>({"HttpAuth", "Rate"});
 
 // These routes change nothing, or another request takes their change back. A new route is

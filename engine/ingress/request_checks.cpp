@@ -9,6 +9,7 @@
 #include "engine/ingress/request_common.h"
 #include "engine/io/clock.h"
 #include "engine/wire/json.h"
+#include "engine/wire/labels.h"
 #include "engine/wire/new_invocation.h"
 #include "engine/wire/time_text.h"
 #include "engine/wire/values.h"
@@ -183,8 +184,14 @@ std::variant<Refusal, wire::Invoke> Request::checked(const route::Call& found,
     return bad(
         "cannot use the delay query parameter with calls. The delay is supported only with sends");
   }
-  wire::Invoke invoke{
-      .headers = std::move(headers), .input = std::move(input), .due = delayed_until};
+  Result<wire::Labels> labels = wire::labels_in_headers(headers);
+  if (!labels)
+    return bad("bad header " + std::string(wire::label_header) + ": " + labels.error().detail);
+  wire::add_labels_from_input(*labels, *found.service, *found.handler, input);
+  wire::Invoke invoke{.headers = std::move(headers),
+                      .input = std::move(input),
+                      .due = delayed_until,
+                      .labels = std::move(*labels)};
   invoke.target = wire::target_of(*found.service, *found.handler, found.key);
   if (found.scope) {
     invoke.target.scope = *found.scope;

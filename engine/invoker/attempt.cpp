@@ -69,6 +69,7 @@ Attempt::Attempt(Shared& shared, Live& live)
       accounted_(shared.options.attempt_bytes) {
   live.last_start = shared.world.clock.wall();
   live.next_retry.reset();
+  live.has_new_cancel = false;
   if (live.attempts < UINT32_MAX) ++live.attempts;
 }
 
@@ -130,6 +131,7 @@ ConversationEnd Attempt::journey() {
   has_slot_ = replay->has_slot;
   if (!deployment) {
     PROBE("invoker.deployment_unknown");
+    unstarted_target_ = replay->target;
     if (std::optional<AttemptFailure> why = look_for_deployment(*replay)) return std::move(*why);
     if (must_hold(replay->target)) return HandlerDone();
     deployment = deployment_for(*replay, shared_.schemas.current());
@@ -143,8 +145,10 @@ ConversationEnd Attempt::journey() {
     return uncounted("", "the journal changed while it was being read");
   }
   OutgoingRequest request;
-  if (std::optional<AttemptFailure> why = prepare(*replay, *deployment, request))
+  if (std::optional<AttemptFailure> why = prepare(*replay, *deployment, request)) {
+    unstarted_target_ = replay->target;
     return std::move(*why);
+  }
   const wire::JournalRest rest = replay->rest;
   if (const Result<void> learned = learn_rest_of_journal(rest); !learned) {
     AttemptFailure why = lost(learned.error());
@@ -482,9 +486,8 @@ AttemptEnd Attempt::conclude_failure(AttemptFailure why) {
   shared_.world.trace.count("invoker.failures");
   if (is_on_canary_) shared_.world.trace.count("invoker.canary_failures");
   observer_.failed(why.restate_code, why.message, why.stacktrace);
-  shared_.world.trace.event(
-      io::Level::warn, "invoker.attempt.failed",
-      {{"invocation", id_.text()}, {"code", why.restate_code}, {"why", why.text()}});
+  shared_.failures.attempt_failed(id_, conversation_ ? conversation_->target() : unstarted_target_,
+                                  why.restate_code, why.text());
   if (shared_.world.trace.wants(io::Level::debug)) {  // `perdure dev` prints it without the stack.
     shared_.world.trace.event(
         io::Level::debug, "invocation.failed_attempt",

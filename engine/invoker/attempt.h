@@ -27,6 +27,7 @@
 
 #include "engine/base/usage.h"
 #include "engine/invoker/conversation.h"
+#include "engine/invoker/failure_log.h"
 #include "engine/invoker/handover.h"
 #include "engine/invoker/live.h"
 #include "engine/invoker/needs.h"
@@ -57,6 +58,7 @@ struct Shared {
   Backlogs backlogs{options.waiting_max};
   // The limit grows with each small journal, and starts again at 0 after a large one.
   std::size_t small_readers = 0, small_readers_allowed = 0;
+  FailureLog failures{world};
 };
 
 struct Ended {};      // End, Pause or Fail is proposed: no more attempts
@@ -91,6 +93,9 @@ class Attempt {
   void end_request() { close_request(); }
   // Null until the attempt has decided to call its handler.
   const wire::Target* target() const { return conversation_ ? &conversation_->target() : nullptr; }
+  std::optional<wire::Future> awaiting() const {
+    return conversation_ ? conversation_->awaiting() : std::nullopt;
+  }
 
  private:
   ConversationEnd journey();  // meaningless once superseded, as are those it calls
@@ -138,7 +143,8 @@ class Attempt {
 
   // Known once the journal is read.
   std::string service_;
-  bool is_too_large_ = false;  // for a small reader
+  wire::Target unstarted_target_;  // only if it fails before its conversation begins
+  bool is_too_large_ = false;      // for a small reader
   std::uint32_t version_ = 0;
   bool is_on_canary_ = false;  // Its deployment has only a share of new invocations.
   bool is_serverless_ = false;

@@ -102,8 +102,9 @@ bool hides_an_outcome(const wire::Future& future, bool matters = false) {
       future.nested, [&](const wire::Future& part) { return hides_an_outcome(part, matters); });
 }
 
-std::expected<wire::Future, AttemptFailure> read_tree(std::string_view payload) {
-  const auto futures = submessages(payload, awaiting_on_field);
+std::expected<wire::Future, AttemptFailure> read_tree(std::string_view payload,
+                                                      std::uint32_t field = awaiting_on_field) {
+  const auto futures = submessages(payload, field);
   if (!futures) return std::unexpected(violation("Suspension: malformed"));
   if (futures->empty()) return wire::Future();
   auto flat = flatten(futures->back());
@@ -159,6 +160,12 @@ std::expected<wire::Future, AttemptFailure> read_awaiting(std::string_view paylo
     return std::unexpected(violation("Suspension: the list of awaited results is empty"));
   }
   return future;
+}
+
+std::optional<wire::Future> read_awaiting_hint(std::string_view payload) {
+  auto future = read_tree(payload, /*field=*/1);
+  if (!future || (nothing_in(*future) && future->nested.empty())) return std::nullopt;
+  return std::move(*future);
 }
 
 bool can_be_woken(const wire::Future& future, const std::function<bool(std::uint32_t)>& own) {

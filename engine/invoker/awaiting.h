@@ -11,6 +11,7 @@
 
 #include <expected>
 #include <functional>
+#include <optional>
 #include <string_view>
 
 #include "engine/invoker/failure.h"
@@ -25,6 +26,10 @@ inline constexpr int future_depth_kept = 12;              // what Suspend keeps 
 // From a SuspensionMessage of that protocol version.
 std::expected<wire::Future, AttemptFailure> read_awaiting(std::string_view payload,
                                                           std::uint32_t version);
+
+// From an AwaitingOnMessage, which is only shown to people. Absent if it names nothing.
+inline constexpr std::size_t awaiting_hint_bytes_max = 4 << 10;
+std::optional<wire::Future> read_awaiting_hint(std::string_view payload);
 
 // False when the wait cannot end although everybody else does their part: it needs a
 // completion for which `own` holds, which only the handler can bring, by running.  The

@@ -5,6 +5,7 @@
 #include "engine/base/bytes.h"
 #include "engine/invoker/versions.h"
 #include "engine/wire/json.h"
+#include "engine/wire/labels.h"
 #include "engine/wire/new_invocation.h"
 #include "engine/wire/scope.h"
 
@@ -104,7 +105,12 @@ std::expected<wire::Callee, AttemptFailure> resolve_callee(const wire::Invocatio
   if (auto wrong = check_scope_and_limit_key(request, around)) {
     return std::unexpected(std::move(*wrong));
   }
-  wire::Callee callee{.target = wire::target_of(*service, *handler, request.key)};
+  Result<wire::Labels> labels = wire::labels_in_headers(request.headers);
+  if (!labels)
+    return refuse("RT0024", "the header x-perdure-label is invalid: " + labels.error().detail);
+  wire::add_labels_from_input(*labels, *service, *handler, request.input);
+  wire::Callee callee{.target = wire::target_of(*service, *handler, request.key),
+                      .labels = std::move(*labels)};
   if (!request.scope.empty()) {
     callee.target.scope = request.scope;
     callee.target.limit_key = wire::canonical_limit_key(request.limit_key);

@@ -18,6 +18,7 @@
 #pragma once
 
 #include <expected>
+#include <span>
 
 #include "engine/invoker/failure.h"
 #include "engine/io/random.h"
@@ -40,10 +41,12 @@ struct CallRequest {
   const std::optional<std::string>* idempotency_key = nullptr;
   bool answered = true;                         // false: a send
   std::string_view scope = {}, limit_key = {};  // as the handler gave them; empty: none
+  std::span<const wire::KeyValue> headers = {};
+  std::string_view input = {};
 };
 
 // Errors: RT0018 (no such service or handler), RT0017 (key or idempotency key do not
-// fit), RT0020 (its deployment is too old to be called), RT0024 (scope or limit key).
+// fit), RT0020 (its deployment is too old to be called), RT0024 (scope, limit key or label).
 std::expected<wire::Callee, AttemptFailure> resolve_callee(const wire::InvocationId& caller,
                                                            const CallRequest&, const Surroundings&);
 

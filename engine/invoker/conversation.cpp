@@ -43,7 +43,9 @@ std::expected<wire::Callee, AttemptFailure> callee_of(const T& call, bool answer
                          .idempotency_key = &call.idempotency_key,
                          .answered = answered,
                          .scope = call.scope.value_or(""),
-                         .limit_key = call.limit_key.value_or("")},
+                         .limit_key = call.limit_key.value_or(""),
+                         .headers = call.headers,
+                         .input = call.parameter},
                         around);
 }
 
@@ -151,8 +153,9 @@ std::optional<AttemptFailure> Conversation::hear(const FrameView& frame,
     case MessageType::end: return hear_end();
     case MessageType::error: return hear_error(frame);
     case MessageType::awaiting_on:
-      if (setup_.version >= 7) return {};  // a hint for people: we wait anyway
-      return violation("AwaitingOn requires service protocol version 7");
+      if (setup_.version < 7) return violation("AwaitingOn requires service protocol version 7");
+      awaiting_hint_ = frame.payload.size() <= awaiting_hint_bytes_max ? frame.payload : "";
+      return {};
     default: return hear_command(frame, around);
   }
 }
@@ -252,7 +255,12 @@ std::optional<AttemptFailure> Conversation::hear_error(const FrameView& frame) {
   return why;
 }
 
+std::optional<wire::Future> Conversation::awaiting() const {
+  return read_awaiting_hint(awaiting_hint_);
+}
+
 void Conversation::propose(auto command) {
+  awaiting_hint_.clear();
   if (effects_.propose.empty()) effects_.propose.reserve(4);  // commands are dear to move
   if (setup_.pin) effects_.propose.push_back({.body = *std::exchange(setup_.pin, std::nullopt)});
   effects_.propose.push_back({.body = std::move(command)});

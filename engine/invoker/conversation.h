@@ -88,6 +88,7 @@ class Conversation {
   bool over() const { return over_; }
   bool runs_a_step() const { return !open_runs_.empty(); }
   bool has_open_call() const { return open_calls_ > 0; }  // or attachment
+  std::optional<wire::Future> awaiting() const;  // as the handler said after its last message
   std::size_t bytes_held() const { return reader_.bytes_held(); }
   // Commands sent that are not stored yet.
   std::size_t commands_pending() const { return acks_wanted_.size(); }
@@ -115,6 +116,7 @@ class Conversation {
   std::set<std::uint32_t> open_runs_;  // begun, and no result proposed or stored
   std::set<std::uint32_t> run_acks_;   // results to be acknowledged in short
   IntervalSet settled_runs_;
+  std::string awaiting_hint_;  // Only a query decodes it.
   ConversationEffects effects_;
 };
 

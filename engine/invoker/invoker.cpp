@@ -45,7 +45,8 @@ InvocationState state_of(const Live& live) {
           .next_retry = live.phase == Phase::running ? std::nullopt : live.next_retry,
           .last_failure = live.last_failure,
           .last_deployment = live.last_deployment,
-          .last_server = live.last_server};
+          .last_server = live.last_server,
+          .awaiting = live.attempt != nullptr ? live.attempt->awaiting() : std::nullopt};
 }
 
 }  // namespace
@@ -136,8 +137,16 @@ void Invoker::stored(const wire::InvocationId& id, std::uint32_t index, std::str
   live->entries_known = std::max(live->entries_known, index + entries_in(frames));
   live->retry.stored(world_.clock.steady());
   // Who is cancelled is to hear it, and would not while it is paused.
-  if (live->to_pause && have_a_cancel(frames)) live->to_pause = false;
+  const bool is_cancelled = have_a_cancel(frames);
+  if (is_cancelled) {
+    live->to_pause = false;
+    live->has_new_cancel = true;
+  }
   if (live->attempt) live->attempt->stored(index, frames);
+  if (is_cancelled && live->phase == Phase::waiting && live->retry_at != io::never) {
+    PROBE("invoker.cancel_ended_retry_delay");
+    retry_now(id);
+  }
 }
 
 void Invoker::applied(const wire::InvocationId& id) {
@@ -207,6 +216,7 @@ void Invoker::shut_down() {
   dispatched_.clear();
   awaited_.clear();
   fibers_.stop();
+  shared_.failures.stop();
 }
 
 // --- slots -------------------------------------------------------------------------------
@@ -393,6 +403,7 @@ void Invoker::settle(Live& live, const AttemptEnd& end) {
 void Invoker::settled(Live& live) {
   if (live.outstanding > 0) return;
   if (!live.wanted) return erase(live);
+  if (live.has_new_cancel && live.retry_at != io::never) live.retry_at.reset();
   if (live.retry_at && *live.retry_at > world_.clock.steady()) {
     return wait_until(live, *live.retry_at);
   }

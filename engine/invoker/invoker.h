@@ -69,6 +69,7 @@ struct InvocationState {
   std::optional<AttemptFailure> last_failure;
   std::optional<wire::DeploymentId> last_deployment;
   std::string last_server;
+  std::optional<wire::Future> awaiting = {};  // as the running handler has said
 };
 
 class Invoker {
@@ -132,6 +133,7 @@ class Invoker {
   // Some deployments to which an attempt could not connect since the last call, or which did not
   // begin to respond, but no serverless ones.
   std::set<wire::DeploymentId> take_unreached() { return std::exchange(shared_.unreached, {}); }
+  FailureLog& failure_log() { return shared_.failures; }
   std::size_t in_flight() const { return running_.size(); }
   std::size_t queued() const { return queue_.size() + shared_.shares.waiting(); }
   // Without those that are counted for their service, which limits them by itself.

@@ -66,6 +66,7 @@ struct Live {
   bool reads_small = false;      // while running: it counts against Options::small_readers_max
   bool is_urgent = false;        // see Invoker::hurry()
   bool runs_urgently = false;    // while running: it has begun ahead of its turn
+  bool has_new_cancel = false;   // It was stored after the last attempt began, so no retry waits.
   Backlogs::Place backlog = {};  // while it does not run
 };
 

@@ -19,7 +19,33 @@ void count_failure(admin::Job& job, const wire::InvocationId& id, std::string_vi
   if (job.errors.size() < errors_kept) job.errors.push_back({id, shortened(message)});
 }
 
+// Refusals for one reason then have the same text.
+std::string without_ids(std::string message) {
+  constexpr std::string_view id_start = "inv_1";
+  const std::size_t id_size = wire::InvocationId().text().size();
+  for (std::size_t at = 0; (at = message.find(id_start, at)) != std::string::npos; ++at)
+    message.replace(at, id_size, "inv_…");
+  return message;
+}
+
 }  // namespace
+
+Outcome::Kind outcome_of_status(int status) {
+  if (status < 300) return Outcome::Kind::succeeded;
+  return status == 404 || status == 409 || status == 425 ? Outcome::Kind::skipped
+                                                         : Outcome::Kind::failed;
+}
+
+void count_reason(std::vector<admin::JobReason>& reasons, const Outcome& outcome) {
+  if (outcome.message.empty()) return;
+  std::string message = shortened(without_ids(outcome.message));
+  const auto known = std::ranges::find(reasons, message, &admin::JobReason::message);
+  if (known != reasons.end()) {
+    ++known->count;
+  } else if (reasons.size() < reasons_kept) {
+    reasons.push_back({.message = std::move(message), .count = 1, .example = outcome.id});
+  }
+}
 
 StoredJob* JobList::find(admin::JobId id) {
   const auto found = std::ranges::find(jobs, id, [](const StoredJob& each) { return each.job.id; });
@@ -31,7 +57,8 @@ Result<admin::Job> add(JobList& list, StoredJob added) {
   const auto earlier = std::ranges::find(list.jobs, added.key_hash, &StoredJob::key_hash);
   if (added.key_hash != 0 && earlier != list.jobs.end()) {
     PROBE("jobs.job_requested_again");
-    if (earlier->job.action == added.job.action && earlier->job.filter == added.job.filter) {
+    if (earlier->job.action == added.job.action && earlier->job.filter == added.job.filter &&
+        earlier->job.options == added.job.options) {
       return earlier->job;
     }
     return fail(Code::conflict, "this idempotency key belongs to a job with another request");
@@ -96,6 +123,7 @@ bool finish_page(StoredJob& stored, std::uint64_t step, std::span<const Outcome>
   CHECK(!stored.is_running() || outcomes.size() == stored.page.ids.size());
   Page again{.keeps_time = true};
   for (const Outcome& outcome : outcomes) {
+    count_reason(stored.job.reasons, outcome);
     switch (outcome.kind) {
       case Outcome::Kind::succeeded: ++stored.job.succeeded; break;
       case Outcome::Kind::skipped: ++stored.job.skipped; break;

@@ -33,7 +33,7 @@ inline constexpr std::string_view jobs_key = "jobs";  // in the metadata store
 inline constexpr std::size_t running_max = 4;
 inline constexpr std::size_t kept_max = 20;  // including those that run
 inline constexpr std::size_t deferred_max = 2000;
-inline constexpr std::size_t errors_kept = 5;
+inline constexpr std::size_t errors_kept = 5, reasons_kept = 8;
 inline constexpr std::size_t message_bytes_max = 300;
 
 // A job visits invocations in the order of their creation, then of their ids as text.
@@ -87,9 +87,12 @@ struct Outcome {
   };
   wire::InvocationId id;
   Kind kind = Kind::succeeded;
-  std::string message;      // of `failed`
+  std::string message;      // of `skipped` and `failed`
   WallTime partition_time;  // of `wrong_time`
 };
+
+Outcome::Kind outcome_of_status(int status);  // of the action's route
+void count_reason(std::vector<admin::JobReason>& reasons, const Outcome& outcome);
 
 // Returns the job that the list now has for this request, which is an earlier one if the
 // idempotency key is known. Errors: conflict (that job differs), full (too many run).

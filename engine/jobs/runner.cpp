@@ -14,17 +14,25 @@ namespace {
 constexpr Duration watch_timeout = std::chrono::minutes(10);
 constexpr Duration retry_interval = std::chrono::seconds(1);
 constexpr std::size_t actions_in_flight = 64;
-// An action costs about as much as a call, and would otherwise take half of a busy server.
-constexpr Duration action_interval = std::chrono::microseconds(400);
+// A page takes no longer than this, so that a slow job also stops soon.
+constexpr Duration page_time_max = std::chrono::seconds(1);
 // Each listing reads all unfinished invocations, so one listing serves many pages.
 constexpr std::size_t listing_size_max = 20'000, listing_size_min = 100;
+
+// An action costs about as much as a call, and would otherwise take half of a busy server.
+Duration action_interval(const StoredJob& stored) {
+  return std::chrono::microseconds(
+      std::max(stored.job.options.interval_us, admin::job_interval_us_min));
+}
 
 // Pages start small, so that an operator who sees a mistake can stop the job early.
 std::size_t page_size(const StoredJob& stored) {
   constexpr std::uint64_t smallest = 4;
   constexpr std::uint64_t largest = 500;
-  return std::clamp(stored.job.succeeded + stored.job.skipped + stored.job.failed, smallest,
-                    largest);
+  const auto in_time = static_cast<std::uint64_t>(page_time_max / action_interval(stored));
+  return std::min(
+      std::clamp(stored.job.succeeded + stored.job.skipped + stored.job.failed, smallest, largest),
+      std::max<std::uint64_t>(in_time, 1));
 }
 
 wire::Uuid request_id(const StoredJob& stored, const wire::InvocationId& id) {
@@ -150,6 +158,9 @@ Result<void> Runner::run_listed(StoredJob& stored, std::span<const Match> matche
 // Loops because finish_page() may give a part of the page a new time.
 Result<void> Runner::run_stored_page(StoredJob& stored) {
   while (!stored.page.ids.empty()) {
+    const Instant next_page =
+        parts_.world.fibers.now() +
+        action_interval(stored) * static_cast<std::int64_t>(stored.page.ids.size());
     const std::vector<Outcome> outcomes = act_on_page(stored);
     if (fibers_.cancelled() || parts_.world.trace.rarely("jobs.page_interrupted")) {
       return fail(Code::cancelled, "the page was interrupted");
@@ -158,6 +169,8 @@ Result<void> Runner::run_stored_page(StoredJob& stored) {
                              {{"invocations", outcomes.size()}});
     TRY_VOID(
         advance(stored, [&](StoredJob& job) { return finish_page(job, stored.step, outcomes); }));
+    if (stored.job.options.interval_us != 0 && next_page > parts_.world.fibers.now())
+      TRY_VOID(parts_.world.fibers.sleep_until(next_page));
   }
   return {};
 }
@@ -184,7 +197,7 @@ std::vector<Outcome> Runner::act_on_page(const StoredJob& stored) {
   const auto work = [&] {
     while (next < ids.size() && !workers.cancelled()) {
       const std::size_t item = next++;
-      const Instant due = began + action_interval * static_cast<std::int64_t>(item);
+      const Instant due = began + action_interval(stored) * static_cast<std::int64_t>(item);
       if (due > parts_.world.fibers.now() && !parts_.world.fibers.sleep_until(due)) return;
       outcomes[item] = act_on(stored, ids[item]);
       ++finished;
@@ -206,12 +219,10 @@ Outcome Runner::act_on(const StoredJob& stored, const wire::InvocationId& id) {
   using Kind = Outcome::Kind;
   for (bool is_first = true;; is_first = false) {
     admin::FixedRequest request{.id = request_id(stored, id), .time = stored.page.request_time};
-    admin::ActionResult result =
-        admin::act(parts_.admin, admin_options_, stored.job.action, id, request);
-    if (result.status < 300) return {.id = id, .kind = Kind::succeeded};
-    if (result.status == 404 || result.status == 409 || result.status == 425) {
-      return {.id = id, .kind = Kind::skipped};
-    }
+    admin::ActionResult result = admin::act(parts_.admin, parts_.admin_options, stored.job.action,
+                                            id, request, stored.job.options, /*is_dry_run=*/false);
+    if (const Kind kind = outcome_of_status(result.status); kind != Kind::failed)
+      return {.id = id, .kind = kind, .message = std::move(result.message)};
     if (request.partition_time && is_first) {
       return {.id = id, .kind = Kind::wrong_time, .partition_time = *request.partition_time};
     }

@@ -23,6 +23,7 @@ class Runner {
     admin::Needs admin;
     std::function<bool()> leads;
     std::function<bool()> may_defer = {};  // Every node knows `wire::release_8`.
+    admin::Options admin_options = {};
   };
 
   explicit Runner(Parts parts);
@@ -43,7 +44,6 @@ class Runner {
   bool is_superseded(const StoredJob& stored);
 
   const Parts parts_;
-  const admin::Options admin_options_;
   Store store_;
   Usage<"jobs.running", std::set<admin::JobId>> running_;
   io::Group fibers_;

@@ -24,9 +24,12 @@ bool starts_with_where(std::string_view text) {
   return blanks.contains(text[word.size()]) || text[word.size()] == '(';
 }
 
-bool is_for_completed(admin::Action action) {
+std::string status_condition(admin::Action action) {
   using enum admin::Action;
-  return action == restart || action == purge || action == purge_journal;
+  if (action == admin::retry_action)
+    return "status = 'completed' AND completion_result = 'failure'";
+  const bool is_for_completed = action == restart || action == purge || action == purge_journal;
+  return is_for_completed ? "status = 'completed'" : "status != 'completed'";
 }
 
 std::string time_literal(WallTime time) { return "'" + wire::instant_text(time, 3, "Z") + "'"; }
@@ -80,8 +83,8 @@ Selection::Selection(io::World& world, admin::Queries& queries, admin::Action ac
     : world_(world),
       queries_(queries),
       condition_(std::move(condition)),
-      from_where_(" FROM sys_invocation WHERE (" + condition_ + "\n) AND status " +
-                  (is_for_completed(action) ? "=" : "!=") + " 'completed'"),
+      from_where_(" FROM sys_invocation WHERE (" + condition_ + "\n) AND " +
+                  status_condition(action)),
       ends_invocations_(action == admin::Action::kill || action == admin::Action::cancel) {}
 
 Result<Census> Selection::count() {

@@ -1,5 +1,7 @@
 #include "engine/jobs/service.h"
 
+#include <ranges>
+
 #include "engine/base/bytes.h"
 #include "engine/io/clock.h"
 #include "engine/io/random.h"
@@ -8,7 +10,8 @@
 namespace perdure::jobs {
 namespace {
 
-constexpr std::size_t sample_size = 10;
+constexpr std::size_t sample_size = 10, checked_max = 1000, checks_in_flight = 32;
+constexpr Duration checks_timeout = std::chrono::seconds(10);
 
 std::unexpected<admin::Refused> refusal(int status, std::string message) {
   return std::unexpected(admin::Refused{.status = status, .message = std::move(message)});
@@ -23,6 +26,28 @@ std::unexpected<admin::Refused> store_refusal(const Error& error) {
   return refusal(503, "The metadata store is not available: " + error.detail);
 }
 
+void try_actions(const Service::Parts& parts, const admin::JobRequest& request,
+                 const std::vector<Match>& matches, admin::JobPreview& preview) {
+  io::Fibers& fibers = parts.world.fibers;
+  const Instant deadline = fibers.now() + checks_timeout;
+  std::size_t next = 0;
+  const auto work = [&] {
+    while (next < matches.size() && fibers.now() < deadline) {
+      const wire::InvocationId id = matches[next++].position.id;
+      admin::ActionResult result = parts.try_action(request, id);
+      const Outcome::Kind kind = outcome_of_status(result.status);
+      ++(kind == Outcome::Kind::succeeded ? preview.succeeded
+         : kind == Outcome::Kind::skipped ? preview.skipped
+                                          : preview.failed);
+      count_reason(preview.reasons, {.id = id, .kind = kind, .message = std::move(result.message)});
+    }
+  };
+  io::Group workers(fibers);
+  for (std::size_t i = 0; i < std::min(matches.size(), checks_in_flight); ++i)
+    workers.start("jobs.try", work, io::Stack::large);
+  workers.join();
+}
+
 }  // namespace
 
 admin::OrRefused<admin::JobPreview> Service::preview(const admin::JobRequest& request) {
@@ -33,9 +58,11 @@ admin::OrRefused<admin::JobPreview> Service::preview(const admin::JobRequest& re
   if (!census) return filter_refusal(census.error());
   admin::JobPreview preview{.matched = census->matched};
   if (census->matched == 0) return preview;
-  const auto matches = selection.list(census->newest, std::nullopt, sample_size);
+  const auto matches = selection.list(census->newest, std::nullopt, checked_max);
   if (!matches) return filter_refusal(matches.error());
-  for (const Match& match : *matches) preview.sample.push_back(match.position.id);
+  for (const Match& match : *matches | std::views::take(sample_size))
+    preview.sample.push_back(match.position.id);
+  if (parts_.try_action) try_actions(parts_, request, *matches, preview);
   return preview;
 }
 
@@ -58,7 +85,8 @@ admin::OrRefused<admin::Job> Service::create(const admin::JobRequest& request) {
               .action = request.action,
               .filter = *condition,
               .created_at = now,
-              .matched = census->matched},
+              .matched = census->matched,
+              .options = request.options},
       .key_hash = request.idempotency_key.empty() ? 0 : hash64(request.idempotency_key) | 1,
       .newest = census->newest};
   Result<admin::Job> job;

@@ -3,6 +3,7 @@
 
 #include <functional>
 
+#include "engine/admin/actions.h"
 #include "engine/admin/jobs.h"
 #include "engine/jobs/store.h"
 
@@ -15,6 +16,9 @@ class Service final : public admin::Jobs {
     metadata::Metadata& metadata;
     admin::Queries& queries;
     std::function<bool()> is_enabled;  // whether every node of the cluster can run jobs
+    // For the dry run of an action. If it is empty, a preview only counts.
+    std::function<admin::ActionResult(const admin::JobRequest&, const wire::InvocationId&)>
+        try_action = {};
   };
 
   explicit Service(Parts parts) : parts_(std::move(parts)), store_(parts_.world, parts_.metadata) {}

@@ -37,7 +37,7 @@ inline constexpr std::array derived_kinds = {
     tables::section_summary_kind, tables::block_summary_kind,  tables::index_block_kind,
     tables::payload_expiry_kind,  tables::scoped_promise_kind, tables::scoped_key_kind,
     tables::dormant_spans_kind,   tables::dormant_series_kind, tables::running_kind,
-    tables::dormant_kind};
+    tables::dormant_kind,         tables::hooks_kind,          tables::label_kind};
 // These only make the old cluster's own messages and retries count once.
 inline constexpr std::array transport_kinds = {tables::Kind::source, tables::Kind::request,
                                                tables::Kind::outbox};

@@ -6,6 +6,7 @@
 #include "engine/base/probe.h"
 #include "engine/processor/compressor.h"
 #include "engine/processor/context.h"
+#include "engine/tables/labels.h"
 #include "engine/tables/payloads.h"
 #include "engine/wire/compression.h"
 
@@ -104,6 +105,8 @@ Result<void> InvocationWriter::finish(tables::Store& permits) {
                 "the preceding invocation " + item_.id.text() + " " + std::string(why));
   for (const tables::EventRow& event : item_.events)
     partition_.store.put(tables::event_key(item_.id, event.number), wire::encode(event));
+  for (const std::uint64_t hash : tables::label_hashes(item_.row.labels))
+    partition_.store.put(tables::label_key(hash, item_.id), {});
   if (item_.row.output_payload != 0) item_.row.output = wire::Value();
   if (item_.completed) {
     put_completed(*item_.completed);
@@ -123,6 +126,8 @@ void InvocationWriter::put_unfinished() {
     store.put(tables::timer_key(
                   {scheduled->due, wire::TimerKind::start, item_.id, 0, scheduled->arrival}),
               {});
+  if (const auto& deadline = item_.row.deadline; deadline && deadline->next != WallTime())
+    store.put(tables::timer_key({deadline->next, wire::overdue_timer, item_.id}), {});
   store.put(tables::journal_tail_key(item_.id), std::move(tail_));
   store.put(tables::live_key(item_.id), wire::encode(item_.row));
 }
@@ -164,7 +169,8 @@ void InvocationWriter::put_completed(const Completion& completion) {
                          .journal_until = completion.journal_until,
                          .chunks = row.journal.chunks,
                          .payloads = std::exchange(row.journal.payloads, {}),
-                         .output_payload = row.output_payload};
+                         .output_payload = row.output_payload,
+                         .labels = tables::label_hashes(row.labels)};
   if (processor::is_workflow_run(row.target)) ended.workflow = row.target;
   if (completion.journal_until) {
     const tables::Bucket journal_hour = tables::bucket_of(*completion.journal_until);

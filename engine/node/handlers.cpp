@@ -158,6 +158,13 @@ void InvokerHandlers::completed(const processor::Completed& change) {
                          .failure = std::get_if<wire::Failure>(&change.outcome)});
 }
 
+void InvokerHandlers::paused(const wire::InvocationId& id, const processor::PauseDetails& pause) {
+  invoker_.failure_log().paused(
+      id, pause.target, pause.last_failure ? pause.last_failure->message : "an operator paused it");
+  if (telemetry_ && pause.last_failure)
+    telemetry_->handlers().of(pause.target.service, pause.target.handler).paused();
+}
+
 Result<void> InvokerHandlers::check_disks(PartitionId partition, std::size_t bytes,
                                           bool is_new_work) const {
   if (cluster_ == nullptr) return {};

@@ -57,6 +57,7 @@ class InvokerHandlers final : public processor::Handlers {
     report_backlog();
   }
   void completed(const processor::Completed& change) override;
+  void paused(const wire::InvocationId& id, const processor::PauseDetails& pause) override;
   void drop_partition(PartitionId partition) override;
   void begin_trace(const std::string& schedule, wire::ScheduledRun& run) override;
 

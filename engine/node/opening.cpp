@@ -534,44 +534,52 @@ void open_administration(Rooms& r) {
                                 .routing_headers = r.options.deployment_routing_headers});
   r.admin_registry =
       std::make_unique<AdminRegistry>(r.world, *r.registry, *r.schema, r.rpc, *r.state);
-  r.jobs = std::make_unique<jobs::Service>(jobs::Service::Parts{
-      .world = r.world, .metadata = *r.metadata, .queries = *r.query_source, .is_enabled = [&r] {
-        return r.state->nodes().features >= wire::release_3;
-      }});
   r.admin_schedules =
       std::make_unique<AdminSchedules>(r.world.fibers, *r.query_source, *r.state, r.handlers.get());
-  const admin::Needs needs{.clock = r.world.clock,
-                           .fibers = r.world.fibers,
-                           .random = r.world.random,
-                           .trace = r.world.trace,
-                           .registry = *r.admin_registry,
-                           .partitions = r.partitions,
-                           .queries = *r.query_source,
-                           .jobs = r.jobs.get(),
-                           .schedules = r.admin_schedules.get(),
-                           .subscriptions = r.subscriptions.get()};
+  admin::Needs needs{.clock = r.world.clock,
+                     .fibers = r.world.fibers,
+                     .random = r.world.random,
+                     .trace = r.world.trace,
+                     .registry = *r.admin_registry,
+                     .partitions = r.partitions,
+                     .queries = *r.query_source,
+                     .schedules = r.admin_schedules.get(),
+                     .subscriptions = r.subscriptions.get(),
+                     .features = [&r] { return r.state->nodes().features; }};
+  const admin::Options options{
+      .version = r.options.version,
+      .ingress_endpoint =
+          admin::url_of(r.options.advertised_ingress.empty() ? r.options.ingress_address
+                                                             : r.options.advertised_ingress),
+      .cluster_name = r.options.cluster_name,
+      .metadata_members = [&r] { return cluster::member_numbers(r.state->nodes()); },
+      .handler_defaults = r.options.invocation_defaults,
+      .protocol_v7 = r.options.protocol_v7,
+      .bound_ingress =
+          [&r] { return r.ingress_server ? r.ingress_server->address() : std::string(); }};
+  r.jobs = std::make_unique<jobs::Service>(jobs::Service::Parts{
+      .world = r.world,
+      .metadata = *r.metadata,
+      .queries = *r.query_source,
+      .is_enabled = [&r] { return r.state->nodes().features >= wire::release_3; },
+      .try_action =
+          [needs, options](const admin::JobRequest& job, const wire::InvocationId& id) {
+            admin::FixedRequest unused;
+            return admin::act(needs, options, job.action, id, unused, job.options,
+                              /*is_dry_run=*/true);
+          }});
+  needs.jobs = r.jobs.get();
   if (r.store_of_metadata) {
     r.job_runner = std::make_unique<jobs::Runner>(jobs::Runner::Parts{
         .world = r.world,
         .metadata = *r.metadata,
         .admin = needs,
         .leads = [&r] { return r.store_of_metadata->leads(); },
-        .may_defer = [&r] { return r.state->nodes().features >= wire::release_8; }});
+        .may_defer = [&r] { return r.state->nodes().features >= wire::release_8; },
+        .admin_options = options});
     r.job_runner->start();
   }
-  r.admin = std::make_unique<admin::Admin>(
-      needs,
-      admin::Options{
-          .version = r.options.version,
-          .ingress_endpoint =
-              admin::url_of(r.options.advertised_ingress.empty() ? r.options.ingress_address
-                                                                 : r.options.advertised_ingress),
-          .cluster_name = r.options.cluster_name,
-          .metadata_members = [&r] { return cluster::member_numbers(r.state->nodes()); },
-          .handler_defaults = r.options.invocation_defaults,
-          .protocol_v7 = r.options.protocol_v7,
-          .bound_ingress =
-              [&r] { return r.ingress_server ? r.ingress_server->address() : std::string(); }});
+  r.admin = std::make_unique<admin::Admin>(needs, options);
 }
 
 }  // namespace perdure::node

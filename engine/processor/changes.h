@@ -26,8 +26,14 @@ struct Stored {  // its journal grew by these frames, commands and notifications
   std::uint32_t first = 0;  // number of the first; the input is 0
   std::string frames;       // of a large Output, only a reference (tables/payloads.h)
 };
+struct PauseDetails {
+  wire::Target target;
+  std::optional<wire::Failure> last_failure;  // absent: an operator asked for the pause
+};
 struct Stopped {  // no attempt may go on: it ended, suspended, or was paused
   wire::InvocationId id;
+  std::vector<PauseDetails> pause =
+      {};  // One if it was paused. An optional would enlarge every Change.
 };
 // How a completed invocation began, for metrics and traces.
 struct Origin {

@@ -10,13 +10,16 @@
 #include "engine/processor/future.h"
 #include "engine/processor/held_queues.h"
 #include "engine/processor/history.h"
+#include "engine/processor/hooks.h"
 #include "engine/processor/indexing.h"
 #include "engine/processor/payloads.h"
+#include "engine/processor/repairs.h"
 #include "engine/processor/requests.h"
 #include "engine/processor/row_indexes.h"
 #include "engine/processor/state_expiry.h"
 #include "engine/processor/state_rows.h"
 #include "engine/processor/state_version.h"
+#include "engine/tables/labels.h"
 #include "engine/tables/payloads.h"
 #include "engine/tables/scoped_keys.h"
 
@@ -73,19 +76,6 @@ bool note_presence(tables::JournalRow& journal, const wire::Notification& notifi
     case 3: note_signal(journal, std::get<3>(notification.id), failed, fresh_signals); return true;
     default: return false;
   }
-}
-
-// A cancel counts for the attempt it reaches, not for those after: a handler that caught
-// it may go on and wait again.
-void forget_cancel(tables::JournalRow& journal) {
-  if (!journal.signals.contains(wire::cancel_signal)) return;
-  IntervalSet rest;
-  for (const auto& interval : journal.signals.intervals()) {
-    for (std::uint64_t n = interval.first; n <= interval.last; ++n) {
-      if (n != wire::cancel_signal) rest.insert(n);
-    }
-  }
-  journal.signals = std::move(rest);
 }
 
 // An invocation is due when it is first queued or run, and at the latest when it ends.
@@ -172,7 +162,9 @@ wire::Outcome Context::outcome_of(const wire::InvocationId& id, const tables::En
       store.get(tables::completed_key(tables::bucket_of(ended.kept_until), id));
   if (!bytes) return not_found();
   if (ended.output_payload != 0) return read_output_payload(*this, ended.output_payload);
-  return row_of<tables::CompletedRow>(*bytes).invocation.output;
+  wire::Outcome outcome = row_of<tables::CompletedRow>(*bytes).invocation.output;
+  if (std::holds_alternative<wire::Failure>(outcome)) note_consumed(*this, id, ended);
+  return outcome;
 }
 
 void Context::put_rows() {
@@ -249,7 +241,8 @@ void Context::drop_journal(const wire::InvocationId& id, std::uint32_t chunks) {
 }
 
 // Its commands had their effects when they were first carried out: here they only count.
-void Context::take_journal(Live& live, const std::string& frames) {
+void Context::take_journal(Live& live, const std::string& frames,
+                           std::span<const std::uint64_t> times) {
   tables::InvocationRow& row = change(live);
   std::string stored;
   std::string_view rest = frames;
@@ -259,8 +252,12 @@ void Context::take_journal(Live& live, const std::string& frames) {
     } else {
       wire::put_frame(stored, frame->header.type, frame->payload);
     }
-    row.journal.entries++;
-    record_entry_time(*this, live);
+    const std::uint32_t index = row.journal.entries++;
+    if (index >= times.size()) {
+      record_entry_time(*this, live);
+    } else if (times[index] != 0 || !row.journal.times.empty()) {
+      tables::append_entry_time(row.journal.times, row.times.created, date_of(times[index]));
+    }
     if (wire::is_notification(frame->header.type)) {
       note_presence(row.journal, row_of<wire::Notification>(std::string(frame->payload)),
                     uses(wire::fresh_signals));
@@ -280,6 +277,19 @@ void Context::take_journal(Live& live, const std::string& frames) {
 }
 
 // --- the invocation's life ----------------------------------------------------------------
+
+// A cancel counts for the attempt it reaches, not for those after: a handler that caught
+// it may go on and wait again.
+void forget_cancel(tables::JournalRow& journal) {
+  if (!journal.signals.contains(wire::cancel_signal)) return;
+  IntervalSet rest;
+  for (const auto& interval : journal.signals.intervals()) {
+    for (std::uint64_t n = interval.first; n <= interval.last; ++n) {
+      if (n != wire::cancel_signal) rest.insert(n);
+    }
+  }
+  journal.signals = std::move(rest);
+}
 
 void Context::admit(Live& live) {
   tables::InvocationRow& row = change(live);
@@ -358,8 +368,15 @@ void Context::let_next_in(const tables::ObjectName& object) {
   }
 }
 
-void Context::finish(Live& live, wire::Outcome outcome, Keep wish) {
+void Context::finish(Live& live, wire::Outcome outcome, Keep wish, wire::HookEvent if_failed) {
   tables::InvocationRow& row = change(live);
+  const bool keeps_nothing = wish == Keep::nothing && !was_retried(row);
+  const wire::Retention retention = retention_after(row.retention, outcome);
+  if (const auto* failure = std::get_if<wire::Failure>(&outcome)) {
+    report_failure(*this, live, *failure, if_failed);
+    note_failure(*this, row);
+  }
+  drop_deadline(*this, live);
   if (!std::holds_alternative<wire::Value>(outcome)) row.output_payload = 0;
   for (const auto& sleep : row.open_sleeps) {
     remove_timer({.due = sleep.due, .id = live.id, .completion_id = sleep.completion_id});
@@ -375,15 +392,15 @@ void Context::finish(Live& live, wire::Outcome outcome, Keep wish) {
   leave_flow(*this, live);
   Origin origin = origin_of(row, at);
   const WallTime kept_until =
-      wish == Keep::nothing
-          ? at
-          : later_by(at, std::max(row.retention.completion, row.retention.journal));
+      keeps_nothing ? at : later_by(at, std::max(retention.completion, retention.journal));
   if (kept_until > at) {
-    keep(live, outcome, kept_until);
+    keep(live, outcome, kept_until, retention.journal);
   } else {
     drop_journal(live.id, row.journal.chunks);
     drop_payloads(*this, row);
     unindex_scoped_key(*this, live.id, row.target);
+    for (const std::uint64_t hash : tables::label_hashes(row.labels))
+      store.erase(tables::label_key(hash, live.id));
     remember_request(*this, live.id, row.submitted_at, row.random_seed);
     if (is_workflow_run(row.target)) clear_state(tables::object_of(live.id, row.target));
   }
@@ -402,14 +419,16 @@ void Context::finish(Live& live, wire::Outcome outcome, Keep wish) {
 }
 
 // Moves what remains of it under the hours in which it may go.
-void Context::keep(Live& live, wire::Outcome& outcome, WallTime kept_until) {
+void Context::keep(Live& live, wire::Outcome& outcome, WallTime kept_until,
+                   std::chrono::milliseconds journal_retention) {
   tables::InvocationRow& row = live.row;
   tables::EndedRow ended{.kept_until = kept_until, .chunks = row.journal.chunks};
   ended.submitted_at = std::exchange(row.submitted_at, {});
   if (ended.submitted_at != WallTime()) ended.random_seed = row.random_seed;
   if (is_workflow_run(row.target)) ended.workflow = row.target;
-  if (row.retention.journal.count() > 0) {
-    ended.journal_until = later_by(at, row.retention.journal);
+  ended.labels = tables::label_hashes(row.labels);
+  if (journal_retention.count() > 0) {
+    ended.journal_until = later_by(at, journal_retention);
     const tables::Bucket bucket = tables::bucket_of(*ended.journal_until);
     const tables::Key tail_key = tables::journal_tail_key(live.id);
     std::string tail = std::move(store.edit(tail_key));
@@ -454,13 +473,12 @@ void Context::kill_calls(const Live& live) {
   }
 }
 
-void Context::forget(const wire::InvocationId& id, const tables::EndedRow& row) {
+void Context::erase_completion(const wire::InvocationId& id, const tables::EndedRow& row) {
   const bool dropped_whole = at >= tables::end_of(tables::bucket_of(row.kept_until));
   if (!dropped_whole) {
     store.erase(tables::completed_key(tables::bucket_of(row.kept_until), id));
     remove_from_index(*this, id, row);
   }
-  drop_events(*this, id, row.events);
   purge_journal_payloads(*this, row);
   purge_output_payload(*this, row);
   if (row.journal_until) {
@@ -471,9 +489,15 @@ void Context::forget(const wire::InvocationId& id, const tables::EndedRow& row) 
     }
     if (row.chunks > 0) drop_journal(id, row.chunks);
   }
+  store.erase(tables::ended_key(id));
+}
+
+void Context::forget(const wire::InvocationId& id, const tables::EndedRow& row) {
+  erase_completion(id, row);
+  drop_events(*this, id, row.events);
   if (row.workflow) clear_state(tables::object_of(id, *row.workflow));
   if (row.scoped_key != 0) store.erase(tables::scoped_key_key(row.scoped_key, id));
-  store.erase(tables::ended_key(id));
+  for (const std::uint64_t hash : row.labels) store.erase(tables::label_key(hash, id));
   if (at < row.kept_until) remember_request(*this, id, row.submitted_at, row.random_seed);
 }
 

@@ -18,6 +18,7 @@
 #include <list>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -84,6 +85,7 @@ class Context {
   tables::InvocationRow& change(Live&);    // its row, to be written at the end
   std::optional<tables::EndedRow> ended(const wire::InvocationId&);
   bool kept(const wire::InvocationId&, const tables::EndedRow&) const;  // its retention is not over
+  // For another invocation, which thereby consumes a failure.
   wire::Outcome outcome_of(const wire::InvocationId&, const tables::EndedRow&);
   void put_rows();  // at the end of the record
 
@@ -93,15 +95,18 @@ class Context {
   void notify(Live&, wire::MessageType, const wire::Notification&);
   void complete(Live&, wire::MessageType, std::uint32_t completion_id, wire::NotificationResult);
   void drop_journal(const wire::InvocationId&, std::uint32_t chunks);
-  void take_journal(Live&, const std::string& frames);  // of another; it has none yet
+  void take_journal(Live&, const std::string& frames,
+                    std::span<const std::uint64_t> times = {});  // of another; it has none yet
 
   // --- the invocation's life ------------------------------------------------------------------
   void admit(Live&);         // now, or when its turn comes
   bool queued(const Live&);  // it waits for its object
   void resume(Live&);        // an attempt is due, from wherever it was
-  void finish(Live&, wire::Outcome, Keep);
+  void finish(Live&, wire::Outcome, Keep, wire::HookEvent if_failed = wire::HookEvent::failed);
   void kill_calls(const Live&);
   void forget(const wire::InvocationId&, const tables::EndedRow&);  // what is kept of it
+  // The part of forget() that erases its result and its journal.
+  void erase_completion(const wire::InvocationId&, const tables::EndedRow&);
 
   // --- objects -----------------------------------------------------------------------------------
   void patch_state(const wire::PatchState&);
@@ -123,7 +128,8 @@ class Context {
   void append_frame(Live&, wire::MessageType, std::string_view payload,
                     std::string* buffer = nullptr);
   void leave_lock(Live&);
-  void keep(Live&, wire::Outcome&, WallTime kept_until);
+  void keep(Live&, wire::Outcome&, WallTime kept_until,
+            std::chrono::milliseconds journal_retention);
 
   std::map<wire::InvocationId, Live> lives_;  // of this record; also what ended in it
   std::list<wire::Command> pending_;          // mostly empty, and then it allocates nothing
@@ -156,6 +162,8 @@ inline WallTime date_of(std::uint64_t ms) {
   constexpr std::uint64_t latest = std::uint64_t{1} << 52;
   return WallTime(std::chrono::milliseconds(static_cast<std::int64_t>(std::min(ms, latest))));
 }
+
+void forget_cancel(tables::JournalRow& journal);
 
 wire::NotificationResult as_result(const wire::Outcome&);
 wire::Failure canceled();

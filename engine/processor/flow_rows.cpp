@@ -252,6 +252,12 @@ void on(Context& context, const wire::Enqueue& enqueue) {
   flow.stage = FlowStage::backing_off;
   flow.retry_at = *enqueue.retry_at;
   context.add_timer(retry_timer(*live, flow.retry_at));
+  // The attempt may have failed before it received a cancel, so the next one starts at once.
+  if (context.uses(wire::prompt_cancel) &&
+      live->row.journal.signals.contains(wire::cancel_signal)) {
+    forget_cancel(live->row.journal);
+    end_backoff(context, *live);
+  }
 }
 
 void reads(Gather& gather, const wire::Dispatch& dispatch) { gather.looks_at_lock(dispatch.id); }

@@ -6,11 +6,22 @@
 #include "engine/processor/apply.h"
 #include "engine/processor/commands.h"
 #include "engine/processor/held_queues.h"
+#include "engine/processor/hooks.h"
+#include "engine/tables/hooks.h"
 #include "engine/tables/index.h"
 #include "engine/tables/payloads.h"
 #include "engine/tables/schedules.h"
 
 namespace perdure::processor {
+namespace {
+
+// Reads an Output command without copying its value.
+struct OutputKind {
+  std::optional<std::string_view> value;
+  static constexpr auto fields = wire::list(wire::field(14, "value", &OutputKind::value));
+};
+
+}  // namespace
 
 void Gather::have_range(const tables::KeyRange& range) {
   tables::Reads one{.keys = {}, .ranges = {range}};
@@ -104,8 +115,24 @@ void Gather::leaves_index_if_expired(const Id& id) {
   if (ended && ended->kept_until <= at_) leaves_index(*ended);
 }
 
-void Gather::ends(const Id& id) {
+void Gather::may_be_reported(const Id& id) {
+  if (row(tables::hooks_key()) == nullptr) return;
+  const auto live = decoded<tables::InvocationRow>(row(tables::live_key(id)));
+  if (!live) return;
+  const ReportedRows rows = reported_rows(id, live->journal);
+  for (const tables::Key& key : rows.frames) have(key);
+  for (const std::uint64_t number : rows.payloads) have(tables::payload_key(number));
+}
+
+void Gather::outputs(const wire::Entry& entry) {
+  if (row(tables::hooks_key()) == nullptr) return;
+  const auto output = wire::decode<OutputKind>(entry.payload);
+  succeeds_ = output && output->value ? std::optional(entry.id) : std::nullopt;
+}
+
+void Gather::ends(const Id& id, bool is_by_output) {
   have(tables::index_tail_key());
+  if (!is_by_output || succeeds_ != id) may_be_reported(id);
   const auto live = glance(id);
   if (!live) return;
   have(tables::journal_tail_key(id));
@@ -119,6 +146,7 @@ void Gather::begins(const Id& id, const wire::Target& target,
   if (has_lock(target)) have(tables::lock_key(tables::object_of(id, target)));
   if (has_lock(target) && others_ > 0) state_expiry().object_use(tables::object_of(id, target));
   if (may_have_held_queue(target)) lock(id, target, true);
+  have(tables::hooks_key());
   if (others_ > 0) begun_.push_back({.id = id, .target = &target});
   outcome_of(id);  // whether it is there still
   if (!waiter) return;

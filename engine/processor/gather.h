@@ -74,7 +74,9 @@ class Gather {
   void looks_at_lock(const Id& id);
   // A notification is going to be appended, if it lives.
   void notified(const Id& id);
-  void ends(const Id& id);
+  void outputs(const wire::Entry& entry);
+  void ends(const Id& id, bool is_by_output = false);
+  void may_be_reported(const Id& id);  // by a hook
   // What is left of one that has ended.  Who lives has no such row, but may end before.
   void outcome_of(const Id& id);
   // The entries of an hour that is over go with their hour.
@@ -92,8 +94,9 @@ class Gather {
   const Owner& owner_;
   tables::Store& store_;
   tables::Reads& missing_;
-  WallTime at_;             // of the record
-  std::size_t others_ = 0;  // commands of the record, but for the one that is looked at
+  WallTime at_;                 // of the record
+  std::size_t others_ = 0;      // commands of the record, but for the one that is looked at
+  std::optional<Id> succeeds_;  // Its output in this record is a value, which no hook reports.
   struct Begun {
     Id id;
     const wire::Target* target;  // in the record

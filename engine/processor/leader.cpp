@@ -56,11 +56,23 @@ Leader::Leader(const Parts& parts, const tables::PartitionRow& row, Failed faile
                  .bounds = bounds_}),
       has_flow_control_(row.features >= wire::release_6),
       has_live_index_(tables::has_live_index(row)),
-      likely_running_(parts.likely_running) {}
+      likely_running_(parts.likely_running) {
+  if (row.features < wire::invocation_hooks) return;
+  hook_copier_.emplace(HookCopier{.fibers = world_.fibers,
+                                  .store = store_,
+                                  .proposer = proposer_,
+                                  .handlers = handlers_,
+                                  .scan_bytes = bounds_.scan_bytes,
+                                  .digest = row.hooks_digest,
+                                  .version = row.hooks_version,
+                                  .may_search = row.has_deadlines});
+}
 
 Leader::~Leader() { CHECK(fibers_.size() == 0); }
 
 void Leader::start() {
+  // It comes first, so that no invocation fails before the partition has the hooks.
+  if (hook_copier_) guard("hook_copier", [this] { return hook_copier_->run(); });
   guard("derive", [this] { return derive(); });
   guard("timers", [this] { return timers_.run(); });
   guard("outbox", [this] { return outbox_.run(fibers_); });
@@ -211,6 +223,7 @@ void Leader::tell(const Change& change) {
         if (touched_) touched_->insert(c.id);
         overflow_.stopped(c.id);
         handlers_.stop(c.id);
+        for (const PauseDetails& pause : c.pause) handlers_.paused(c.id, pause);
       },
       [&](const Completed& c) { completed(c); }, [&](const OutboxGrew& c) { outbox_.grew(c.seq); },
       [&](const TimerAdded& c) { timers_.added(c.timer); },

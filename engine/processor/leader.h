@@ -11,6 +11,7 @@
 //     index tail     ─► Indexer
 //     flow rows      ─► Dispatcher
 //     schedule rows  ─► Schedules
+//     the schema     ─► HookCopier
 //     who waits for an outcome waits here, by invocation, in memory
 //
 // A service that fails for good (its rows cannot be read) ends the leadership: broken()
@@ -29,6 +30,7 @@
 #include "engine/processor/changes.h"
 #include "engine/processor/dispatcher.h"
 #include "engine/processor/expiry.h"
+#include "engine/processor/hook_copier.h"
 #include "engine/processor/indexer.h"
 #include "engine/processor/outbox.h"
 #include "engine/processor/overflow.h"
@@ -101,6 +103,7 @@ class Leader {
   Dispatcher dispatcher_;
   Schedules schedules_;
   Overflow overflow_;
+  std::optional<HookCopier> hook_copier_;
   const bool has_flow_control_;
   const bool has_live_index_;
   Usage<"processor.attached_clients", std::multimap<wire::InvocationId, Waiting*>> waiting_;

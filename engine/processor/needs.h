@@ -23,6 +23,7 @@ struct EffectiveOptions;
 namespace perdure::processor {
 
 struct Completed;  // changes.h
+struct PauseDetails;
 
 // Who runs the handlers.  Called in the turn in which a record was applied; may propose,
 // may not park.  What a record changed is told in its order, then applied().
@@ -41,6 +42,7 @@ class Handlers {
   virtual void applied(const wire::InvocationId&) = 0;
   virtual void drop_partition(PartitionId) = 0;  // this node leads it no longer
   virtual void completed(const Completed&) {}    // after stop()
+  virtual void paused(const wire::InvocationId&, const PauseDetails&) {}  // the same
   // Gives the run a trace context, if tracing is on.
   virtual void begin_trace(const std::string& /*schedule*/, wire::ScheduledRun& /*run*/) {}
 

@@ -19,6 +19,7 @@ void on(Context& context, const wire::Cancel& cancel) {
   context.notify(*live, wire::MessageType::signal_notification,
                  wire::Notification::of_signal(wire::cancel_signal, wire::Void{}));
   if (!std::holds_alternative<tables::Active>(live->row.status)) context.resume(*live);
+  if (context.uses(wire::prompt_cancel)) end_backoff(context, *live);
 }
 
 }  // namespace perdure::processor

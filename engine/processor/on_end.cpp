@@ -5,7 +5,7 @@
 
 namespace perdure::processor {
 
-void reads(Gather& gather, const wire::End& end) { gather.ends(end.id); }
+void reads(Gather& gather, const wire::End& end) { gather.ends(end.id, /*is_by_output=*/true); }
 
 // The leader refuses an End without an output before it proposes it.
 void on(Context& context, const wire::End& end) {

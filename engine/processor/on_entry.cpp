@@ -116,6 +116,7 @@ void reads(Gather& gather, const wire::Entry& entry) {
     case complete_awakeable_command: return complete_awakeable_reads(gather, entry);
     case attach_invocation_command:
     case get_invocation_output_command: return attach_entry_reads(gather, entry);
+    case output_command: return gather.outputs(entry);
     default: return;
   }
 }

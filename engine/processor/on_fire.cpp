@@ -6,6 +6,7 @@
 #include "engine/processor/commands.h"
 #include "engine/processor/flow_rows.h"
 #include "engine/processor/gather.h"
+#include "engine/processor/hooks.h"
 #include "engine/processor/promise_expiry.h"
 
 namespace perdure::processor {
@@ -45,6 +46,7 @@ void reads(Gather& gather, const wire::Fire& fire) {
   if (fire.kind == wire::TimerKind::promise) return promise_expires(gather, fire.id, timer);
   if (fire.kind == wire::TimerKind::sleep) return gather.notified(fire.id);
   gather.looks_at_lock(fire.id);
+  if (fire.kind == wire::overdue_timer) gather.may_be_reported(fire.id);
 }
 
 void on(Context& context, const wire::Fire& fire) {
@@ -54,6 +56,8 @@ void on(Context& context, const wire::Fire& fire) {
   if (fire.due > context.at) return context.changes.list.push_back(TimerAdded{.timer = timer});
   const std::string value = *row;
   context.remove_timer(timer);
+  if (Live* live = fire.kind == wire::overdue_timer ? context.live(fire.id) : nullptr)
+    return report_overdue(context, *live);
   switch (fire.kind) {
     case wire::TimerKind::start: return begin(context, timer);
     case wire::TimerKind::sleep: return wake(context, timer);

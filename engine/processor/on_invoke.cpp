@@ -9,9 +9,12 @@
 #include "engine/processor/commands.h"
 #include "engine/processor/gather.h"
 #include "engine/processor/history.h"
+#include "engine/processor/hooks.h"
 #include "engine/processor/payloads.h"
+#include "engine/processor/repairs.h"
 #include "engine/processor/requests.h"
 #include "engine/processor/row_indexes.h"
+#include "engine/tables/labels.h"
 
 namespace perdure::processor {
 namespace {
@@ -90,6 +93,13 @@ void begin(Context& context, const wire::Invoke& invoke) {
   } else {
     row.retention.promises.reset();  // a replica of the previous release drops the field
   }
+  if (!context.uses(wire::repairs)) row.retention.failure = {};
+  row.is_hook_work = invoke.is_hook_work;
+  if (!invoke.labels.empty() && context.uses(wire::invocation_labels)) {
+    row.labels = invoke.labels;
+    for (const std::uint64_t hash : tables::label_hashes(row.labels))
+      context.store.put(tables::label_key(hash, invoke.id), {});
+  }
   if (invoke.inherited) {
     row.deployment = invoke.inherited->deployment;
     row.protocol_version = invoke.inherited->protocol_version;
@@ -103,6 +113,7 @@ void begin(Context& context, const wire::Invoke& invoke) {
   context.changes.began = true;
   const bool is_ordered = context.uses(wire::ordered_starts);
   if (invoke.due && is_ordered) row.times.due = *invoke.due;
+  watch_deadline(context, live);
   if (!invoke.due || *invoke.due <= context.at) return context.admit(live);
   const std::uint64_t arrival =
       is_ordered ? tables::arrival_of(context.partition.applied, context.delayed_starts++) : 0;
@@ -117,6 +128,8 @@ void begin(Context& context, const wire::Invoke& invoke) {
 void reads(Gather& gather, const wire::Invoke& invoke) {
   gather.begins(invoke.id, invoke.target, invoke.waiter);
   removed_request_reads(gather, invoke);
+  if (invoke.restarted_from && gather.owns(*invoke.restarted_from))
+    gather.outcome_of(*invoke.restarted_from);
 }
 
 void on(Context& context, const wire::Invoke& invoke) {
@@ -125,10 +138,10 @@ void on(Context& context, const wire::Invoke& invoke) {
     return;
   }
   if (Live* live = context.live(invoke.id)) return join(context, *live, invoke);
-  if (const auto ended = context.ended(invoke.id)) {
-    if (context.kept(invoke.id, *ended)) return answer(context, *ended, invoke);
-    context.forget(invoke.id, *ended);
-  }
+  const auto ended = context.ended(invoke.id);
+  if (ended && context.kept(invoke.id, *ended)) return answer(context, *ended, invoke);
+  if (invoke.restarted_from && !note_restart(context, invoke)) return;
+  if (ended) context.forget(invoke.id, *ended);
   begin(context, invoke);
 }
 

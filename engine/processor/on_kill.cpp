@@ -13,10 +13,10 @@ void on(Context& context, const wire::Kill& kill) {
   if (!live) return;
   if (std::holds_alternative<tables::Scheduled>(live->row.status) || context.queued(*live) ||
       waits_for_first_slot(live->row)) {
-    return context.finish(*live, killed(), Keep::nothing);
+    return context.finish(*live, killed(), Keep::nothing, wire::HookEvent::killed);
   }
   context.kill_calls(*live);
-  context.finish(*live, killed(), Keep::as_retained);
+  context.finish(*live, killed(), Keep::as_retained, wire::HookEvent::killed);
 }
 
 }  // namespace perdure::processor

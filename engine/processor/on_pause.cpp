@@ -4,6 +4,7 @@
 #include "engine/processor/flow_rows.h"
 #include "engine/processor/gather.h"
 #include "engine/processor/history.h"
+#include "engine/processor/hooks.h"
 
 namespace perdure::processor {
 namespace {
@@ -15,7 +16,10 @@ bool has_begun(Context& context, const Live& live) {
 
 }  // namespace
 
-void reads(Gather& gather, const wire::Pause& pause) { gather.looks_at_lock(pause.id); }
+void reads(Gather& gather, const wire::Pause& pause) {
+  gather.looks_at_lock(pause.id);
+  gather.may_be_reported(pause.id);
+}
 
 void on(Context& context, const wire::Pause& pause) {
   Live* live = context.live(pause.id);
@@ -23,8 +27,10 @@ void on(Context& context, const wire::Pause& pause) {
   if (std::holds_alternative<tables::Paused>(live->row.status)) return;
   context.change(*live).status = tables::Paused{.last_failure = pause.last_failure};
   leave_flow(context, *live);
-  context.changes.list.push_back(Stopped{.id = pause.id});
+  context.changes.list.push_back(
+      Stopped{.id = pause.id, .pause = {{live->row.target, pause.last_failure}}});
   record_event(context, *live, tables::EventType::paused, pause.error);
+  report_pause(context, *live, pause);
 }
 
 void reads(Gather& gather, const wire::Resume& resume) { gather.looks_at_lock(resume.id); }

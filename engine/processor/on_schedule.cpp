@@ -39,6 +39,7 @@ wire::Invoke scheduled_invoke(const Context& context, const std::string& name,
                       .random_seed = run.random_seed,
                       .trigger = wire::Trigger{.kind = wire::TriggerKind::schedule, .name = name}};
   if (context.uses(wire::release_8)) invoke.traceparent = run.traceparent;
+  if (!context.uses(wire::repairs)) invoke.retention.failure = {};
   const WallTime tick = std::clamp(run.tick, WallTime(), wire::instant_text_max);
   invoke.headers.push_back({std::string(wire::schedule_name_header), name});
   invoke.headers.push_back(

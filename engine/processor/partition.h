@@ -148,6 +148,7 @@ class Partition final : private log::Observer, private Proposer {
   Result<void> confirm(Instant deadline);
   Result<InvocationStatus> status(const wire::InvocationId&);
   Result<Past> past(const wire::InvocationId&);
+  Result<ObjectFacts> object_facts(const wire::InvocationId&, const Past&);
   // Parks until it has ended; also of what is not kept.  Errors: not_found, timed_out,
   // retry_elsewhere.
   Result<InvocationStatus> await_completion(const wire::InvocationId&, Instant deadline);

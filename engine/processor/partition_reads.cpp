@@ -43,6 +43,10 @@ Result<Past> Partition::past(const wire::InvocationId& id) {
   return reader_.past(id, world_.clock.wall());
 }
 
+Result<ObjectFacts> Partition::object_facts(const wire::InvocationId& id, const Past& past) {
+  return reader_.object_facts(id, past);
+}
+
 Result<InvocationStatus> Partition::await_completion(const wire::InvocationId& id,
                                                      Instant deadline) {
   if (!reader_.is_known_to_live(id)) {

@@ -81,6 +81,9 @@ Result<Submitted> Partition::submit(std::string bytes, wire::Record record, Inst
   TRY_VOID(make_ready(record));  // here, so that the loop need not park for it
   if (!leads() || log_ended()) return std::unexpected(elsewhere());
   take_pauses_back(record);
+  if (const wire::Schema* schema = handlers_.schema();
+      schema != nullptr && add_trigger_labels(record, *schema))
+    bytes = wire::encode(record);
   record.at = world_.clock.wall();
   if (features_ >= wire::release_9)
     record.free_slot = leader_->dispatcher()->free_slot_for(record, pending_.size());

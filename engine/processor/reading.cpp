@@ -8,8 +8,10 @@
 #include "engine/base/match.h"
 #include "engine/io/admission.h"
 #include "engine/processor/flow_rows.h"
+#include "engine/tables/history.h"
 #include "engine/tables/lock.h"
 #include "engine/tables/scan.h"
+#include "engine/wire/journal_steps.h"
 
 namespace perdure::processor {
 namespace {
@@ -130,7 +132,8 @@ Result<InvocationStatus> Reader::status(const wire::InvocationId& id, WallTime n
                             .handler = std::move(alive.target.handler),
                             .deployment = alive.deployment,
                             .protocol_version = alive.protocol_version,
-                            .due = tables::due_of(alive)};
+                            .due = tables::due_of(alive),
+                            .repair = alive.repair};
   }
   TRY(ended_bytes, store_.read(tables::ended_key(id)));
   if (!ended_bytes) return InvocationStatus();
@@ -157,7 +160,10 @@ Result<InvocationStatus> Reader::status(const wire::InvocationId& id, WallTime n
                           .kept_until = row.kept_until,
                           .output_type = std::move(row.invocation.output_type),
                           .stacktrace = std::move(row.invocation.stacktrace),
-                          .due = tables::due_of(row.invocation)};
+                          .due = tables::due_of(row.invocation),
+                          .repair = row.invocation.repair,
+                          .invoked_by = row.invocation.invoked_by,
+                          .restarted_from = row.invocation.restarted_from};
 }
 
 // A payload is not pinned, because it is seldom read twice.
@@ -231,6 +237,24 @@ Result<std::string> Reader::kept_journal(const wire::InvocationId& id,
   return frames + *tail;
 }
 
+Result<std::vector<std::uint64_t>> Reader::entry_times(const wire::InvocationId& id,
+                                                       const tables::InvocationRow& row) {
+  std::vector<std::uint64_t> all(row.journal.entries);
+  const auto add = [&](std::uint32_t entries, std::string_view encoded) {
+    const std::vector<WallTime> times = tables::decode_entry_times(encoded, row.times.created);
+    if (times.size() > entries || entries > all.size()) return;
+    std::ranges::transform(times, all.begin() + entries - std::ssize(times),
+                           [](WallTime time) { return time.time_since_epoch().count(); });
+  };
+  add(row.journal.entries, row.journal.times);
+  for (std::uint32_t chunk = 0; chunk < row.journal.chunks; ++chunk) {
+    TRY(bytes, store_.read(tables::chunk_times_key(id, chunk)));
+    TRY(times, wire::decode<tables::ChunkTimesRow>(bytes.value_or("")));
+    add(times.entries, times.times);
+  }
+  return all;
+}
+
 Result<Past> Reader::past(const wire::InvocationId& id, WallTime now) {
   TRY(ended_bytes, store_.read(tables::ended_key(id)));
   if (!ended_bytes)
@@ -245,13 +269,46 @@ Result<Past> Reader::past(const wire::InvocationId& id, WallTime now) {
   if (count_frames(frames) != was.journal.entries) frames.clear();  // it went while we looked
   TRY(is_whole, resolve(frames));
   if (!is_whole) frames.clear();
+  auto* const failure = std::get_if<wire::Failure>(&was.output);
+  TRY(times, failure != nullptr ? entry_times(id, was) : std::vector<std::uint64_t>());
   return Past{.target = std::move(was.target),
               .retention = was.retention,
               .deployment = was.deployment,
               .protocol_version = was.protocol_version,
               .random_seed = was.random_seed,
               .traceparent = std::move(was.traceparent),
-              .frames = std::move(frames)};
+              .frames = std::move(frames),
+              .labels = std::move(was.labels),
+              .is_hook_work = was.is_hook_work,
+              .born = was.born,
+              .failure = failure != nullptr ? std::optional(std::move(*failure)) : std::nullopt,
+              .stacktrace = std::move(was.stacktrace),
+              .entry_times = std::move(times)};
+}
+
+Result<ObjectFacts> Reader::object_facts(const wire::InvocationId& id, const Past& past) {
+  ObjectFacts facts;
+  if (past.target.service_type == wire::ServiceType::service) return facts;
+  const tables::ObjectName object = tables::object_of(id, past.target);
+  const wire::StateUse use = wire::JournalSteps(past.frames).state_use(UINT32_MAX);
+  for (const auto& [key, hash] : use.values) {
+    TRY(value, store_.read(tables::state_key(object, key)));
+    facts.state.push_back({key, value ? std::optional(wire::state_hash(*value)) : std::nullopt});
+  }
+  if (use.knows_all_keys) {
+    const tables::KeyRange range = tables::state_range(object);
+    TRY(scan, store_.scan(range.from, range.to));
+    for (bool has_more = true; has_more;) {
+      TRY(rows, scan->next(scan_bytes));
+      for (const auto& [key, value] : rows)
+        facts.state_keys += wire::state_hash(tables::state_key_in(key, object));
+      has_more = !rows.empty();
+    }
+  }
+  TRY(lock, store_.read(tables::lock_key(object)));
+  TRY(held_queue, store_.read(tables::held_queue_key(object, past.target.limit_key)));
+  facts.is_locked = lock || held_queue;
+  return facts;
 }
 
 Result<void> Reader::add_state(const tables::ObjectName& object, std::uint64_t bytes_max,

@@ -31,6 +31,8 @@ struct InvocationStatus {
   std::optional<wire::OutputType> output_type = {};  // of a value, if it was recorded
   std::string stacktrace = {};                       // of a failure, if it has one
   std::optional<WallTime> due = {};                  // if it was delayed
+  std::optional<wire::Repair> repair = {};
+  std::optional<wire::InvocationId> invoked_by = {}, restarted_from = {};
 };
 
 using Replay = wire::Replay;
@@ -44,6 +46,19 @@ struct Past {
   std::uint64_t random_seed = 0;
   std::string traceparent;
   std::string frames;  // its journal; empty: that is not kept, or no longer
+  std::vector<wire::KeyValue> labels = {};
+  bool is_hook_work = false;
+  Lsn born = {};
+  std::optional<wire::Failure> failure = {};
+  std::string stacktrace = {};
+  std::vector<std::uint64_t> entry_times = {};  // as in wire::Retry
+};
+
+// What a retry must know of the object of a completed invocation.
+struct ObjectFacts {
+  std::vector<wire::StateDigest> state;  // of the keys that its journal uses
+  std::uint64_t state_keys = 0;          // as in wire::StateUse, if its journal knows all keys
+  bool is_locked = false;
 };
 
 // Keeps what was read lately in memory: objects that are busy are read again at once.
@@ -61,6 +76,7 @@ class Reader {
   Result<InvocationStatus> status(const wire::InvocationId&, WallTime now);
   // Errors: not_found when it has not completed, or is forgotten; the store's.
   Result<Past> past(const wire::InvocationId&, WallTime now);
+  Result<ObjectFacts> object_facts(const wire::InvocationId&, const Past&);
   // Errors: not_found when it is not to run (absent, ended, queued, waiting); the store's.
   Result<Replay> replay(const wire::InvocationId&, std::uint64_t state_bytes_max);
   Result<Replay> replay(const wire::InvocationId&, const wire::SelectState&);
@@ -86,6 +102,8 @@ class Reader {
   Result<void> have(const tables::Reads&);
   Result<void> have_keys(std::span<const std::string_view> keys);
   Result<State> live(const wire::InvocationId&, bool with_journal, tables::InvocationRow& row);
+  Result<std::vector<std::uint64_t>> entry_times(const wire::InvocationId&,
+                                                 const tables::InvocationRow&);
   Result<std::string> chunks(const wire::InvocationId&);
   Result<std::string> kept_journal(const wire::InvocationId&, const tables::EndedRow&,
                                    WallTime now);

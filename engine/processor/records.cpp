@@ -2,12 +2,15 @@
 
 #include <algorithm>
 
+#include "engine/wire/labels.h"
+
 namespace perdure::processor {
 
 bool begins_work(const wire::Record& record) {
   if (std::holds_alternative<wire::SourceProducer>(record.producer)) return false;
   return std::ranges::any_of(record.commands, [](const wire::Command& command) {
-    return std::holds_alternative<wire::Invoke>(command.body);
+    return std::holds_alternative<wire::Invoke>(command.body) ||
+           std::holds_alternative<wire::Retry>(command.body);
   });
 }
 
@@ -21,6 +24,21 @@ std::uint32_t feature_level_of(const wire::Record& record) {
 
 bool needs_release_6(const wire::Record& record) {
   return feature_level_of(record) >= wire::release_6;
+}
+
+bool add_trigger_labels(wire::Record& record, const wire::Schema& schema) {
+  bool has_added = false;
+  for (wire::Command& command : record.commands) {
+    auto* invoke = std::get_if<wire::Invoke>(&command.body);
+    if (invoke == nullptr || !invoke->trigger) continue;
+    invoke->labels = wire::labels_in_headers(invoke->headers).value_or(wire::Labels());
+    const wire::Service* service = schema.find_service(invoke->target.service);
+    if (const wire::Handler* handler =
+            service != nullptr ? wire::find_handler(*service, invoke->target.handler) : nullptr)
+      wire::add_labels_from_input(invoke->labels, *service, *handler, invoke->input);
+    has_added |= !invoke->labels.empty();
+  }
+  return has_added;
 }
 
 Result<void> check_submitted(const wire::Record& record) {

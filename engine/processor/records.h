@@ -7,6 +7,7 @@
 
 #include "engine/base/result.h"
 #include "engine/wire/command.h"
+#include "engine/wire/schema.h"
 
 namespace perdure::processor {
 
@@ -21,5 +22,9 @@ Result<void> check_submitted(const wire::Record& record);
 
 // For traces: "Invoke inv_1... Counter/k1/add key=c1-7, Entry inv_1...".
 std::string summary(const wire::Record& record);
+
+// Labels the invocations that schedules, subscriptions and hooks start. Apply makes some of these
+// without a schema, so this is left to the leader that receives them. Returns whether any has one.
+bool add_trigger_labels(wire::Record& record, const wire::Schema& schema);
 
 }  // namespace perdure::processor

@@ -101,6 +101,8 @@ struct ScanPlan {
   // cursor returns whole rows, and only completed ones stand for others.
   bool counts_by_key = false, needs_whole_rows = false;
 
+  std::vector<std::string> label_values = {};  // If there are any, each row has one of them.
+
   // What `condition` requires of all rows.
   PartitionKeys partition_keys(bool may_have_scopes = true) const;
   std::optional<std::string> scope() const;  // empty: the scope is null

@@ -7,6 +7,7 @@
 
 #include "engine/base/knob.h"
 #include "engine/base/probe.h"
+#include "engine/query/labels.h"
 #include "engine/query/parallel.h"
 #include "engine/query/raw_rows.h"
 #include "engine/tables/scoped_keys.h"
@@ -105,6 +106,8 @@ Result<void> learn_scopes(const Reading& reading, const Wanted& wanted) {
 }
 
 PlannedReads planned_reads(const Reading& reading, const ScanPlan& plan) {
+  if (const auto* labelled = labelled_ids(reading, plan))
+    return {.keys = {}, .has_range = false, .ids = *labelled};
   const std::optional<std::string> key = key_in_scopes(&plan);
   const auto known = key ? reading.known.scoped_ids.find(*key) : reading.known.scoped_ids.end();
   if (!key || known == reading.known.scoped_ids.end() || !known->second)

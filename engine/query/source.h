@@ -31,6 +31,7 @@ struct Attempt {
   std::string command_name, command_type;  // that it has to do with; "Run"
   std::optional<wire::DeploymentId> deployment;
   std::string server;  // "restate-sdk-typescript/1.17.2"
+  std::optional<wire::Future> awaiting = {};
   static constexpr auto fields = wire::list(
       wire::field(1, "id", &Attempt::id), wire::field(2, "in_flight", &Attempt::in_flight),
       wire::field(3, "attempts", &Attempt::attempts),
@@ -42,7 +43,7 @@ struct Attempt {
       wire::field(9, "command_name", &Attempt::command_name),
       wire::field(10, "command_type", &Attempt::command_type),
       wire::field(11, "deployment", &Attempt::deployment),
-      wire::field(12, "server", &Attempt::server));
+      wire::field(12, "server", &Attempt::server), wire::field(13, "awaiting", &Attempt::awaiting));
 };
 
 struct ReplicaState {

@@ -5,6 +5,7 @@
 #include "engine/query/journal_json.h"
 #include "engine/query/planned_cursors.h"
 #include "engine/query/scopes.h"
+#include "engine/wire/labels.h"
 #include "engine/wire/queue_id.h"
 
 namespace perdure::query {
@@ -126,10 +127,11 @@ constexpr Cell idempotency_key = {
     }};
 constexpr Cell invoked_by = {
     {"invoked_by", Type::text,
-     "`ingress`, `service`, `subscription`, `schedule` or `restart_as_new`."},
+     "`ingress`, `service`, `subscription`, `schedule`, `hook` or `restart_as_new`."},
     [](const I& i) -> Value {
       if (i.row.restarted_from) return "restart_as_new";
       if (i.row.trigger) {
+        if (i.row.trigger->kind == wire::hook_trigger) return "hook";
         return i.row.trigger->kind == wire::TriggerKind::schedule ? "schedule" : "subscription";
       }
       return i.row.invoked_by ? "service" : "ingress";
@@ -323,7 +325,36 @@ constexpr Cell last_failure_related_entry_type = {
      "Older name of `last_failure_related_command_type`."},
     command_type};
 constexpr Cell last_awaiting_on_future_json = {
-    {"last_awaiting_on_future_json", Type::text, "Always null: not stored.", false}, null};
+    {"last_awaiting_on_future_json", Type::text,
+     "What the running handler is waiting for, as a JSON tree, if its SDK reports that."},
+    [](const I& i) {
+      return of_attempt(i, [](const Attempt& a) -> Value {
+        return a.awaiting ? future_as_json(*a.awaiting) : Value();
+      });
+    }};
+
+// --- of labels, hooks and repairs ---
+
+constexpr Cell labels = {{"labels", Type::text, "Its labels, as a JSON object. Not in Restate."},
+                         [](const I& i) -> Value {
+                           return i.row.labels.empty() ? Value() : wire::labels_json(i.row.labels);
+                         }};
+constexpr Cell invoked_by_hook = {
+    {"invoked_by_hook", Type::text, "Name of the hook that started it."},
+    [](const I& i) { return trigger_name(i, wire::hook_trigger); }};
+constexpr Cell restarted_as = {
+    {"restarted_as", Type::text, "ID of the latest invocation that was restarted from this one."},
+    [](const I& i) -> Value {
+      return i.row.repair && i.row.repair->restarted_as ? i.row.repair->restarted_as->text()
+                                                        : Value();
+    }};
+constexpr Cell retries_in_place = {
+    {"retries_in_place", Type::uint32, "How often it was retried after it had failed."},
+    [](const I& i) -> Value { return std::int64_t{i.row.repair ? i.row.repair->retries : 0}; }};
+constexpr Cell failure_retention = {
+    {"failure_retention", Type::span,
+     "How long the result and the journal of a failure are kept at least."},
+    [](const I& i) -> Value { return span_value(i.row.retention.failure); }};
 
 // --- the tables ---
 
@@ -373,7 +404,12 @@ constexpr std::array of_status = {
     invoked_by_schedule,
     Cell{{"random_seed", Type::text,
           "Seed of the handler's random numbers, in decimal. Not in Restate."},
-         [](const I& i) -> Value { return std::to_string(i.row.random_seed); }}};
+         [](const I& i) -> Value { return std::to_string(i.row.random_seed); }},
+    labels,
+    invoked_by_hook,
+    restarted_as,
+    retries_in_place,
+    failure_retention};
 
 constexpr std::array of_state = {partition_key,
                                  id,
@@ -449,7 +485,12 @@ constexpr auto of_both = std::to_array(
           [](const I& i) -> Value { return std::string(status_for_people(i)); }},
      completion_result,
      completion_failure,
-     invoked_by_schedule});
+     invoked_by_schedule,
+     labels,
+     invoked_by_hook,
+     restarted_as,
+     retries_in_place,
+     failure_retention});
 
 constexpr auto status_columns = columns_of(of_status);
 constexpr auto state_columns = columns_of(of_state);

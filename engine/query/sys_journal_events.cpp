@@ -95,6 +95,7 @@ std::string error_members(const wire::AttemptError& error) {
 }
 
 Value event_type(const JournalEvent& event) {
+  if (event.row.type == tables::retried_event) return "Retried";
   return event.row.type == tables::EventType::paused ? "Paused" : "TransientError";
 }
 
@@ -102,7 +103,7 @@ Value event_json(const JournalEvent& event) {
   const std::string head = R"({"ty":")" + std::get<std::string>(event_type(event)) + "\"";
   if (!event.row.error) return head + "}";
   const std::string members = error_members(*event.row.error);
-  if (event.row.type != tables::EventType::paused) return head + "," + members + "}";
+  if (event.row.type == tables::EventType::transient_error) return head + "," + members + "}";
   return head + R"(,"last_failure":{)" + members + "}}";
 }
 
@@ -117,8 +118,10 @@ constexpr std::array event_cells = {
               [](const JournalEvent& e) -> Value { return std::int64_t{e.row.after_entry}; }},
     EventCell{{"appended_at", Type::time, "When the event was stored."},
               [](const JournalEvent& e) { return time_or_null(e.row.at); }},
-    EventCell{{"event_type", Type::text, "`TransientError` for a failed attempt, or `Paused`."},
-              event_type},
+    EventCell{
+        {"event_type", Type::text,
+         "`TransientError` for a failed attempt, `Paused`, or `Retried` for a retry in place."},
+        event_type},
     EventCell{{"event_json", Type::text,
                "The event as JSON, with the first 4 KiB of a failure's message and stack trace."},
               event_json}};
@@ -128,7 +131,8 @@ constexpr auto event_columns = columns_of(event_cells);
 
 constexpr Table sys_journal_events = {
     "sys_journal_events",
-    "The failed attempts and pauses of invocations. A failure that repeats the previous one is not "
+    "The failed attempts, pauses and retries of invocations. A failure that repeats the previous "
+    "one is not "
     "stored again. An invocation keeps its first 4 and its latest 28 events, as long as its "
     "journal.",
     "id, after_journal_entry_index, appended_at, event_json", event_columns,

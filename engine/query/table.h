@@ -69,6 +69,9 @@ struct Known {
   std::map<std::string, std::optional<std::vector<wire::InvocationId>>> scoped_ids = {};
   bool may_summarize_live = true;  // by the spans of tables/live_index.h
   bool has_summarized_live = false;
+  // By the label values of a plan: the invocations that have one. Absent: there are too many.
+  std::map<std::vector<std::string>, std::optional<std::vector<wire::InvocationId>>> labelled_ids =
+      {};
 };
 
 // While one query runs.

@@ -61,6 +61,7 @@ These queries do not read all invocations. Any other query scans its tables.
 | find by key | `WHERE id = …` or `id IN (…)`; `WHERE service_name = … AND service_key = …` |
 | unfinished invocations | a condition that excludes `status = 'completed'` |
 | one object or workflow | `WHERE target_service_key = …` |
+| by [label](repair.md#labels) | `WHERE label('order') = …`; `WHERE has_label_value(…)` for any name |
 | count | `count`, `DISTINCT` and `GROUP BY` of *group columns*, with one of `min`, `max` and `first_value(id ORDER BY …)` of one *time* |
 | list | `ORDER BY` a *time*, optionally then `id`, with a `LIMIT` of at most 100,000 |
 | split work | `WHERE partition_key BETWEEN … AND …`; on `state` also `ORDER BY partition_key LIMIT …` |

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/query/flow_tables.h"
+#include "engine/query/labels.h"
 #include "engine/query/routines.h"
 #include "engine/query/scopes.h"
 
@@ -176,8 +177,10 @@ int filter(sqlite3_vtab_cursor* of, int plan, const char*, int count, sqlite3_va
     if (count > 2) wanted.scope = text_of(values[2]);
   }
   Result<void> learned;
-  if (!below_sqlite(module.session,
-                    [&] { learned = learn_scopes(module.session.reading, wanted); }))
+  if (!below_sqlite(module.session, [&] {
+        learned = learn_scopes(module.session.reading, wanted);
+        if (learned) learned = learn_labelled_ids(module.session.reading, wanted);
+      }))
     return SQLITE_ABORT;
   if (!learned) {
     module.session.error = learned.error();

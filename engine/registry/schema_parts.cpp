@@ -46,6 +46,7 @@ void for_each_list(const Visit& visit) {
   visit(4, [](auto& s) -> auto& { return s.flow.rules; }, &wire::LimitRule::pattern);
   visit(5, [](auto& s) -> auto& { return s.flow.cluster_limits; }, &wire::ClusterLimit::subject);
   visit(6, [](auto& s) -> auto& { return s.flow.paused_queues; }, std::identity());
+  visit(7, [](auto& s) -> auto& { return s.hooks; }, &wire::Hook::name);
 }
 
 std::uint64_t hash_of_name(const std::string& name) { return hash64(name); }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cctype>
 
+#include "engine/wire/failure_retention.h"
+#include "engine/wire/labels.h"
 #include "engine/wire/read_mode.h"
 #include "engine/wire/traffic_split.h"
 
@@ -53,6 +55,7 @@ void patch(wire::Service& service, const ServicePatch& said) {
   take(service.options.journal_retention, said.journal_retention);
   take(service.options.inactivity_timeout, said.inactivity_timeout);
   take(service.options.abort_timeout, said.abort_timeout);
+  if (said.failure_retention) wire::set_failure_retention(service, *said.failure_retention);
   if (said.is_public) service.options.ingress_private = !*said.is_public;
 }
 
@@ -87,6 +90,20 @@ OrSchemaError<void> set_state_ttl(wire::Service& service, std::chrono::milliseco
   if (!service.state_ttl) service.state_ttl = wire::StateTtl{.enabled_in = schema_version};
   service.state_ttl->duration = duration;
   return {};
+}
+
+// Checks the entries that are settings for the server.
+Result<void> check_metadata(const wire::Service& service) {
+  const auto check = [](const std::vector<wire::KeyValue>& metadata, const std::string& owner) {
+    Result<void> checked = wire::check_label_paths(metadata);
+    if (checked) checked = wire::check_failure_retention(metadata);
+    if (!checked) checked.error().detail.insert(0, "metadata of " + owner + ": ");
+    return checked;
+  };
+  TRY_VOID(check(service.metadata, "service '" + service.name + "'"));
+  for (const wire::Handler& handler : service.handlers)
+    TRY_VOID(check(handler.metadata, "handler '" + service.name + "/" + handler.name + "'"));
+  return wire::check_read_modes(service);
 }
 
 // `name` is in lower case.
@@ -136,8 +153,7 @@ OrSchemaError<Changed> register_deployment(const wire::Schema& schema, Declared 
               "' changing the service type from previous revision. Service type cannot be "
               "changed across revisions.");
     }
-    if (const auto ok = wire::check_read_modes(service); !ok)
-      return refuse(400, "", ok.error().detail);
+    if (const auto ok = check_metadata(service); !ok) return refuse(400, "", ok.error().detail);
     service.revision = wire::highest_revision(schema, service.name) + 1;
     if (known && before && before->split && before->split->deployment == known->id) {
       service.rollout = wire::Rollout{.share = before->split->share};
@@ -183,8 +199,7 @@ OrSchemaError<wire::Schema> update_deployment(const wire::Schema& schema, wire::
     // It stays as old as it is: a draining deployment gets no new invocations by this.
     for (wire::Service& service : manifest.services) {
       const wire::Service* before = find(deployment->services, service.name);
-      if (const auto ok = wire::check_read_modes(service); !ok)
-        return refuse(400, "", ok.error().detail);
+      if (const auto ok = check_metadata(service); !ok) return refuse(400, "", ok.error().detail);
       service.revision = before ? before->revision : 1;
       if (before) service.rollout = before->rollout;
     }

@@ -41,7 +41,11 @@ Result<admin::Look> look_of(const processor::InvocationStatus& status) {
     return admin::Look{.stage = stage,
                        .pinned = status.deployment,
                        .protocol_version = status.protocol_version,
-                       .service = status.service};
+                       .service = status.service,
+                       .has_failed = std::holds_alternative<wire::Failure>(status.outcome),
+                       .repair = status.repair,
+                       .invoked_by = status.invoked_by,
+                       .restarted_from = status.restarted_from};
   };
   switch (status.state) {
     case State::absent: return std::unexpected(not_found());
@@ -180,17 +184,30 @@ Result<admin::Look> Partitions::look_here(const wire::InvocationId& id) {
   return look_of(status);
 }
 
-Result<admin::Past> Partitions::past_here(const wire::InvocationId& id, Instant deadline) {
+Result<admin::Past> Partitions::past_here(const wire::InvocationId& id, Instant deadline,
+                                          bool is_for_retry) {
   TRY(found, here(partition_of(id.partition_key)));
   TRY(past,
       confirmed(Read::outcome, *found, deadline, [&, leader = found] { return leader->past(id); }));
-  return admin::Past{.target = std::move(past.target),
+  TRY(facts, is_for_retry ? found->object_facts(id, past) : processor::ObjectFacts());
+  admin::Past answer{.target = std::move(past.target),
                      .retention = past.retention,
                      .pinned = past.deployment,
                      .protocol_version = past.protocol_version,
                      .random_seed = past.random_seed,
                      .traceparent = std::move(past.traceparent),
-                     .journal = std::move(past.frames)};
+                     .journal = std::move(past.frames),
+                     .labels = std::move(past.labels),
+                     .is_hook_work = past.is_hook_work,
+                     .state = std::move(facts.state),
+                     .state_keys = facts.state_keys,
+                     .is_locked = facts.is_locked};
+  if (!is_for_retry) return answer;
+  answer.born = past.born;
+  answer.entry_times = std::move(past.entry_times);
+  answer.failure = std::move(past.failure);
+  answer.stacktrace = std::move(past.stacktrace);
+  return answer;
 }
 
 // --- requests of other shards ----------------------------------------------------------------
@@ -238,7 +255,8 @@ void Partitions::serve() {
   });
   rpc_.serve(rpc::Verb::past, [=, this](std::string_view bytes) -> Result<std::string> {
     TRY(question, wire::decode<PastQuestion>(bytes));
-    TRY(found, past_here(question.id, deadline_of(question.within)));
+    TRY(found, past_here(question.id, deadline_of(question.within),
+                         question.from == admin::whole_journal));
     // The whole journal may be more than a frame holds.
     if (question.from) found.journal = admin::prefix_of(found.journal, *question.from, question.id);
     return wire::encode(found);

@@ -143,16 +143,16 @@ Result<admin::Look> Partitions::look(const wire::InvocationId& id, Instant deadl
 
 Result<admin::Past> Partitions::past(const wire::InvocationId& id, std::uint64_t from,
                                      Instant deadline) {
-  return route<admin::Past>(rpc::Verb::past,
-                            PastQuestion{.id = id, .within = within(deadline), .from = from},
-                            deadline, [&] { return past_here(id, deadline); });
+  return route<admin::Past>(
+      rpc::Verb::past, PastQuestion{.id = id, .within = within(deadline), .from = from}, deadline,
+      [&] { return past_here(id, deadline, from == admin::whole_journal); });
 }
 
 Result<admin::Submitted> Partitions::submit(std::uint64_t partition_key, std::string_view record,
                                             Instant deadline) {
   TRY(admitted,
       submit(Submission{.partition_key = partition_key, .record = std::string(record)}, deadline));
-  return admin::Submitted{.refused_at = admitted.refused_at};
+  return admin::Submitted{.refused_at = admitted.refused_at, .began = admitted.fresh};
 }
 
 // --- outboxes --------------------------------------------------------------------------------

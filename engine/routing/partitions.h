@@ -88,7 +88,7 @@ class Partitions final : public ingress::Partitions,
   auto confirmed(Read, processor::Partition& leader, Instant deadline, Look look)
       -> decltype(look());
   Result<admin::Look> look_here(const wire::InvocationId&);
-  Result<admin::Past> past_here(const wire::InvocationId&, Instant deadline);
+  Result<admin::Past> past_here(const wire::InvocationId&, Instant deadline, bool is_for_retry);
   std::chrono::milliseconds within(Instant deadline) const;
   Result<bool> is_fresh(const processor::InvocationStatus&, const ingress::Submission&,
                         bool duplicate);

@@ -69,7 +69,8 @@ query::Attempt attempt_of(invoker::InvocationState state) {
                          .last_start = state.last_start,
                          .next_retry = state.next_retry,
                          .deployment = state.last_deployment,
-                         .server = std::move(state.last_server)};
+                         .server = std::move(state.last_server),
+                         .awaiting = std::move(state.awaiting)};
   if (const auto& failure = state.last_failure) {
     attempt.failure = failure->text();
     attempt.failure_code = failure->restate_code;

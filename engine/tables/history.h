@@ -30,6 +30,9 @@ inline constexpr std::uint64_t first_events_kept = 4;
 inline constexpr std::uint64_t events_kept = 32;
 
 enum class EventType : std::uint8_t { transient_error = 0, paused = 1 };
+// The invocation failed with `error`, and was retried in place. See row_kinds.h for why this is no
+// enumerator.
+inline constexpr EventType retried_event{2};
 
 struct EventRow {
   std::uint64_t number = 0;  // among the invocation's events, from 0

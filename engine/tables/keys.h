@@ -12,6 +12,7 @@
 //   03    source     partition u64                               u64, the mark
 //   04    request    first attempt ms, id                        empty
 //   05    see topic_marks.h
+//   06    see hooks.h
 //   10    live       invocation id                               InvocationRow
 //   11    ended      invocation id                               EndedRow
 //   12    journal    invocation id, chunk u32 (tail: ffffffff)   frames
@@ -23,6 +24,7 @@
 //   1a    see flow.h
 //   1b    see scoped_state.h
 //   1c-1d see scoped_keys.h
+//   1e    see labels.h
 //   20    outbox     seq u64                                     OutboxRow
 //   21    timer      due ms, timer kind u8, id, completion u32   empty, or PromiseTimerRow
 //                    due ms, FF, arrival u64, id                empty: a start in order
@@ -38,9 +40,8 @@
 // In kinds 13 to 15, an object in a scope has ffffffff and the scope before its service. No
 // service's name has that length, so a scoped key never equals or begins like an unscoped one.
 //
-// `live` holds what is pending, and nothing else: a new leader reads that range, however
-// much has ended.  The 30s are the bulk of what is stored, and go by time: a *bucket* is
-// an hour of expiry, and is dropped whole (docs/design/storage.md).
+// `live` holds what is pending, and nothing else.  The 30s are the bulk of what is stored, and go
+// by time: a *bucket* is an hour of expiry, and is dropped whole (docs/design/storage.md).
 //
 // row_kinds.h declares the kinds.
 #pragma once

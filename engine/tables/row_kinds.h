@@ -18,6 +18,7 @@
   ENUMERATOR(source, 0x03, release_1)           \
   ENUMERATOR(request, 0x04, release_1)          \
   CONSTANT(topic_mark, 0x05, release_6)         \
+  CONSTANT(hooks, 0x06, invocation_hooks)       \
   ENUMERATOR(live, 0x10, release_1)             \
   ENUMERATOR(ended, 0x11, release_1)            \
   ENUMERATOR(journal, 0x12, release_1)          \
@@ -32,6 +33,7 @@
   CONSTANT(scoped_state, 0x1b, release_9)       \
   CONSTANT(scoped_promise, 0x1c, row_indexes)   \
   CONSTANT(scoped_key, 0x1d, row_indexes)       \
+  CONSTANT(label, 0x1e, invocation_labels)      \
   ENUMERATOR(outbox, 0x20, release_1)           \
   ENUMERATOR(timer, 0x21, release_1)            \
   CONSTANT(waiting, 0x22, release_6)            \

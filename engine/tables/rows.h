@@ -63,6 +63,10 @@ struct PartitionRow {
   std::string unindexed_state = {};
   // The rows before this key are in the indexes of live_index.h and scoped_keys.h.
   std::string indexed_before = {};
+  // Of the `hooks` row (hooks.h).
+  std::uint64_t hooks_digest = 0;   // 0: there is no hook
+  std::uint64_t hooks_version = 0;  // of the schema that they came from
+  bool has_deadlines = false;       // One of them reports overdue invocations.
   // 8 was the version of a schema.
   static constexpr auto fields =
       wire::list(wire::field(1, "applied", &PartitionRow::applied),
@@ -89,7 +93,10 @@ struct PartitionRow {
                  wire::field(25, "state_ttls", &PartitionRow::state_ttls),
                  wire::field(31, "last_removed_request", &PartitionRow::last_removed_request),
                  wire::field(32, "unindexed_state", &PartitionRow::unindexed_state),
-                 wire::field(33, "indexed_before", &PartitionRow::indexed_before));
+                 wire::field(33, "indexed_before", &PartitionRow::indexed_before),
+                 wire::field(34, "hooks_digest", &PartitionRow::hooks_digest),
+                 wire::field(35, "hooks_version", &PartitionRow::hooks_version),
+                 wire::field(36, "has_deadlines", &PartitionRow::has_deadlines));
 };
 
 struct Scheduled {
@@ -172,6 +179,14 @@ struct Times {
       wire::field(5, "running", &Times::running), wire::field(6, "due", &Times::due));
 };
 
+// For the hooks that report an invocation as overdue.
+struct Deadline {
+  WallTime next;                      // when its timer is due; 1970: it has none
+  std::vector<std::string> reported;  // the hooks that have done so
+  static constexpr auto fields = wire::list(wire::field(1, "next", &Deadline::next),
+                                            wire::field(2, "reported", &Deadline::reported));
+};
+
 using Status = std::variant<std::monostate, Scheduled, Active, Suspended, Paused>;
 
 struct InvocationRow {
@@ -202,6 +217,10 @@ struct InvocationRow {
   std::optional<wire::Trigger> trigger = {};
   std::vector<wire::InvocationId> slot_holders = {};  // as in wire::Invoke
   WallTime submitted_at = {};                         // the same; moves to the EndedRow
+  std::vector<wire::KeyValue> labels = {};
+  bool is_hook_work = false;  // as in wire::Invoke
+  std::optional<Deadline> deadline = {};
+  std::optional<wire::Repair> repair = {};
   static constexpr auto fields =
       wire::list(wire::one_of("status", &InvocationRow::status, 1, 2, 3, 4),
                  wire::field(5, "target", &InvocationRow::target),
@@ -228,7 +247,11 @@ struct InvocationRow {
                  wire::field(27, "flow", &InvocationRow::flow),
                  wire::field(28, "trigger", &InvocationRow::trigger),
                  wire::field(30, "slot_holders", &InvocationRow::slot_holders),
-                 wire::field(31, "submitted_at", &InvocationRow::submitted_at));
+                 wire::field(31, "submitted_at", &InvocationRow::submitted_at),
+                 wire::field(32, "labels", &InvocationRow::labels),
+                 wire::field(33, "is_hook_work", &InvocationRow::is_hook_work),
+                 wire::field(34, "deadline", &InvocationRow::deadline),
+                 wire::field(35, "repair", &InvocationRow::repair));
 };
 
 // Whether an attempt has stored anything.
@@ -253,6 +276,7 @@ struct EndedRow {
   WallTime submitted_at = {};             // the same
   std::uint64_t random_seed = 0;          // the same, if `submitted_at` is set
   std::uint64_t scoped_key = 0;  // its hash in the index of scoped_keys.h; 0: it is not there
+  std::vector<std::uint64_t> labels = {};  // their hashes in the index of labels.h
   static constexpr auto fields = wire::list(
       wire::field(1, "kept_until", &EndedRow::kept_until),
       wire::field(2, "journal_until", &EndedRow::journal_until),
@@ -263,7 +287,8 @@ struct EndedRow {
       wire::field(8, "output_payload", &EndedRow::output_payload),
       wire::field(9, "submitted_at", &EndedRow::submitted_at),
       wire::field(10, "random_seed", &EndedRow::random_seed),
-      wire::field(11, "scoped_key", &EndedRow::scoped_key));
+      wire::field(11, "scoped_key", &EndedRow::scoped_key),
+      wire::field(12, "labels", &EndedRow::labels));
 };
 
 // When a delayed invocation was to start, if that is known.

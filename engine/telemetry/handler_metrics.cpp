@@ -16,6 +16,7 @@ HandlerSeries::HandlerSeries(io::Trace& trace, std::string_view service, std::st
   successes_ = "invocations.completed" + labels + ",outcome=\"success\"}";
   failures_ = "invocations.completed" + labels + ",outcome=\"failure\"}";
   attempt_failures_ = "invocation.attempt_failures" + labels + "}";
+  pauses_ = "invocations.paused" + labels + "}";
   duration_ = "invocation.duration" + labels + "}";
 }
 
@@ -30,8 +31,8 @@ void HandlerSeries::completed(bool failed, Duration duration) const {
 
 // The exposition adds the empty histogram (net/trace/metric_catalog.h).
 void HandlerSeries::declare() const {
-  for (const std::string* name :
-       {&calls_[1], &calls_[3], &calls_[4], &successes_, &failures_, &attempt_failures_}) {
+  for (const std::string* name : {&calls_[1], &calls_[3], &calls_[4], &successes_, &failures_,
+                                  &attempt_failures_, &pauses_}) {
     trace_.count(*name, 0);
   }
 }

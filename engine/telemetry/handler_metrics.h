@@ -25,12 +25,13 @@ class HandlerSeries {
   void ingress_call(int status) const;
   void completed(bool failed, Duration duration) const;
   void attempt_failed() const { trace_.count(attempt_failures_); }
+  void paused() const { trace_.count(pauses_); }
   void declare() const;  // makes the series exist, at zero
 
  private:
   io::Trace& trace_;
   std::array<std::string, 5> calls_;  // by status class, from 1xx
-  std::string successes_, failures_, attempt_failures_, duration_;
+  std::string successes_, failures_, attempt_failures_, duration_, pauses_;
 };
 
 class HandlerMetrics {

@@ -29,6 +29,8 @@ std::uint32_t feature_level_of(const Command& command) {
   const std::size_t index = command.body.index();
   if (index == 0) return features_known + 1;
   const auto* invoke = std::get_if<Invoke>(&command.body);
+  if (invoke != nullptr && invoke->is_hook_work) return invocation_hooks;
+  if (invoke != nullptr && invoke->is_only_restart) return repairs;
   if (invoke != nullptr && (!invoke->target.scope.empty() || invoke->trigger)) return release_6;
   const auto* entry = std::get_if<Entry>(&command.body);
   if (entry != nullptr && entry->callee && !entry->callee->target.scope.empty()) return release_6;

@@ -28,6 +28,7 @@
 
 #include "engine/wire/command_kinds.h"
 #include "engine/wire/flow_commands.h"
+#include "engine/wire/hooks.h"
 #include "engine/wire/invocation.h"
 #include "engine/wire/kafka.h"
 #include "engine/wire/schedule.h"
@@ -69,6 +70,10 @@ struct Invoke {
   // When the ingress first submitted it, if its record has no request id; otherwise 1970. It is
   // ignored below `release_7` (engine/processor/requests.h).
   WallTime submitted_at = {};
+  std::vector<KeyValue> labels = {};  // ignored below `invocation_labels`
+  bool is_hook_work = false;          // A hook started it, or one of its callers.
+  // It has no effect unless `restarted_from` is completed and was not restarted. Needs `repairs`.
+  bool is_only_restart = false;
   static constexpr auto fields = list(
       field(1, "id", &Invoke::id), field(2, "target", &Invoke::target),
       field(3, "headers", &Invoke::headers), field(4, "input", &Invoke::input),
@@ -80,7 +85,9 @@ struct Invoke {
       field(12, "traceparent", &Invoke::traceparent), field(13, "inherited", &Invoke::inherited),
       field(14, "restarted_from", &Invoke::restarted_from), field(15, "trigger", &Invoke::trigger),
       field(17, "slot_holders", &Invoke::slot_holders),
-      field(18, "submitted_at", &Invoke::submitted_at));
+      field(18, "submitted_at", &Invoke::submitted_at), field(19, "labels", &Invoke::labels),
+      field(20, "is_hook_work", &Invoke::is_hook_work),
+      field(21, "is_only_restart", &Invoke::is_only_restart));
 };
 
 // --- steps of a running handler, proposed by the leader's invoker --------------------
@@ -101,9 +108,11 @@ struct Callee {
   Target target;
   Retention retention;
   std::uint64_t random_seed = 0;
-  static constexpr auto fields = list(
-      field(1, "id", &Callee::id), field(2, "target", &Callee::target),
-      field(3, "retention", &Callee::retention), field(4, "random_seed", &Callee::random_seed));
+  std::vector<KeyValue> labels = {};  // without those that it inherits
+  static constexpr auto fields =
+      list(field(1, "id", &Callee::id), field(2, "target", &Callee::target),
+           field(3, "retention", &Callee::retention), field(4, "random_seed", &Callee::random_seed),
+           field(5, "labels", &Callee::labels));
 };
 
 // One command of the handler, as it came off the stream.
@@ -226,6 +235,52 @@ struct Resume {
       list(field(1, "id", &Resume::id), field(2, "deployment", &Resume::deployment));
 };
 
+// The value of a state entry, by its hash. Absent: there is no such entry.
+struct StateDigest {
+  std::string key;
+  std::optional<std::uint64_t> hash;
+  friend bool operator==(const StateDigest&, const StateDigest&) = default;
+  static constexpr auto fields =
+      list(field(1, "key", &StateDigest::key), field(2, "hash", &StateDigest::hash));
+};
+
+// A command in the journal of a Retry that has no result, and that the server carries out again.
+struct Reopened {
+  Entry entry;
+  bool awaits_callee = false;  // It is a call whose callee exists, so only its result is requested.
+  std::string callee_retry =
+      {};  // With `awaits_callee`: an encoded Retry, if the callee has failed.
+  static constexpr auto fields =
+      list(field(1, "entry", &Reopened::entry), field(2, "awaits_callee", &Reopened::awaits_callee),
+           field(3, "callee_retry", &Reopened::callee_retry));
+};
+
+// A failed invocation runs again under its id, with a part of its journal. It has no effect unless
+// all that it was planned from still holds (docs/design/processor.md#retry-in-place).
+struct Retry {
+  InvocationId id;
+  Lsn born;                                // of the generation that failed
+  std::uint64_t token = 0;                 // lets the sender see whether it took effect
+  std::string journal;                     // frames
+  std::optional<DeploymentId> deployment;  // absent: where it is pinned
+  std::vector<Reopened> reopened;
+  std::vector<StateDigest> state;               // what its object must have
+  std::optional<std::uint64_t> state_keys;      // the same, for the set of keys (journal_steps.h)
+  AttemptError failure;                         // for its history
+  std::vector<std::uint64_t> entry_times = {};  // of `journal`, in ms since 1970; 0: unknown
+  // Set if it is retried with its caller, which gets the old result if this has no effect.
+  std::optional<Waiter> caller = {};
+  static constexpr auto fields = list(
+      field(1, "id", &Retry::id), field(2, "born", &Retry::born), field(3, "token", &Retry::token),
+      field(4, "journal", &Retry::journal), field(5, "deployment", &Retry::deployment),
+      field(6, "reopened", &Retry::reopened), field(7, "state", &Retry::state),
+      field(8, "state_keys", &Retry::state_keys), field(9, "failure", &Retry::failure),
+      field(10, "entry_times", &Retry::entry_times), field(11, "caller", &Retry::caller));
+
+  // If so, an exclusive handler must get its object at once, without waiting in the queue.
+  bool depends_on_object() const { return !state.empty() || state_keys || !reopened.empty(); }
+};
+
 // Answer a waiter with the outcome of this invocation, now or when it has one.
 struct Attach {
   InvocationId id;
@@ -269,6 +324,8 @@ enum class TimerKind : std::uint8_t {
   promise = 2,  // a promise expires, unless its workflow has started
   retry = 3,    // an invocation that gave up its slot after a failure joins its lane again
 };
+// An invocation becomes overdue. It is no enumerator, for the reason given at `hook_trigger`.
+inline constexpr TimerKind overdue_timer{4};
 // A timer that the table holds is due.  No row, no effect.
 struct Fire {
   WallTime due;

@@ -53,7 +53,10 @@
   COMMAND(MarkTopic, 38, release_6)          \
   COMMAND(ForgetSubscription, 39, release_6) \
   COMMAND(IndexScopedState, 41, release_9)   \
-  COMMAND(IndexRows, 42, row_indexes)
+  COMMAND(IndexRows, 42, row_indexes)        \
+  COMMAND(Retry, 43, repairs)                \
+  COMMAND(SetHooks, 44, invocation_hooks)    \
+  COMMAND(WatchDeadlines, 45, invocation_hooks)
 
 namespace perdure::wire {
 

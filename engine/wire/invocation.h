@@ -42,11 +42,13 @@ struct Target {
 };
 
 enum class TriggerKind : std::uint8_t { subscription = 0, schedule = 1 };
+// It is no enumerator, because that would break the switch statements of existing programs.
+inline constexpr TriggerKind hook_trigger{2};
 
 // What started an invocation that neither a client nor a handler asked for. Needs `release_6`.
 struct Trigger {
   TriggerKind kind = TriggerKind::subscription;
-  std::string name;  // a subscription's id as text, or a schedule's name
+  std::string name;  // a subscription's id as text, or the name of a schedule or hook
   static constexpr auto fields =
       list(field(1, "kind", &Trigger::kind), field(2, "name", &Trigger::name));
 };
@@ -73,9 +75,25 @@ struct Retention {
   std::chrono::milliseconds journal{0};
   // Set for a workflow's shared handler: how long its promises are kept if the workflow never runs.
   std::optional<std::chrono::milliseconds> promises = {};
+  // After a failure, both the result and the journal are kept at least this long. Needs `repairs`.
+  std::chrono::milliseconds failure{0};
   static constexpr auto fields =
       list(field(1, "completion", &Retention::completion), field(2, "journal", &Retention::journal),
-           field(3, "promises", &Retention::promises));
+           field(3, "promises", &Retention::promises), field(4, "failure", &Retention::failure));
+};
+
+// What decides whether an invocation may run again. From `repairs` on, an invocation has this once
+// it has failed or has been restarted.
+struct Repair {
+  bool is_consumed = false;                  // Another invocation was sent its failure.
+  std::optional<InvocationId> restarted_as;  // by the latest restart
+  std::uint32_t retries = 0;
+  WallTime retried_at;
+  std::uint64_t retry_token = 0;  // of the latest Retry
+  static constexpr auto fields = list(
+      field(1, "is_consumed", &Repair::is_consumed),
+      field(2, "restarted_as", &Repair::restarted_as), field(3, "retries", &Repair::retries),
+      field(4, "retried_at", &Repair::retried_at), field(5, "retry_token", &Repair::retry_token));
 };
 
 // The content type of a result, as the deployment that produced the result declared it.

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/wire/failure_retention.h"
 #include "engine/wire/invocation.h"
 #include "engine/wire/schema.h"
 
@@ -35,6 +36,7 @@ inline Retention retention_of(const Service& service, const Handler& handler,
                               const EffectiveOptions& defaults, bool idempotent) {
   Retention retention =
       retention_of(effective(service, handler, defaults), handler.type, idempotent);
+  retention.failure = failure_retention_of(service, handler, defaults);
   if (handler.type != HandlerType::shared) return retention;
   const auto run = std::ranges::find(service.handlers, HandlerType::workflow, &Handler::type);
   if (run == service.handlers.end()) return retention;

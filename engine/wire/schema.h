@@ -15,6 +15,7 @@
 
 #include "engine/wire/cloud_access.h"
 #include "engine/wire/flow_rules.h"
+#include "engine/wire/hooks.h"
 #include "engine/wire/invocation.h"
 #include "engine/wire/kafka.h"
 #include "engine/wire/rollout.h"
@@ -155,13 +156,14 @@ struct Schema {
   std::vector<PackedTexts> packed_texts = {};     // by digest
   // The cluster was imported from one of Restate before 1.7, and goes on deriving ids as that did.
   bool has_older_ids = false;
+  std::vector<Hook> hooks = {};  // by name
   static constexpr auto fields =
       list(field(1, "version", &Schema::version), field(2, "deployments", &Schema::deployments),
            field(3, "services", &Schema::services), field(4, "flow", &Schema::flow),
            field(5, "kafka_clusters", &Schema::kafka_clusters),
            field(6, "subscriptions", &Schema::subscriptions),
            field(7, "packed_texts", &Schema::packed_texts),
-           field(8, "has_older_ids", &Schema::has_older_ids));
+           field(8, "has_older_ids", &Schema::has_older_ids), field(9, "hooks", &Schema::hooks));
 
   const Service* find_service(std::string_view name) const;
   const Deployment* find_deployment(DeploymentId) const;
@@ -182,6 +184,7 @@ struct EffectiveOptions {
   std::optional<std::uint64_t> retry_max_attempts = 70;  // absent: no end
   std::uint64_t retry_factor_milli = 2000;
   OnMaxAttempts retry_on_max_attempts = OnMaxAttempts::pause;
+  std::chrono::milliseconds failure_retention{0};  // effective() leaves it; see failure_retention.h
 };
 // `defaults` are the server's own settings; service and handler override them in turn.
 EffectiveOptions effective(const Service&, const Handler&, EffectiveOptions defaults = {});

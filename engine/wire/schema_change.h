@@ -26,6 +26,7 @@ struct ServicePatch {  // absent: as it is
   std::string handler = {};
   // Zero switches state expiry off. Needs `release_6`.
   std::optional<std::chrono::milliseconds> state_ttl = {};
+  std::optional<std::chrono::milliseconds> failure_retention = {};
 };
 
 }  // namespace perdure::wire

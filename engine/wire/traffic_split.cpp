@@ -80,15 +80,6 @@ bool can_run(const Schema& schema, DeploymentId id, const Target& target) {
   return handler != nullptr && handler->type == target.handler_type;
 }
 
-// The newest deployment that was rolled back and has the handler.
-std::optional<DeploymentId> rolled_back_for(const Schema& schema, const Target& target) {
-  for (const Deployment& deployment : std::views::reverse(schema.deployments)) {
-    if (!can_run(schema, deployment.id, target)) continue;
-    if (is_rolled_back(*find_revision(schema, deployment.id, target.service))) return deployment.id;
-  }
-  return std::nullopt;
-}
-
 bool is_deployment_paused(const Schema& schema, DeploymentId id) {
   const std::vector<ClusterLimit>& limits = schema.flow.cluster_limits;
   if (limits.empty()) return false;
@@ -130,11 +121,20 @@ Revisions alternatives_to(const Schema& schema, const Service& revision) {
 
 }  // namespace
 
+std::optional<DeploymentId> fallback_deployment(const Schema& schema, const Target& target) {
+  const Service* best = nullptr;
+  for (const Deployment& deployment : schema.deployments) {
+    if (!can_run(schema, deployment.id, target)) continue;
+    const Service* revision = find_revision(schema, deployment.id, target.service);
+    if (best == nullptr || rank_of(*best) <= rank_of(*revision)) best = revision;
+  }
+  return best != nullptr ? std::optional(best->deployment) : std::nullopt;
+}
+
 DeploymentId choose_deployment(const Schema& schema, const Service& service, const InvocationId& id,
                                const Target& target) {
-  if (find_handler(service, target.handler) == nullptr) {
-    return rolled_back_for(schema, target).value_or(service.deployment);
-  }
+  if (find_handler(service, target.handler) == nullptr)
+    return fallback_deployment(schema, target).value_or(service.deployment);
   if (!service.split) return service.deployment;
   const DeploymentId canary = service.split->deployment;
   if (!can_run(schema, canary, target)) return service.deployment;

@@ -23,14 +23,17 @@
 
 namespace perdure::wire {
 
+// The deployment with the latest revision that has the target's handler. One that was rolled back
+// comes last.
+std::optional<DeploymentId> fallback_deployment(const Schema& schema, const Target& target);
+
 // Chooses the deployment of an invocation that is not pinned yet. The same arguments give the same
 // deployment on every node. `service` is one of `schema.services`.
 //
 // A handler that only one side has runs there. Otherwise a hash of the scope and key, or of the id
 // if there is no key, is compared with the share. So a key stays on one side, and a larger share
 // only moves keys to the canary. A paused canary receives nothing that the stable revision can run.
-// An invocation that was accepted before a rollback still runs there if no other side has its
-// handler.
+// If neither side has the handler any more, it runs on fallback_deployment().
 DeploymentId choose_deployment(const Schema& schema, const Service& service, const InvocationId& id,
                                const Target& target);
 

@@ -51,6 +51,13 @@ Result<io::Headers> headers_of_call(const Call& call) {
     if (io::find_header(headers, name) != nullptr)
       return fail(Code::invalid, std::string("--header cannot set '") + name + "'");
   }
+  for (const std::string& label : call.labels) {
+    const std::size_t sign = label.find('=');
+    if (sign == std::string::npos)
+      return fail(Code::invalid, "--label '" + one_line(label) + "' is not NAME=VALUE");
+    headers.push_back({"x-perdure-label", s3::uri_encode(label.substr(0, sign)) + "=" +
+                                              s3::uri_encode(label.substr(sign + 1))});
+  }
   return std::move(headers);
 }
 

@@ -5,6 +5,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "engine/base/number.h"
 #include "engine/s3/signature.h"
 #include "engine/wire/id_text.h"
 #include "engine/wire/values.h"
@@ -44,6 +45,12 @@ Result<std::string> where_clause_of(const ListInvocations& list) {
   if (list.service) all.push_back("target_service_name = " + sql_literal(*list.service));
   if (list.handler) all.push_back("target_handler_name = " + sql_literal(*list.handler));
   if (list.key) all.push_back("target_service_key = " + sql_literal(*list.key));
+  for (const std::string& label : list.labels) {
+    const std::size_t sign = label.find('=');
+    all.push_back(sign == std::string::npos ? "has_label_value(" + sql_literal(label) + ")"
+                                            : "label(" + sql_literal(label.substr(0, sign)) +
+                                                  ") = " + sql_literal(label.substr(sign + 1)));
+  }
   return all.empty() ? "" : fmt::format(" WHERE {}", fmt::join(all, " AND "));
 }
 
@@ -66,13 +73,16 @@ Result<std::string> checked_id(const std::string& typed) {
 }
 
 void print_invocation(const nlohmann::json& row) {
-  constexpr std::array<std::pair<const char*, const char*>, 12> labels = {{
+  constexpr std::array<std::pair<const char*, const char*>, 15> labels = {{
       {"Target", "target"},
+      {"Labels", "labels"},
       {"Scope", "scope"},
       {"Idempotency key", "idempotency_key"},
       {"Invoked by", "invoked_by"},
       {"Caller", "invoked_by_id"},
       {"Restarted from", "restarted_from"},
+      {"Restarted as", "restarted_as"},
+      {"Hook", "invoked_by_hook"},
       {"Deployment", "pinned_deployment_id"},
       {"Created", "created_at"},
       {"Starts", "scheduled_start_at"},
@@ -81,11 +91,13 @@ void print_invocation(const nlohmann::json& row) {
       {"Next attempt", "next_retry_at"},
   }};
   const auto print_field = [](const std::string& label, const std::string& value) {
-    if (!value.empty()) print(fmt::format("{:<17}{}\n", label + ":", value));
+    if (!value.empty()) print(fmt::format("{:<16} {}\n", label + ":", value));
   };
   print_field("Invocation", one_line(member_text(row, "id")));
   print_field("Status", status_of(row));
   for (const auto& [label, column] : labels) print_field(label, one_line(member_text(row, column)));
+  if (const std::string retries = member_text(row, "retries_in_place"); retries != "0")
+    print_field("Retries in place", one_line(retries));
   print_field("Failure", printable_lines(failure_of(row)));
 }
 
@@ -107,7 +119,8 @@ void print_journal(const nlohmann::json& entries) {
 std::string query_string_of(const ActOnInvocations& act) {
   std::string query;
   if (act.deployment) query += "&deployment=" + s3::uri_encode(*act.deployment);
-  if (act.from) query += "&from=" + std::to_string(*act.from);
+  if (act.from) query += "&from=" + s3::uri_encode(*act.from);
+  if (act.force) query += "&force=true";
   return query.empty() ? query : query.replace(0, 1, "?");
 }
 
@@ -209,6 +222,22 @@ Result<void> run(const ApiClient& admin, const ActOnInvocations& act, Output out
   if (output == Output::json)
     print(json_text({{"succeeded", succeeded}, {"failed", failed}}) + "\n");
   return result;
+}
+
+Result<void> run(const ApiClient& admin, const SignalInvocation& signal, Output output) {
+  TRY(id, checked_id(signal.id));
+  nlohmann::json body = {{"name", signal.signal}};
+  if (const auto index = number_in<std::uint32_t>(signal.signal)) body = {{"index", *index}};
+  if (signal.failure) body["failure"] = *signal.failure;
+  if (signal.value) {
+    body["value"] = nlohmann::json::parse(*signal.value, nullptr, /*allow_exceptions=*/false);
+    if (body["value"].is_discarded())
+      return fail(Code::invalid, "the value is not JSON; write a string as '\"text\"'");
+  }
+  TRY_VOID(admin.send_json("POST", "/invocations/" + id + "/signals", json_text(body)));
+  print((output == Output::json ? json_text({{"invocation_id", id}}) : id + ": signal sent") +
+        "\n");
+  return {};
 }
 
 }  // namespace perdure::net::client

@@ -57,7 +57,8 @@ void Reporter::report_invocation(std::string_view what, std::string_view target,
 }
 
 bool Reporter::take_event(std::string_view event, std::initializer_list<io::Field> fields) {
-  if (event == "invoker.attempt.failed") return true;  // "invocation.failed_attempt" has the same.
+  // "invocation.failed_attempt" has the same.
+  if (event == "invoker.attempt.failed" || event == "invoker.failures_repeated") return true;
   if (!event.starts_with("invocation.")) return false;
   const std::string id(field_of(fields, "invocation"));
   const std::scoped_lock lock(mutex_);
@@ -66,6 +67,8 @@ bool Reporter::take_event(std::string_view event, std::initializer_list<io::Fiel
     unfinished_[id].target = target_in(fields);
   } else if (event == "invocation.failed_attempt") {
     report_failed_attempt(id, field_of(fields, "code"), field_of(fields, "why"));
+  } else if (event == "invocation.paused") {
+    report_invocation("paused", field_of(fields, "target"), id, field_of(fields, "why"));
   } else if (event == "invocation.succeeded") {
     const std::chrono::milliseconds took(field_of<std::uint64_t>(fields, "ms"));
     report("succeeded",

@@ -41,6 +41,7 @@ constexpr MetricInfo known_counters[] = {
     {"ingress.requests.shed", "Ingress requests refused with 429 because of overload."},
     {"invocation.attempt_failures{}", "Attempts that failed, by handler."},
     {"invocations.completed{}", "Invocations completed on this node's leaders, by handler."},
+    {"invocations.paused{}", "Invocations that paused because their attempts failed, by handler."},
     {"invoker.attempts", "Attempts started."},
     {"invoker.canary_attempts", "Attempts on deployments that have only a share of the traffic."},
     {"invoker.canary_failures", "Attempts on such deployments that failed."},

@@ -18,6 +18,11 @@ namespace {
 
 using client::Port;
 
+constexpr const char* retry_from_doc =
+    "Run again from 'failed' (the default), from 'start', or from the journal entry with this "
+    "index.";
+constexpr const char* retry_force_doc = "Retry even after compensations or a change of state.";
+
 struct ClientFlags {
   client::ServerFlags server;
   bool json = false;
@@ -123,6 +128,8 @@ void add_call(CLI::App& app, const Chosen& chosen) {
   add_text_flag(command, "--scope", "SCOPE", "Call in this scope.", kept_in(call.scope));
   add_repeatable_flag(command, "-H,--header", "HEADER", "Add a header, as 'NAME: VALUE'.",
                       call.headers);
+  add_repeatable_flag(command, "--label", "NAME=VALUE", "Give the invocation a label.",
+                      call.labels);
 }
 
 void add_deployments(CLI::App& app, const Chosen& chosen) {
@@ -166,14 +173,18 @@ void add_invocation_action(CLI::App& group, const std::string& action, const cha
   auto& act = bind_request<client::ActOnInvocations>(command, Port::admin, chosen);
   act.action = action;
   command->add_option("ID", act.ids, "One or more invocation ids.")->required();
-  if (action == "resume" || action == "restart-as-new") {
+  if (action == "resume" || action == "restart-as-new" || action == "retry") {
     add_text_flag(command, "--deployment", "ID", "Run on this deployment, or 'latest' or 'keep'.",
                   kept_in(act.deployment));
   }
   if (action == "restart-as-new") {
-    command->add_option("--from", act.from, "Keep the journal up to the entry with this index.")
-        ->type_name("N")
+    add_text_flag(command, "--from", "N", "Keep the journal up to the entry with this index.",
+                  kept_in(act.from))
         ->check(CLI::Range(0, 2'000'000'000));
+  }
+  if (action == "retry") {
+    add_text_flag(command, "--from", "STEP", retry_from_doc, kept_in(act.from));
+    command->add_flag("--force", act.force, retry_force_doc);
   }
 }
 
@@ -191,6 +202,7 @@ void add_invocations(CLI::App& app, const Chosen& chosen) {
   add_text_flag(list, "--service", "NAME", "Only of this service.", kept_in(filter.service));
   add_text_flag(list, "--handler", "NAME", "Only of this handler.", kept_in(filter.handler));
   add_text_flag(list, "--key", "KEY", "Only of this object or workflow.", kept_in(filter.key));
+  add_repeatable_flag(list, "--label", "[NAME=]VALUE", "Only with this label.", filter.labels);
   list->add_option("--limit", filter.limit, "List at most this many, up to 50,000. Default: 50.")
       ->type_name("N")
       ->check(CLI::Range(1, 50'000));
@@ -205,10 +217,101 @@ void add_invocations(CLI::App& app, const Chosen& chosen) {
            {"kill", "End an invocation without running more of its code."},
            {"pause", "Stop the attempts of an invocation."},
            {"resume", "Continue a paused invocation, or retry a failing one now."},
+           {"retry", "Run a failed invocation again, keeping its id and its earlier steps."},
            {"restart-as-new", "Run a completed invocation again under a new id."},
            {"purge", "Delete a completed invocation."},
            {"purge-journal", "Delete the journal of a completed invocation."}})
     add_invocation_action(*group, action, doc, chosen);
+
+  CLI::App* const send =
+      group->add_subcommand("signal", "Send a signal that an invocation waits for.");
+  set_help(send, "", {"perdure invocations signal inv_1... approval true"});
+  auto& signal = bind_request<client::SignalInvocation>(send, Port::admin, chosen);
+  send->add_option("ID", signal.id, "The invocation's id.")->required();
+  send->add_option("SIGNAL", signal.signal, "The signal's name, or an awakeable's number.")
+      ->required();
+  CLI::Option* const value =
+      add_text_flag(send, "VALUE", "JSON", "Its value.", kept_in(signal.value));
+  add_text_flag(send, "--failure", "MESSAGE", "Send a failure instead.", kept_in(signal.failure))
+      ->excludes(value);
+}
+
+void add_hooks(CLI::App& app, const Chosen& chosen) {
+  CLI::App* const group =
+      app.add_subcommand("hooks", "Have failed and overdue invocations reported to a handler.");
+  const char* const example =
+      "perdure hooks put orders --source 'Order/*' --on failed,paused --target Ops/alert";
+  set_help(group->require_subcommand(1), "", {example});
+
+  CLI::App* const put = group->add_subcommand("put", "Create or replace a hook.");
+  set_help(put, "", {example});
+  auto& hook = bind_request<client::PutHook>(put, Port::admin, chosen);
+  put->add_option("NAME", hook.name, "The hook's name.")->required();
+  add_text_flag(put, "--source", "SERVICE/HANDLER",
+                "Whose invocations it reports; * matches any text.", kept_in(hook.source))
+      ->required();
+  add_repeatable_flag(put, "--on", "EVENT", "Any of failed, paused, killed and overdue.",
+                      hook.events);
+  add_text_flag(put, "--after", "DURATION", "An unfinished invocation is overdue after this time.",
+                kept_in(hook.after));
+  add_text_flag(put, "--target", "TARGET",
+                "The handler to call, as SERVICE/HANDLER or OBJECT/KEY/HANDLER.",
+                kept_in(hook.target))
+      ->required();
+
+  CLI::App* const list = group->add_subcommand("list", "List the hooks.");
+  set_help(list, "", {"perdure hooks list"});
+  bind_request<client::ListHooks>(list, Port::admin, chosen);
+
+  CLI::App* const remove = group->add_subcommand("delete", "Delete a hook.");
+  set_help(remove, "", {"perdure hooks delete orders"});
+  remove
+      ->add_option("NAME", bind_request<client::DeleteHook>(remove, Port::admin, chosen).name,
+                   "The hook's name.")
+      ->required();
+}
+
+void add_jobs(CLI::App& app, const Chosen& chosen) {
+  CLI::App* const group =
+      app.add_subcommand("jobs", "Apply an action to every invocation that matches a filter.");
+  const char* const example =
+      R"(perdure jobs start retry "target_service_name = 'Order'" --dry-run)";
+  const char* const wait_doc =
+      "Wait until the job ends. Exit with 1 if an action failed, or if all were skipped.";
+  set_help(group->require_subcommand(1), "", {example});
+
+  CLI::App* const start = group->add_subcommand("start", "Start a job, or show what it would do.");
+  set_help(start, "", {example});
+  auto& job = bind_request<client::StartJob>(start, Port::admin, chosen);
+  start
+      ->add_option("ACTION", job.action,
+                   "cancel, kill, pause, resume, retry, restart-as-new, purge or purge-journal.")
+      ->required();
+  start->add_option("FILTER", job.filter, "A SQL condition on sys_invocation.")->required();
+  add_text_flag(start, "--deployment", "ID", "Run on this deployment, or 'latest' or 'keep'.",
+                kept_in(job.deployment));
+  add_text_flag(start, "--from", "STEP", retry_from_doc, kept_in(job.from));
+  start->add_flag("--force", job.force, retry_force_doc);
+  start->add_option("--rate", job.rate, "Actions per second. Default and limit: 2500.")
+      ->type_name("N");
+  CLI::Option* const dry_run =
+      start->add_flag("--dry-run", job.dry_run, "Only show what it would do.");
+  start->add_flag("--wait", job.waits, wait_doc)->excludes(dry_run);
+
+  CLI::App* const list = group->add_subcommand("list", "List the last 20 jobs.");
+  set_help(list, "", {"perdure jobs list"});
+  bind_request<client::ListJobs>(list, Port::admin, chosen);
+
+  for (const bool stops : {false, true}) {
+    CLI::App* const command =
+        stops ? group->add_subcommand("stop", "Stop a job. What it has done stays.")
+              : group->add_subcommand("show", "Show the progress of a job.");
+    set_help(command, "", {"perdure jobs " + command->get_name() + " job_..."});
+    auto& shown = bind_request<client::ShowJob>(command, Port::admin, chosen);
+    shown.stops = stops;
+    command->add_option("ID", shown.id, "The job's id.")->required();
+    if (!stops) command->add_flag("--wait", shown.waits, wait_doc);
+  }
 }
 
 void add_sql(CLI::App& app, const Chosen& chosen) {
@@ -237,6 +340,8 @@ void add_client_commands(CLI::App& app, const Chosen& chosen) {
   add_call(app, chosen);
   add_deployments(app, chosen);
   add_invocations(app, chosen);
+  add_jobs(app, chosen);
+  add_hooks(app, chosen);
   add_sql(app, chosen);
 }
 

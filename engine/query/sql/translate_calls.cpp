@@ -45,6 +45,7 @@ Term Translator::call(const Expr& expr, Scope& scope) {
   if (expr.clauses->window || is_aggregate(expr.text, expr.operands.size())) {
     return aggregate_call(expr, scope);
   }
+  if (std::optional<Term> term = label_call(expr, scope)) return std::move(*term);
   return apply_scalar(builder_, expr, operands(expr, scope));
 }
 

@@ -241,6 +241,11 @@ void Translator::plan_condition(const Select& select, Scope& scope) {
   if (scans_[scan.plan].rows_max) return;  // The sample is taken before WHERE applies.
   const Role key = is_invocation_table(*scan.table) ? Role::id : Role::service_key;
   scan.is_lookup = looks_up(*select.where, key, scope);
+  if (is_invocation_table(*scan.table)) {
+    std::vector<std::string> values = required_label_values(*select.where, scope);
+    scan.is_lookup |= !values.empty();
+    scans_[scan.plan].label_values = std::move(values);
+  }
   std::vector<const Expr*> conjuncts;
   add_conjuncts(*select.where, conjuncts);
   // The index can count by time, but only where the cursor can decide the whole conjunct.

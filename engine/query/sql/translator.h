@@ -11,6 +11,7 @@
 //     translate_names.cpp        columns and aliases
 //     translate_expressions.cpp  literals, operators and subqueries
 //     translate_calls.cpp        functions, aggregates and windows
+//     translate_labels.cpp       label() and has_label_value()
 #pragma once
 
 #include <deque>
@@ -181,6 +182,11 @@ class Translator {
   Term aggregate_call(const Expr&, Scope&);
   std::vector<OrderTerm> sort_keys(const std::vector<SortKey>&, Scope&);
   void append_window(const Window&, Scope&, std::string& sql, std::string& name);
+
+  // Labels.
+  std::optional<Term> label_call(const Expr&, Scope&);
+  // The values of which a row must have one to satisfy the expression. Empty: it need not.
+  std::vector<std::string> required_label_values(const Expr&, Scope&);
 
   Builder& builder_;
   const Query& root_;
