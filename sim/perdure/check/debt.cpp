@@ -29,7 +29,7 @@ std::string_view pending(RowKind kind) {
 }
 
 bool outlives_invocations(wire::TimerKind kind) {
-  return kind == wire::TimerKind::promise || kind > wire::TimerKind::retry;
+  return kind == wire::TimerKind::promise || kind > wire::overdue_timer;
 }
 
 }  // namespace
@@ -65,6 +65,7 @@ void Debt::see(std::string_view family, std::string_view key) {
     what = "expired payloads";
   }
   if (kind == tables::slot_kind) remains_.emplace(key.substr(1, id_bytes));
+  if (kind == tables::label_kind) remains_.emplace(key.substr(key.size() - id_bytes));
   if (kind == tables::permit_kind) what = "permits";
   if (kind == tables::rate_kind) what = "rate counters";
   if (!what.empty()) ++counts_[fmt::format("{}: {}", family, what)];

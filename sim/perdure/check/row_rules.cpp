@@ -331,11 +331,13 @@ std::string RowRules::of_timers(const Id& id, const tables::InvocationRow* alive
     if (alive->flow && alive->flow->stage == tables::FlowStage::backing_off) {
       expected.insert({.due = alive->flow->retry_at, .kind = wire::TimerKind::retry, .id = id});
     }
+    if (alive->deadline && alive->deadline->next != WallTime())
+      expected.insert({.due = alive->deadline->next, .kind = wire::overdue_timer, .id = id});
   }
   const auto there = timers_.find(id);
   if (there != timers_.end()) {  // a promise's timer outlives the handler that started it
     for (const tables::Timer& timer : there->second) {
-      const bool is_of_no_invocation = timer.kind > wire::TimerKind::retry;
+      const bool is_of_no_invocation = timer.kind > wire::overdue_timer;
       if (timer.kind == wire::TimerKind::promise || is_of_no_invocation) expected.insert(timer);
     }
   }

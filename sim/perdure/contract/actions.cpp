@@ -43,7 +43,8 @@ class ActionsCase {
     std::string status;
     bool succeeded = false;
     bool has_journal = true;
-    bool can_restart = false;  // and would complete again
+    bool can_restart = false;    // and would complete again
+    bool was_restarted = false;  // so a job does not restart it
   };
 
   void add() {
@@ -75,7 +76,12 @@ class ActionsCase {
       if (applies(action, each)) affected.push_back(id);
     }
     switch (s_.below(3)) {
-      case 0: run_job(action, named); break;
+      case 0:
+        if (action == "restart-as-new")
+          std::erase_if(affected,
+                        [this](const std::string& id) { return all_.at(id).was_restarted; });
+        run_job(action, named, affected.size());
+        break;
       case 1: run_batch(action, named, affected); break;
       default:
         for (const std::string& id : named) act_on_one(action, id);
@@ -106,11 +112,11 @@ class ActionsCase {
     s_.expect_equal(has_effect, response.at("failed").size(), named.size() - affected.size());
   }
 
-  void run_job(const std::string& action, const std::vector<std::string>& named) {
-    std::size_t matched = 0, applied = 0;
+  void run_job(const std::string& action, const std::vector<std::string>& named,
+               std::size_t applied) {
+    std::size_t matched = 0;
     for (const std::string& id : named) {
       matched += is_for_completed(action) == (all_.at(id).status == "completed") ? 1 : 0;
-      applied += applies(action, all_.at(id)) ? 1 : 0;
     }
     Json request = {
         {"action", action},
@@ -148,7 +154,9 @@ class ActionsCase {
       const Json restarts =
           s_.rows("SELECT id FROM sys_invocation_status WHERE restarted_from = '" + id + "'");
       const std::size_t before = all_.size();
-      for (const Json& row : restarts) all_.emplace(row.at("id"), each);
+      for (const Json& row : restarts)
+        all_.try_emplace(row.at("id"), each).first->second.was_restarted = false;
+      each.was_restarted = true;
       s_.expect_equal(has_effect, all_.size() - before, 1);
     }
     if (action == "purge") all_.erase(id);

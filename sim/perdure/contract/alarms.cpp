@@ -17,7 +17,8 @@ constexpr auto words_of_trouble = std::to_array<std::string_view>(
 constexpr auto provoked_counters = std::to_array<std::string_view>(
     {"invoker.failures", "invoker.canary_failures", "invocation", "schedule.errors"});
 constexpr auto provoked_warnings = std::to_array<std::string_view>(
-    {"invoker.attempt.failed", "kafka.partition.blocked", "kafka.records.skipped"});
+    {"invoker.attempt.failed", "invoker.failures_repeated", "invocation.paused",
+     "invocation.pauses_repeated", "kafka.partition.blocked", "kafka.records.skipped"});
 
 bool is_provoked(const TraceEvent& event) {
   if (event.name == "schedule.held") return event.text("schedule").starts_with("Missing");

@@ -22,6 +22,12 @@ void check_actions(Session& session);
 void check_journal(Session& session);
 void check_ticks(Session& session);
 void check_missing_target(Session& session);
+void check_removed_handler(Session& session);
+void check_hooks(Session& session);
+void check_labels(Session& session);
+void check_retry_in_place(Session& session);
+void check_signals(Session& session);
+void check_prompt_cancel(Session& session);
 void check_delivery(Session& session);  // Only one may run, because all share one topic.
 void check_cluster_views(Session& session);
 

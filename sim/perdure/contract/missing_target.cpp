@@ -9,6 +9,10 @@ constexpr Rule waits_for_deployment = {"deployments.md#retries",
 constexpr Rule holds_schedule = {"schedules.md#monitoring",
                                  "A schedule is held until its target is back."};
 
+constexpr Rule keeps_deployment = {
+    "deployments.md#remove-old-deployments",
+    "Accepted work runs on the last deployment that has its handler."};
+
 constexpr Ms due_after(1500);
 
 }  // namespace
@@ -49,6 +53,29 @@ void check_missing_target(Session& s) {
         return attempt ? Json(attempt->id()) : Json();
       },
       id, std::chrono::seconds(3));
+  attempt->complete("");
+}
+
+void check_removed_handler(Session& s) {
+  const auto services = [&s](const std::string& handler) {
+    return Json::array(
+        {service_of(s.name, "VIRTUAL_OBJECT", {handler_of(handler), handler_of("auto")})});
+  };
+  const Deployment& old = s.deploy(services("work"));
+  const Instant sent = s.now();
+  s.send(s.name + "/key/work?delay=" + text_of(due_after), "", s.draw_scope());
+  const std::string notices =
+      s.admin_ok("POST /deployments",
+                 {{"uri", s.describe(services("renamed")).uri()}, {"breaking", true}})
+          .dump();
+  const Json pruning = s.admin_ok("POST /deployments/prune", {{"dry_run", true}});
+  if (s.now() + lateness_max + s.clock_skew() > sent + due_after)
+    return;  // The requests were slow.
+  s.expect(keeps_deployment, notices.contains("They will run on " + old.id), notices);
+  s.expect_equal(keeps_deployment, item_with(pruning.at("removed"), "id", old.id), nullptr);
+  const AttemptPtr attempt =
+      s.expect_attempt(keeps_deployment, "work", sent, s.now() + due_after + s.clock_skew());
+  s.expect_equal(keeps_deployment, attempt->deployment, old.name);
   attempt->complete("");
 }
 

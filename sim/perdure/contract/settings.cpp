@@ -50,12 +50,11 @@ void check_service_settings(Session& s) {
   s.deploy(Json::array({service}));
   const auto span = [&s] { return Json(text_of(s.draw_ms(1000, 100'000'000))); };
   const auto span_if = [&](bool applies) { return [=] { return applies ? span() : Json(); }; };
-  const FieldValues values = {{"idempotency_retention", span},
-                              {"journal_retention", span},
-                              {"inactivity_timeout", span},
-                              {"abort_timeout", span},
-                              {"workflow_completion_retention", span_if(is_workflow)},
-                              {"state_ttl", span_if(!is_workflow)}};
+  const FieldValues values = {
+      {"idempotency_retention", span},     {"journal_retention", span},
+      {"inactivity_timeout", span},        {"abort_timeout", span},
+      {"failure_retention", span},         {"workflow_completion_retention", span_if(is_workflow)},
+      {"state_ttl", span_if(!is_workflow)}};
   const std::string path = "/services/" + s.name;
   Json set = {{"public", true}, {"inactivity_timeout", "1m"}, {"abort_timeout", "1m"}};
   Json set_for_handler = Json::object();

@@ -48,6 +48,12 @@ constexpr auto calm_cases = std::to_array<NamedCase>({{"Retries", check_retries,
                                                       {"Journal", check_journal},
                                                       {"Ticks", check_ticks},
                                                       {"Missing", check_missing_target},
+                                                      {"Removed", check_removed_handler},
+                                                      {"Hooks", check_hooks},
+                                                      {"Labels", check_labels},
+                                                      {"Repair", check_retry_in_place, 2},
+                                                      {"Signals", check_signals},
+                                                      {"Cancel", check_prompt_cancel},
                                                       {"Delivery", check_delivery},
                                                       {"Views", check_cluster_views}});
 

@@ -51,7 +51,9 @@ std::string change_without_cause(const Transition& transition) {
   const InvocationState& after = transition.after;
   if (before.stage == Stage::completed && after.lsn != before.lsn) {
     const bool purged = leader_of(transition) == nullptr && has_command<wire::Purge>(transition);
-    if (purged || before.kept_until <= transition.latest) return "";
+    const bool is_retried = has_command<wire::Retry>(transition) && after.is_live() &&
+                            std::holds_alternative<wire::Failure>(before.outcome);
+    if (purged || is_retried || before.kept_until <= transition.latest) return "";
     return "lost its result before the end of its retention";
   }
   if (!before.is_live()) return "";
@@ -88,9 +90,17 @@ std::string wrong_retention(const Transition& transition) {
   const std::chrono::milliseconds kept = after.stage == Stage::absent
                                              ? std::chrono::milliseconds(0)
                                              : after.kept_until - transition.committed.record.at;
-  if (kept == before.retention) return "";
+  const auto is_failure = [&](const processor::Change& change) {
+    const auto* completed = std::get_if<processor::Completed>(&change);
+    return completed != nullptr && completed->id == transition.id &&
+           std::holds_alternative<wire::Failure>(completed->outcome);
+  };
+  const std::chrono::milliseconds retention =
+      std::ranges::any_of(transition.committed.changes.list, is_failure) ? before.failure_retention
+                                                                         : before.retention;
+  if (kept == retention) return "";
   return fmt::format("is kept for {} ms, but its retention is {} ms", kept.count(),
-                     before.retention.count());
+                     retention.count());
 }
 
 // The next attempt has started without what an earlier one proposed.
@@ -118,9 +128,9 @@ std::optional<Stage> stage_after(const wire::Command& command, const InvocationS
   const bool kills = std::holds_alternative<wire::Kill>(command.body);
   if (!kills && !std::holds_alternative<wire::Cancel>(command.body)) return std::nullopt;
   if (!before.is_live()) return before.stage;
-  if (!before.has_begun()) return Stage::absent;
-  if (!kills) return Stage::running;
-  return before.retention.count() > 0 ? Stage::completed : Stage::absent;
+  if (!before.has_begun() && !before.was_retried) return Stage::absent;
+  if (!kills && before.has_begun()) return Stage::running;
+  return before.failure_retention.count() > 0 ? Stage::completed : Stage::absent;
 }
 
 std::string command_without_effect(const Transition& transition) {

@@ -32,7 +32,8 @@ struct InvocationState {
   Stage stage = Stage::absent;
   std::size_t generation = 0;               // from 1
   std::uint32_t entries = 0, commands = 0;  // of its journal
-  std::chrono::milliseconds retention{0};
+  std::chrono::milliseconds retention{0}, failure_retention{0};
+  bool was_retried = false;
   bool fences_attempts = false;  // false while the cluster runs a release that cannot
   WallTime due;                  // while scheduled
   WallTime kept_until;           // once completed; 1970 if nothing is kept

@@ -6,6 +6,7 @@
 #include <ranges>
 
 #include "engine/base/bytes.h"
+#include "engine/tables/labels.h"
 #include "engine/tables/lock.h"
 #include "engine/tables/payloads.h"
 #include "engine/tables/rows.h"
@@ -45,9 +46,20 @@ Slot slot_of(const tables::InvocationRow& row) {
   UNREACHABLE();
 }
 
+// The model does not know which steps the engine still has at hand when it writes a report.
+std::string without_reported_step(tables::OutboxRow message) {
+  auto* call = std::get_if<wire::Invoke>(&message.command.body);
+  if (call != nullptr && call->trigger && call->trigger->kind == wire::hook_trigger)
+    call->input.resize(call->input.rfind(",\"step\":"));
+  return wire::encode(message);
+}
+
 bool has_same_request(const tables::InvocationRow& row, const Invocation& invocation) {
   const wire::Invoke& request = invocation.request;
-  return same(row.target, request.target) && same(row.retention, request.retention) &&
+  return row.labels == request.labels && row.is_hook_work == request.is_hook_work &&
+         row.repair.has_value() == invocation.repair.has_value() &&
+         same(row.repair.value_or(wire::Repair()), invocation.repair.value_or(wire::Repair())) &&
+         same(row.target, request.target) && same(row.retention, request.retention) &&
          row.invoked_by == request.invoked_by && row.random_seed == request.random_seed &&
          row.idempotency_key == request.idempotency_key && row.traceparent == request.traceparent &&
          row.restarted_from == request.restarted_from && row.times.created == invocation.created &&
@@ -68,6 +80,10 @@ class Comparison {
     if ((retained != state_.retained.end()) != (ended_row != nullptr)) {
       return "whether it is retained";
     }
+    if (!has_label_rows(live_row != nullptr    ? &live->second
+                        : ended_row != nullptr ? &retained->second.invocation
+                                               : nullptr))
+      return "the index of its labels";
     if (live_row != nullptr) {
       return unfinished(live->second, decoded<tables::InvocationRow>(*live_row));
     }
@@ -126,7 +142,8 @@ class Comparison {
     const std::string* stored = row(tables::outbox_key(seq));
     if (message == state_.outbox.end()) return stored == nullptr;
     const auto& [to, command] = message->second;
-    return stored != nullptr && *stored == wire::encode(tables::OutboxRow{to, command});
+    return stored != nullptr && without_reported_step(decoded<tables::OutboxRow>(*stored)) ==
+                                    without_reported_step({to, command});
   }
 
   // The kinds of which a partition has few rows are compared whole.
@@ -170,6 +187,13 @@ class Comparison {
   const std::string* row(std::string_view key) const {
     const auto found = rows_.find(key);
     return found == rows_.end() ? nullptr : &found->second;
+  }
+
+  bool has_label_rows(const Invocation* model) const {
+    return model == nullptr ||
+           std::ranges::all_of(model->request.labels, [&](const wire::KeyValue& label) {
+             return row(tables::label_key(hash64(label.value), model->id())) != nullptr;
+           });
   }
 
   std::string_view unfinished(const Invocation& model, const tables::InvocationRow& row) const {

@@ -48,6 +48,7 @@ void Model::on(const wire::Invoke& command) {
   if (is_removed_request(command)) return;
   const Retained* retained = find_result(command.id);
   const bool is_new = live == nullptr && retained == nullptr;
+  if (is_new && command.restarted_from && !accept_restart(command)) return;
   effects_.arrivals.push_back({command, is_new});
   if (is_new) return create(command);
   if (!command.waiter) return;
@@ -57,7 +58,7 @@ void Model::on(const wire::Invoke& command) {
         *command.waiter,
         wire::Failure{.code = 409, .message = "the workflow method was already invoked"});
   }
-  if (live == nullptr) return respond(*command.waiter, result_as(first.output));
+  if (live == nullptr) return send_result(command.id, *command.waiter);
   live->waiters.push_back(*command.waiter);
 }
 
@@ -75,6 +76,12 @@ void Model::create(const wire::Invoke& request) {
     invocation.request.retention.promises.reset();
     invocation.request.restarted_from.reset();
   }
+  if (feature_level_ < wire::repairs) {
+    invocation.request.retention.failure = {};
+    invocation.request.labels.clear();
+  }
+  invocation.forgets_due = feature_level_ < wire::ordered_starts;
+  set_deadline(invocation);
   if (request.waiter) invocation.waiters.push_back(*request.waiter);
   if (request.inherited) {
     invocation.deployment = request.inherited->deployment;
@@ -124,8 +131,12 @@ void Model::on(const wire::Pause& command) {
   Invocation* invocation = find(command.id);
   if (invocation == nullptr || !has_begun(*invocation)) return;
   if (is_from_earlier_attempt(*invocation)) return;
-  invocation->status = Status::paused;
+  const bool was_paused = std::exchange(invocation->status, Status::paused) == Status::paused;
   release_slot(*invocation);
+  if (was_paused) return;
+  invocation->pause_failure = command.last_failure;
+  report(*invocation, wire::HookEvent::paused,
+         command.last_failure ? &*command.last_failure : nullptr);
 }
 
 void Model::on(const wire::Resume& command) {
@@ -168,7 +179,8 @@ void Model::on(const wire::Kill& command) {
   for (const auto& [completion_id, callee] : invocation->open_calls) {
     send_by_outbox(callee, wire::Kill{callee});
   }
-  finish(*invocation, wire::Failure{.code = 409, .message = "killed"}, has_begun(*invocation));
+  finish(*invocation, wire::Failure{.code = 409, .message = "killed"}, has_begun(*invocation),
+         wire::HookEvent::killed);
 }
 
 void Model::on(const wire::Cancel& command) {
@@ -181,12 +193,27 @@ void Model::on(const wire::Cancel& command) {
   notify(*invocation, wire::MessageType::signal_notification,
          wire::Notification::of_signal(wire::cancel_signal, wire::Void{}));
   if (invocation->status != Status::active) resume(*invocation);
+  if (feature_level_ >= wire::prompt_cancel) end_backoff(*invocation);
 }
 
 // Invalidates `invocation`.
-void Model::finish(Invocation& invocation, wire::Outcome outcome, bool may_retain) {
+void Model::finish(Invocation& invocation, wire::Outcome outcome, bool may_retain,
+                   wire::HookEvent if_failed) {
   const Id id = invocation.id();
   invocation.output = std::move(outcome);
+  wire::Retention retention = invocation.request.retention;
+  may_retain |= invocation.repair.has_value();  // It has been retried.
+  if (const auto* failure = std::get_if<wire::Failure>(&invocation.output)) {
+    report(invocation, if_failed, failure);
+    retention.journal = std::max(retention.journal, retention.failure);
+    if (feature_level_ >= wire::repairs) {
+      invocation.repair = invocation.repair.value_or(wire::Repair());
+      for (const wire::Waiter& waiter : invocation.waiters)
+        invocation.repair->is_consumed |= !wire::is_schedule(waiter);
+    }
+  }
+  invocation.overdue_for.clear();
+  remove_timers(id, wire::overdue_timer);
   remove_timers(id, wire::TimerKind::sleep);
   remove_timers(id, wire::TimerKind::start);
   for (const wire::Waiter& waiter : invocation.waiters) {
@@ -195,7 +222,6 @@ void Model::finish(Invocation& invocation, wire::Outcome outcome, bool may_retai
   release_lock(invocation);
   release_slot(invocation);
 
-  const wire::Retention& retention = invocation.request.retention;
   const auto after = [this](std::chrono::milliseconds span) {
     return record_->at + std::min<std::chrono::milliseconds>(span, std::chrono::days(365'000));
   };
@@ -218,8 +244,17 @@ void Model::on(const wire::Attach& command) {
     return invocation->waiters.push_back(command.waiter);
   }
   const Retained* retained = find_result(command.id);
-  if (retained != nullptr) return respond(command.waiter, result_as(retained->invocation.output));
+  if (retained != nullptr) return send_result(command.id, command.waiter);
   respond(command.waiter, wire::Failure{.code = 404, .message = "not found"});
+}
+
+void Model::send_result(const Id& id, const wire::Waiter& waiter) {
+  Invocation& ended = state_.retained.at(id).invocation;
+  if (std::holds_alternative<wire::Failure>(ended.output) && feature_level_ >= wire::repairs) {
+    ended.repair = ended.repair.value_or(wire::Repair());
+    ended.repair->is_consumed = true;
+  }
+  respond(waiter, result_as(ended.output));
 }
 
 void Model::forget(const Id& id) {

@@ -198,16 +198,27 @@ wire::Invoke Model::request_of(Invocation& caller, const Call& call, const wire:
           target.service, "is called with another target than the handler named");
   complete(caller, MessageType::call_invocation_id_completion, call.invocation_id_notification_idx,
            callee.id.text());
-  return {.id = callee.id,
-          .target = target,
-          .headers = call.headers,
-          .input = call.parameter,
-          .invoked_by = caller.id(),
-          .invoked_by_target = caller.target(),
-          .retention = callee.retention,
-          .idempotency_key = call.idempotency_key,
-          .random_seed = callee.random_seed,
-          .traceparent = caller.request.traceparent};
+  wire::Invoke request{.id = callee.id,
+                       .target = target,
+                       .headers = call.headers,
+                       .input = call.parameter,
+                       .invoked_by = caller.id(),
+                       .invoked_by_target = caller.target(),
+                       .retention = callee.retention,
+                       .idempotency_key = call.idempotency_key,
+                       .random_seed = callee.random_seed,
+                       .traceparent = caller.request.traceparent,
+                       .labels = callee.labels,
+                       .is_hook_work = caller.request.is_hook_work};
+  constexpr std::size_t labels_max = 16;
+  for (const wire::KeyValue& label : caller.request.labels) {
+    const bool is_own = std::ranges::count(callee.labels, label.key, &wire::KeyValue::key) > 0;
+    if (!is_own && request.labels.size() < labels_max) request.labels.push_back(label);
+  }
+  if (feature_level_ >= wire::repairs) return request;
+  request.labels.clear();
+  request.retention.failure = {};
+  return request;
 }
 
 void Model::call(Invocation& caller, const wire::Entry& entry) {

@@ -166,6 +166,7 @@ void Model::on(const wire::Fire& command) {
   Invocation* invocation = find(command.id);
   CHECK(invocation != nullptr);
   if (command.kind == wire::TimerKind::start) return admit(*invocation);
+  if (command.kind == wire::overdue_timer) return report_overdue(*invocation);
   if (command.kind == wire::TimerKind::retry) return end_backoff(*invocation);
   complete(*invocation, wire::MessageType::sleep_completion, command.completion_id, wire::Void{});
 }

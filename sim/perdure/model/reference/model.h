@@ -76,8 +76,20 @@ class Model {
   void create(const wire::Invoke& request);
   void admit(Invocation& invocation);
   void resume(Invocation& invocation);
-  void finish(Invocation& invocation, wire::Outcome outcome, bool may_retain);
+  void finish(Invocation& invocation, wire::Outcome outcome, bool may_retain,
+              wire::HookEvent if_failed = wire::HookEvent::failed);
+  void send_result(const Id& id, const wire::Waiter& waiter);  // of a retained invocation
   void forget(const Id& id);
+
+  // repairs.cpp
+  void report(const Invocation& invocation, wire::HookEvent event, const wire::Failure* error);
+  void report_overdue(Invocation& invocation);
+  void set_deadline(const Invocation& invocation);
+  std::map<std::string, WallTime> open_deadlines(const Invocation& invocation) const;
+  bool accept_restart(const wire::Invoke& request);
+  bool has_expected_object(const wire::Retry& command, const wire::Target& target);
+  bool retry(const wire::Retry& command);  // Returns whether it took effect.
+  void reopen(Invocation& invocation, const wire::Reopened& step);
 
   // journals.cpp
   bool append(Invocation& invocation, wire::MessageType type, std::string_view payload) const;

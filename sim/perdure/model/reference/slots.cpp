@@ -77,6 +77,8 @@ void Model::on(const wire::Enqueue& command) {
   invocation->has_had_slot |= invocation->has_stored_step();
   invocation->slot = Slot::backing_off;
   add_timer({.due = *command.retry_at, .kind = wire::TimerKind::retry, .id = command.id});
+  if (feature_level_ >= wire::prompt_cancel && invocation->signals.erase(wire::cancel_signal) > 0)
+    end_backoff(*invocation);
 }
 
 void Model::on(const wire::Dispatch& command) {

@@ -141,6 +141,7 @@ void Model::start_run(const std::string& name, const wire::ScheduledRun& run,
                        .random_seed = run.random_seed,
                        .trigger = wire::Trigger{wire::TriggerKind::schedule, name}};
   if (feature_level_ >= wire::release_8) request.traceparent = run.traceparent;
+  if (feature_level_ < wire::repairs) request.retention.failure = {};
   request.headers.push_back({"x-perdure-schedule", name});
   request.headers.push_back({"x-perdure-schedule-time", wire::instant_text(run.tick, 3, "Z")});
   if (is_manual) request.headers.push_back({"x-perdure-schedule-manual", "true"});

@@ -58,6 +58,11 @@ struct Invocation {
   WallTime in_lane_since;
   bool has_had_slot = false, has_permit = false;
 
+  bool forgets_due = false;  // once it starts, because it is older than `ordered_starts`
+  std::optional<wire::Repair> repair;
+  std::optional<wire::Failure> pause_failure;  // while paused
+  std::set<std::string> overdue_for;           // the hooks that have reported that
+
   const Id& id() const { return request.id; }
   const wire::Target& target() const { return request.target; }
   bool has_stored_step() const { return deployment.has_value() || commands > 1; }
@@ -150,6 +155,8 @@ struct State {
   std::map<std::pair<std::string, std::uint32_t>, wire::TopicMark> topic_marks;
   std::set<std::string> deleted_subscriptions;
   std::map<std::string, TimeToLive> times_to_live;  // by service
+  std::vector<wire::Hook> hooks;
+  std::string deadline_search_at;
 };
 
 struct Arrival {
@@ -162,6 +169,7 @@ struct Effects {
   bool is_applied = false;
   std::vector<Arrival> arrivals;
   std::vector<Invocation> completed;
+  std::vector<Invocation> retried;  // as they begin again
   // These may have changed.
   std::set<Id> invocations;
   std::set<ObjectName> objects;

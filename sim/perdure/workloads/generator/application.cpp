@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <set>
 
 #include "engine/base/bytes.h"
+#include "engine/wire/labels.h"
 
 namespace perdure::sim::generator {
 namespace {
@@ -32,6 +34,9 @@ Result<void> validate_target(const Application& application, const text::Target&
   if (target.scope().empty() && !target.limit_key().empty()) {
     return invalid("has a limit key, which needs a scope");
   }
+  if (!wire::labels_in_headers(
+          std::array{wire::KeyValue{std::string(wire::label_header), target.label()}}))
+    return invalid("has a label that is not NAME=VALUE");
   if (declared->is_workflow_run() && !target.idempotency_key().empty()) {
     return invalid("is a workflow's run, which takes no idempotency key");
   }
@@ -83,6 +88,8 @@ Result<void> validate_operation(const Application& application, const Operation&
     case Operation::ADMIN:
       return require(operation.request().contains(" /"), "a request such as 'GET /services'");
     case Operation::JOB:
+      if (operation.request() == "retry") return {};
+      [[fallthrough]];
     case Operation::INVOCATION:
       return require(api_call_named(operation.request()).has_value(), "a request such as 'kill'");
     default: return {};

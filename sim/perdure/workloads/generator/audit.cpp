@@ -22,6 +22,8 @@ void Audit::follow(const CommittedRecord& committed) {
   if (committed.replaces_partitions()) partitions_.clear();
   partitions_[committed.partition] = &state;
   read_indexes_.follow(committed);
+  repairs_.follow(committed);
+  for (const reference::Invocation& each : effects.retried) created_.push_back(each.id());
   for (const reference::Arrival& arrival : effects.arrivals) {
     const wire::Invoke& request = arrival.request;
     const auto declared =
@@ -60,6 +62,7 @@ void Audit::forget_log() {
   seeds_.clear();
   versions_.clear();
   settings_.forget_cluster();
+  repairs_.forget_log();
   read_indexes_.forget_log();
 }
 
@@ -83,8 +86,9 @@ bool Audit::have_all_records_arrived() const {
 
 void Audit::check_request(const reference::Arrival& arrival, std::uint32_t feature_level) {
   const wire::Invoke& invoke = arrival.request;
-  const bool is_tick = invoke.trigger && invoke.trigger->kind == wire::TriggerKind::schedule;
-  if (invoke.invoked_by || invoke.inherited || is_tick) return;
+  const bool is_from_server =
+      invoke.trigger && invoke.trigger->kind != wire::TriggerKind::subscription;
+  if (invoke.invoked_by || invoke.inherited || is_from_server) return;
   const auto found = requests_.find(label_of(invoke.input));
   if (found == requests_.end()) {
     return report("request-matches-log", "unknown", "no client has sent " + wire::show(invoke));
@@ -145,11 +149,15 @@ void Audit::check_retention(const DeclaredHandler& declared, const wire::Invoke&
                                   options.idempotency_retention_ms());
   }
   const wire::Retention& given = request.retention;
-  if (given.completion == result && given.journal == std::min(journal, result)) return;
-  report(
-      "handler-options", "retention",
-      fmt::format("{} has the retention {}, but declares {} ms for results and {} ms for journals",
-                  request.target.text(), wire::show(given), result.count(), journal.count()));
+  const bool keeps_failures = given.failure.count() == options.failure_retention_ms() ||
+                              (repairs_.has_seen_upgrade() && given.failure.count() == 0);
+  if (given.completion == result && given.journal == std::min(journal, result) && keeps_failures)
+    return;
+  report("handler-options", "retention",
+         fmt::format("{} has the retention {}, but declares {} ms for results, {} ms for journals "
+                     "and {} ms for failures",
+                     request.target.text(), wire::show(given), result.count(), journal.count(),
+                     options.failure_retention_ms()));
 }
 
 // The steps of an inherited journal must draw the same random numbers again.

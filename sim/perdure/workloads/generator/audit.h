@@ -21,6 +21,7 @@
 #include "sim/perdure/check/replicas.h"
 #include "sim/perdure/model/reference/state.h"
 #include "sim/perdure/workloads/generator/application.h"
+#include "sim/perdure/workloads/generator/repair_rules.h"
 #include "sim/perdure/workloads/generator/setting_rules.h"
 
 namespace perdure::sim::generator {
@@ -35,9 +36,11 @@ class Audit {
       : universe_(universe),
         application_(application),
         settings_(universe),
+        repairs_(universe),
         read_indexes_(universe) {}
 
   SettingRules& settings() { return settings_; }
+  RepairRules& repairs() { return repairs_; }
 
   void follow(const CommittedRecord& committed);
   // The cluster was lost. The records that its successor inherits will be followed again.
@@ -97,6 +100,7 @@ class Audit {
   Universe& universe_;
   const Application& application_;
   SettingRules settings_;
+  RepairRules repairs_;
   ReadIndexRule read_indexes_;
   std::map<PartitionId, const reference::State*> partitions_;
   std::map<std::string, Request, std::less<>> requests_;  // by the label of their input

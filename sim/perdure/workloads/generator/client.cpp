@@ -41,6 +41,7 @@ Asked request_of(const Operation& operation, std::string input) {
   if (!target.idempotency_key().empty()) {
     request.headers.push_back({"idempotency-key", target.idempotency_key()});
   }
+  if (!target.label().empty()) request.headers.push_back({"x-perdure-label", target.label()});
   return request;
 }
 
@@ -170,6 +171,12 @@ void Client::start_job(const Operation& operation) {
   nlohmann::json request = {{"action", operation.request()},
                             {"filter", "target_service_name = '" + service + "'"},
                             {"dry_run", true}};
+  if (operation.rate() > 0) request["rate"] = operation.rate();
+  if (operation.request() == "retry") {
+    audit_.repairs().asking(service, operation.from());
+    request.update({{"deployment", "keep"}, {"force", operation.force()}});
+    if (operation.from() > 0) request["from"] = std::to_string(operation.from());
+  }
   if (operation.delay_ms() > 0) configure("POST /jobs", request.dump());
   request.erase("dry_run");
   const auto created = configure("POST /jobs", request.dump());
@@ -241,6 +248,7 @@ std::optional<Client::Id> Client::pick(const Operation& operation) const {
   std::uint32_t newer = 0;
   for (const Id& id : std::views::reverse(audit_.created())) {
     if (operation.unfinished() && audit_.find_unfinished(id) == nullptr) continue;
+    if (operation.kind() == Operation::RETRY && !audit_.repairs().has_failed(id)) continue;
     picked = id;
     if (newer++ == operation.pick()) break;
   }
@@ -256,6 +264,8 @@ void Client::act_on(const Id& id, const Operation& operation) {
         admin(fmt::format("PATCH /invocations/{}/restart-as-new?from={}{}", id.text(),
                           operation.from(), operation.from() > 0 ? "&deployment=keep" : ""));
     if (response && response->status == 200) universe_.recorder.count("generated.restarts", 1);
+  } else if (operation.kind() == Operation::RETRY) {
+    retry(id, operation);
   } else if (operation.kind() == Operation::RESOLVE) {
     const std::string path =
         fmt::format("/restate/awakeables/{}/resolve",
@@ -266,6 +276,22 @@ void Client::act_on(const Id& id, const Operation& operation) {
   } else {
     configure("POST /vqueues/" + wire::queue_id(id, audit_.target_of(id)) + "/pause");
   }
+}
+
+void Client::retry(const Id& id, const Operation& operation) {
+  const std::string from = operation.from() > 0 ? std::to_string(operation.from()) : "failed";
+  const std::string request =
+      fmt::format("PATCH /invocations/{}/retry?deployment=keep&from={}&force={}", id.text(), from,
+                  operation.force());
+  audit_.repairs().asking(id.text(), operation.from());
+  const ApiModel::Window window = api_.open();
+  const auto response = admin(request);
+  if (!response || needs_upgrade(*response)) return;
+  const int status = response->status;
+  const bool is_refused =
+      status == 404 || status == 409 || status == 410 || (status == 400 && operation.from() > 0);
+  if (status == 200 ? !audit_.repairs().was_retried_since(id, window.from) : !is_refused)
+    report("retry", unexpected(request, *response));
 }
 
 bool Client::call_api(ApiCall call, const Id& id) {
@@ -281,7 +307,8 @@ bool Client::call_api(ApiCall call, const Id& id) {
   if (!response) return false;
   // Each job may act once on each generation of the invocations of its service.
   for (const Operation* job : jobs_) {
-    if (job->target().service() != audit_.target_of(id).service) continue;
+    if (job->target().service() != audit_.target_of(id).service || job->request() == "retry")
+      continue;
     const auto generations = std::ranges::count(audit_.created(), id);
     for (int& counted = job_actions_[{job, id}]; counted < generations; ++counted) {
       api_.sending(api_call_named(job->request()).value(), id);
@@ -331,6 +358,8 @@ void Client::compare_plans(const std::string& service) {
       "SELECT target_service_key, status, count(*) FROM {} GROUP BY 1, 2 ORDER BY 1, 2",
       "SELECT id, scope FROM {} AND target_service_key = 'k0' ORDER BY id",
       "SELECT id, status FROM {} AND status IN ('scheduled', 'invoked') ORDER BY id",
+      "SELECT id, labels FROM {} AND label('tag') = 'a' ORDER BY id",
+      "SELECT id, status FROM {} AND has_label_value('a') ORDER BY id",
       "SELECT id FROM {} ORDER BY created_at DESC, id LIMIT 3"};
   const char* const query = queries.at(world_.random.below("generated.plan", queries.size()));
   const auto ask = [&](const std::string& table) {

@@ -50,6 +50,7 @@ class Client {
   void start_job(const Operation& operation);
   std::optional<Id> pick(const Operation& operation) const;
   void act_on(const Id& id, const Operation& operation);
+  void retry(const Id& id, const Operation& operation);
   // These return whether they were answered.
   bool call_api(ApiCall call, const Id& id);
   bool query_invocations(const std::string& service);

@@ -98,6 +98,7 @@ class Generator {
     if (one_in(3)) options.set_kill_at_max_attempts(!one_in(3));
     if (one_in(4)) options.set_lazy_state(!one_in(3));
     if (options.lazy_state() && one_in(2)) options.set_eager_key("x");
+    if (one_in(4)) options.set_failure_retention_ms(retention());
   }
 
   void draw_program(int service, text::Handler& handler, const std::vector<Step::Kind>& kinds) {
@@ -140,6 +141,7 @@ class Generator {
     if (is({Step::CALL, Step::SEND}))
       *step.mutable_target() = draw_target(any_handler(service + 1));
     if (is({Step::SLEEP, Step::CALL, Step::ATTACH})) step.set_async(one_in(2));
+    if (kind == Step::CALL && !step.async()) step.set_must_succeed(one_in(2));
     if (is({Step::ATTACH, Step::GET_OUTPUT})) step.set_by_name(one_in(2));
     if (is({Step::RUN, Step::RESOLVE_PROMISE, Step::SIGNAL})) step.set_rejects(one_in(4));
     return step;
@@ -163,6 +165,7 @@ class Generator {
     if (!declared.is_workflow_run() && one_in(3)) {
       target.set_idempotency_key(fmt::format("i{}", below(keys_)));
     }
+    if (has_labels_ && one_in(2)) target.set_label(one_of({"tag=a", "tag=a", "tag=b", "other=a"}));
     return target;
   }
 
@@ -185,6 +188,8 @@ class Generator {
              {"produce", &Generator::produce, 50, 3, 0},
              {"act_on_invocation", &Generator::act_on_invocation, 80, 6, 0},
              {"restart", &Generator::restart, 50, 1, 0},
+             {"retry", &Generator::retry, 60, 3, 0},
+             {"change_hook", &Generator::change_hook, 50, 1, 2},
              {"pause_or_resume", &Generator::pause_or_resume, 40, 1, 0},
              {"patch_state", &Generator::patch_state, 50, 1, 0},
              {"start_job", &Generator::start_job, 35, 1, 0},
@@ -221,7 +226,7 @@ class Generator {
     operation.set_kind(kind);
     if (kind >= Operation::INVOCATION) {
       operation.set_pick(one_in(3) ? below(8) : 0);
-      operation.set_unfinished(kind != Operation::RESTART && one_in(2));
+      operation.set_unfinished(kind != Operation::RESTART && kind != Operation::RETRY && one_in(2));
     }
     return operation;
   }
@@ -283,6 +288,38 @@ class Generator {
 
   void restart() { add(Operation::RESTART).set_from(below(4)); }
 
+  void retry() {
+    if (one_in(2)) add(Operation::INVOCATION).set_request(one_of({"cancel", "kill"}));
+    at_us_ += scaled(100, 200'000);
+    Operation& operation = add(one_in(6) ? Operation::JOB : Operation::RETRY);
+    if (one_in(3)) operation.set_from(1 + below(6));
+    operation.set_force(one_in(3));
+    if (operation.kind() == Operation::RETRY) return;
+    operation.set_request("retry");
+    operation.mutable_target()->set_service(target_.service());
+  }
+
+  // The target may fail or pause too, which must start no further hook.
+  void change_hook() {
+    const std::string path = fmt::format("/hooks/hook{}", below(2));
+    if (!is_setup_ && one_in(3)) return add_admin("DELETE " + path);
+    const text::Target callee = draw_target(any_handler());
+    const std::string key = callee.key().empty() ? "" : "/" + callee.key();
+    const bool is_echo = handler_of(callee).is_workflow_run() || one_in(2);
+    const std::string handler = one_in(3) ? target_.handler() : "*";
+    nlohmann::json body = {
+        {"source", (one_in(2) ? target_.service() : "*") + "/" + handler},
+        {"target", is_echo ? "Echo/echo" : callee.service() + key + "/" + callee.handler()}};
+    for (const char* event : {"failed", "paused", "killed"}) {
+      if (!one_in(3)) body["on"].push_back(event);
+    }
+    if (!body.contains("on") || one_in(2)) {
+      body["on"].push_back("overdue");
+      body["after"] = fmt::format("{}ms", scaled(1000, 5000));
+    }
+    add_admin("PUT " + path, body);
+  }
+
   void query() {
     const auto kind = one_in(2) ? Operation::QUERY_INVOCATIONS : Operation::QUERY_STATE;
     text::Target& target = *add(kind).mutable_target();
@@ -295,6 +332,7 @@ class Generator {
     Operation& operation = add(Operation::JOB);
     if (one_in(2)) operation.set_delay_ms(scaled(1, 2000));
     operation.set_request(one_of({"cancel", "kill", "pause", "resume", "purge", "purge-journal"}));
+    if (one_in(4)) operation.set_rate(scaled(20, 2000));
     operation.mutable_target()->set_service(target_.service());
   }
 
@@ -378,6 +416,7 @@ class Generator {
   Dice dice_;
   Choices* const choices_;
   const bool has_scopes_ = !choice("scopes").one_in(3);
+  const bool has_labels_ = !choice("labels").one_in(3);
   const std::uint32_t keys_ = choice("keys").scaled(1, 8);
   const std::uint32_t bytes_max_ = choice("small_payloads").one_in(2) ? 100 : 20'000;
   Application application_;

@@ -22,6 +22,9 @@ nlohmann::json declaration(const std::string& name, const text::HandlerOptions& 
   put("eagerStateKeysWhitelist", options.has_eager_key(),
       nlohmann::json::array({options.eager_key()}));
   put("enableLazyState", options.has_lazy_state(), options.lazy_state());
+  if (options.has_failure_retention_ms())
+    json["metadata"]["perdure.failure_retention"] =
+        std::to_string(options.failure_retention_ms()) + "ms";
   return json;
 }
 

@@ -17,7 +17,7 @@ using wire::Combinator;
 using wire::MessageType;
 
 // A step fails with `conflict` if the invocation is cancelled, and with `cancelled` if the attempt
-// is over. The failure of a callee does not end the program.
+// is over. The failure of a callee ends the program only with `must_succeed`.
 class Program {
  public:
   Program(io::World& world, Dialogue& dialogue, const DeclaredHandler& declared, Audit& audit,
@@ -32,6 +32,7 @@ class Program {
     for (const Step& step : declared_.handler.step()) {
       if (step.kind() == Step::FAIL) return dialogue_.output_failure(terminal_error_status, id);
       Result<void> done = take(step);
+      if (has_failed_) return dialogue_.output_failure(terminal_error_status, id);
       if (!done && done.error().code == Code::conflict) {
         return dialogue_.output_failure(409, "cancelled");
       }
@@ -47,6 +48,7 @@ class Program {
       case Step::RUN: return run_closure(step);
       case Step::SLEEP: return sleep(step);
       case Step::ERROR: return fail_twice(step);
+      case Step::FAIL_ONCE: return fail_once();
       case Step::GET: return get(step.name());
       case Step::KEYS: return list_keys();
       case Step::SET: return dialogue_.set(step.name(), value_of(step));
@@ -100,6 +102,17 @@ class Program {
     std::optional<Duration> delay;
     if (step.ms() > 0) delay = std::chrono::milliseconds(step.ms());
     return dialogue_.give_up("the program has an ERROR step", delay);
+  }
+
+  Result<void> fail_once() {
+    return end_on_failure(dialogue_.run("once", [this] {
+      return ++errors_[{dialogue_.start().debug_id, step_number_}] == 1 ? "!" : "repaired";
+    }));
+  }
+
+  Result<void> end_on_failure(const Result<std::string>& result) {
+    has_failed_ = !result && ignore_value(result);
+    return ignore_value(result);
   }
 
   Result<void> get(const std::string& key) {
@@ -163,6 +176,7 @@ class Program {
                  .key = target.key(),
                  .invocation_id_notification_idx = callee_.completion};
     if (!target.idempotency_key().empty()) call.idempotency_key = target.idempotency_key();
+    if (!target.label().empty()) call.headers.push_back({"x-perdure-label", target.label()});
     if (dialogue_.version() < 7) return call;
     if (!target.scope().empty()) call.scope = target.scope();
     if (!target.limit_key().empty()) call.limit_key = target.limit_key();
@@ -173,7 +187,9 @@ class Program {
     auto command = call_of<wire::CallCommand>(step);
     command.result_completion_id = dialogue_.new_completion();
     TRY_VOID(dialogue_.command("call", MessageType::call_command, command));
-    return await_or_defer(step, command.result_completion_id);
+    TRY_VOID(await_or_defer(step, command.result_completion_id));
+    if (step.async() || !step.must_succeed()) return {};
+    return end_on_failure(dialogue_.await({command.result_completion_id}));
   }
 
   Result<void> send(const Step& step) {
@@ -232,6 +248,7 @@ class Program {
   Audit& audit_;
   ErrorCounts& errors_;
   int step_number_ = 0;
+  bool has_failed_ = false;
   const text::Target* callee_target_ = nullptr;
   Dialogue::Awaited callee_ = {};       // has the id of the last one
   std::vector<std::uint32_t> pending_;  // the completions of asynchronous steps

@@ -14,7 +14,7 @@ namespace perdure::sim::generator {
 
 inline constexpr int terminal_error_status = 422;  // of a FAIL step
 
-// How often each ERROR step has been reached, by invocation and step.
+// How often each ERROR or FAIL_ONCE step has been reached, by invocation and step.
 using ErrorCounts = std::map<std::pair<std::string, int>, int>;
 
 // Precondition: `dialogue` has begun.

@@ -247,6 +247,7 @@ class GeneratedWorkload final : public ClusterWorkload {
       if (!state->live.empty()) return state->live.begin()->first.text();
       if (!state->outbox.empty()) return "an outbox";
       if (!state->schedules.empty()) return "a schedule";
+      if (!has_current_hooks(*state, schemas_->latest())) return "the copy of the hooks";
       if (!has_expired_all(*state, schemas_->latest(), now)) return "state expiry";
     }
     return "";
