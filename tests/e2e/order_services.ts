@@ -41,6 +41,11 @@ const invoice = restate.service({
     forward: async (ctx: restate.Context) => {
       await ctx.genericCall({ service: "Invoice", method: "pay", parameter: new Uint8Array() });
     },
+    place: async (ctx: restate.Context) => {
+      const parameter = new TextEncoder().encode('{"orderId": "A"}');
+      await ctx.genericCall({ service: "Order", key: ctx.rand.uuidv4(), method: "run", parameter,
+        headers: { "content-type": "application/json" } });
+    },
     book: async (ctx: restate.Context) => {
       await ctx.run("charge", () => mark("charge", {}));
       try {

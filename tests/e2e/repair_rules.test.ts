@@ -69,6 +69,17 @@ test("a retry is refused where it would be wrong", async (t) => {
   assert.equal((await orders.attach(stale)).body, 1);
 });
 
+test("a failed callee is retried with its caller, and does not charge again", async (t) => {
+  const orders = await Orders.of(t);
+  await orders.fail("/Invoice/place");
+  await orders.deploy(2);
+  const job = await runJob(orders, { action: "retry", filter: FAILED });
+  assert.deepEqual([job.matched, job.succeeded, job.failed], [2, 1, 0]);
+  await orders.have(2, `${SUCCEEDED} AND retries_in_place = 1`);
+  assert.deepEqual(orders.marks("charge"), orders.marks("ship"));
+  assert.equal(orders.marks("charge").length, 1);
+});
+
 test("failure_retention keeps a failure that would otherwise have no journal", async (t) => {
   const orders = await Orders.of(t);
   await orders.admin("PATCH", "/services/Order", { journal_retention: "0s" });
