@@ -14,6 +14,8 @@
 namespace perdure::admin {
 namespace {
 
+constexpr std::array hook_events = {wire::HookEvent::failed, wire::HookEvent::paused,
+                                    wire::HookEvent::killed, wire::HookEvent::overdue};
 constexpr std::size_t hook_name_bytes_max = 128, hook_text_bytes_max = 1024;
 constexpr std::chrono::milliseconds hook_after_min = std::chrono::seconds(1);
 constexpr std::chrono::milliseconds hook_after_max = std::chrono::days(3650);
@@ -68,8 +70,8 @@ Result<void> take_events(wire::Hook& hook, const nlohmann::json& on) {
     words.push_back(on[i].is_string() ? on[i].get<std::string>() : on[i].dump());
   for (const std::string& word : words) {
     const auto name = [](wire::HookEvent event) { return wire::name_of(event); };
-    const auto* const event = std::ranges::find(wire::hook_events, wire::keyword_of(word), name);
-    if (event == wire::hook_events.end())
+    const auto* const event = std::ranges::find(hook_events, wire::keyword_of(word), name);
+    if (event == hook_events.end())
       return fail(Code::invalid, expected + ", not '" +
                                      wire::utf8_text(word.substr(0, hook_name_bytes_max)) + "'");
     hook.events |= wire::Hook::bit_of(*event);
@@ -121,7 +123,7 @@ OrRefused<wire::Target> hook_target(const std::string& text, const wire::Schema&
 
 nlohmann::ordered_json hook_json(const wire::Hook& hook, const wire::Schema& schema) {
   nlohmann::ordered_json view{{"name", hook.name}, {"source", hook.service + "/" + hook.handler}};
-  for (const wire::HookEvent event : wire::hook_events) {
+  for (const wire::HookEvent event : hook_events) {
     if (hook.reports(event)) view["on"].push_back(wire::name_of(event));
   }
   if (hook.reports(wire::HookEvent::overdue)) view["after"] = wire::duration_text(hook.after);

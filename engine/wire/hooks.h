@@ -2,7 +2,6 @@
 // and each partition has a copy (engine/processor/hooks.h). All of it needs `invocation_hooks`.
 #pragma once
 
-#include <array>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -20,8 +19,6 @@ struct Invoke;  // command.h
 inline constexpr std::size_t hooks_max = 64;
 
 enum class HookEvent : std::uint8_t { failed = 0, paused = 1, killed = 2, overdue = 3 };
-inline constexpr std::array hook_events = {HookEvent::failed, HookEvent::paused, HookEvent::killed,
-                                           HookEvent::overdue};
 std::string_view name_of(HookEvent event);
 
 struct Hook {

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "engine/wire/journal_steps.h"
+#include "engine/wire/scope.h"
 #include "tests/support/script_fields.h"
 
 namespace perdure::admin {
@@ -174,6 +175,4 @@ class Driver {
 }  // namespace
 }  // namespace perdure::admin
 
-int main(int argc, char** argv) {
-  return tests::script_main(argc, argv, perdure::admin::Driver());
-}
+int main(int argc, char** argv) { return tests::script_main(argc, argv, perdure::admin::Driver()); }

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "engine/backup/ownership.h"
+#include "engine/backup/window.h"
 #include "engine/cluster/joining.h"
 #include "engine/cluster/layout.h"
 #include "engine/cluster/loss_reports.h"
@@ -27,6 +28,7 @@
 #include "engine/raft/message.h"
 #include "engine/registry/schema_parts.h"
 #include "engine/tables/history.h"
+#include "engine/tables/hooks.h"
 #include "engine/tables/rows.h"
 #include "engine/tables/snapshots.h"
 #include "engine/tables/state_ttl.h"
@@ -230,6 +232,8 @@ TEST(Corpus, WhatWasWrittenIsRead) {
   KIND(cluster::WriteMarks);
   KIND(cluster::LossReports);
   KIND(backup::Ownership);
+  KIND(backup::TimedPoint);
+  KIND(tables::HooksRow);
 #undef KIND
   EXPECT_EQ(missing, "") << "to be added to tests/engine/node/corpus/release_1.txt";
 }

@@ -24,7 +24,7 @@ TEST(HandlerMetrics, LabelTheFirstHandlersOfTheSchemaAndFoldTheRest) {
       trace.counts.at(R"x(invocation.attempt_failures{service="(other)",handler="(other)"})x"), 2U);
   EXPECT_EQ(trace.counts.at(R"(invocation.attempt_failures{service="S",handler="h0"})"), 1U);
   EXPECT_EQ(trace.counts.at(R"(invocation.attempt_failures{service="S",handler="h499"})"), 0U);
-  EXPECT_EQ(trace.counts.size(), 6 * (HandlerMetrics::handlers_max + 1));
+  EXPECT_EQ(trace.counts.size(), 7 * (HandlerMetrics::handlers_max + 1));
 }
 
 }  // namespace

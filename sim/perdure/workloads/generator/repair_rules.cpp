@@ -33,8 +33,8 @@ bool is_settled(const JournalEntry& entry) {
 
 void RepairRules::follow(const CommittedRecord& committed) {
   const reference::Effects& effects = committed.model->effects();
-  has_seen_upgrade_ |=
-      !effects.arrivals.empty() && committed.model->feature_level() < wire::invocation_labels;
+  const bool may_call = !effects.invocations.empty() || !effects.messages.empty();
+  has_seen_upgrade_ |= may_call && committed.model->feature_level() < wire::invocation_labels;
   for (const reference::Arrival& arrival : effects.arrivals) {
     if (arrival.is_new) failed_journals_.erase(arrival.request.id);
     check_labels(arrival.request);
