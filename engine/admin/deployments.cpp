@@ -200,13 +200,40 @@ void note_shrinking_delays(const wire::Deployment& deployment, ordered_json& vie
   }
 }
 
-void note_capped_journals(const wire::Deployment& deployment, const Options& options,
-                          ordered_json& view) {
+void note_ineffective_options(const wire::Deployment& deployment, const Options& options,
+                              ordered_json& view) {
   for (const wire::Service& service : deployment.services) {
     for (const std::string& notice : capped_journals(service, options.handler_defaults))
       view["info"].push_back({{"message", notice}});
+    for (const std::string& notice : unknown_settings(service))
+      view["info"].push_back({{"message", notice}});
   }
 }
+
+// Compares the schema before and after a deployment has declared its services.
+class RevisionNotices {
+ public:
+  explicit RevisionNotices(const Call& call) : call_(call) {
+    // If this fails, so does the change.
+    (void)call.needs.registry.read([this](const wire::Schema& schema) {
+      handlers_ = offered_handlers(schema);
+      patched_ = patched_options(schema);
+    });
+  }
+
+  std::vector<std::string> after(const wire::Schema& schema, wire::DeploymentId id) const {
+    std::vector<std::string> notices = removed_handler_notices(call_, handlers_, schema);
+    for (const wire::Service& revision : schema.find_deployment(id)->services)
+      std::ranges::move(inheritance_notices(schema, revision, patched_),
+                        std::back_inserter(notices));
+    return notices;
+  }
+
+ private:
+  const Call& call_;
+  std::vector<std::string> handlers_;
+  PatchedOptions patched_;
+};
 
 enum class Update : std::uint8_t { none, address, services };
 
@@ -223,18 +250,19 @@ Reply described(const wire::Schema& schema, wire::DeploymentId id, const Options
                              "The deployment keeps its registered services, handlers and options. "
                              "Set 'overwrite' to replace them with those that it serves now."}});
   }
-  if (update == Update::services) note_capped_journals(whole, options, view);
+  if (update == Update::services) note_ineffective_options(whole, options, view);
   if (update != Update::none) note_shrinking_delays(*found, view);
   for (const std::string& notice : notices) view["info"].push_back({{"message", notice}});
   return json_reply(200, view);
 }
 
 Reply updated(const Call& call, wire::DeploymentId id, DeploymentUpdate wanted, Update update) {
-  const std::vector<std::string> handlers_before = offered_handlers(call);
+  const RevisionNotices notices(call);
   const auto schema = call.needs.registry.update(id, std::move(wanted));
   if (!schema) return refused(schema.error());
-  return described(*schema, id, call.options, update,
-                   removed_handler_notices(call, handlers_before, *schema));
+  return described(
+      *schema, id, call.options, update,
+      update == Update::services ? notices.after(*schema, id) : std::vector<std::string>());
 }
 
 // An update cannot change `metadata` or `auth`, but a client may send back what it has read.
@@ -316,7 +344,7 @@ MaybeReply create_deployment(Call& call) {
     wanted.traffic_share = *share;
   }
 
-  const std::vector<std::string> handlers_before = offered_handlers(call);
+  const RevisionNotices notices(call);
   const auto registered = call.needs.registry.add(wanted);
   if (!registered) return refused(registered.error());
   if (is_old && !registered->created && !force) {
@@ -329,10 +357,11 @@ MaybeReply create_deployment(Call& call) {
     view["info"].push_back({{"message", already_registered(wanted, stored)}});
   }
   note_shrinking_delays(stored, view);
-  note_capped_journals(stored, call.options, view);
-  for (const std::string& notice :
-       removed_handler_notices(call, handlers_before, registered->schema))
-    view["info"].push_back({{"message", notice}});
+  note_ineffective_options(stored, call.options, view);
+  if (registered->created || force) {
+    for (const std::string& notice : notices.after(registered->schema, stored.id))
+      view["info"].push_back({{"message", notice}});
+  }
   Reply reply = json_reply(registered->created || is_old ? 201 : 200, view);
   reply.response.headers.push_back(
       {.name = "location", .value = "deployments/" + registered->deployment.text()});

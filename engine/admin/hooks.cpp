@@ -14,8 +14,9 @@
 namespace perdure::admin {
 namespace {
 
-constexpr std::array hook_events = {wire::HookEvent::failed, wire::HookEvent::paused,
-                                    wire::HookEvent::killed, wire::HookEvent::overdue};
+constexpr std::array<wire::HookEvent, 4> hook_events = {
+    wire::HookEvent::failed, wire::HookEvent::paused, wire::HookEvent::killed,
+    wire::HookEvent::overdue};
 constexpr std::size_t hook_name_bytes_max = 128, hook_text_bytes_max = 1024;
 constexpr std::chrono::milliseconds hook_after_min = std::chrono::seconds(1);
 constexpr std::chrono::milliseconds hook_after_max = std::chrono::days(3650);
@@ -87,6 +88,8 @@ Result<void> take_after(wire::Hook& hook, const nlohmann::json& body) {
                           : "missing field `after`, which says when an invocation is overdue");
   }
   if (!has_after) return {};
+  if (!body["after"].is_string())
+    return fail(Code::invalid, "after: expected a duration with a unit, such as \"60s\"");
   TRY(text, hook_text(body, "after"));
   const Result<std::chrono::milliseconds> after = wire::duration_value(text);
   if (!after) return fail(Code::invalid, "after: " + after.error().detail);

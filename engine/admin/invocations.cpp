@@ -63,7 +63,7 @@ Reply restarted_reply(const wire::InvocationId& id) {
 // Entries are counted from 0, the input; without a word it is only that.
 std::variant<Reply, std::uint64_t> last_entry_taken(const Call& call) {
   const auto said = query_parameter(call.query, "from");
-  if (!said) return std::uint64_t{0};
+  if (!said || wire::keyword_of(*said) == "start") return std::uint64_t{0};
   const Result<std::uint64_t> from = wire::integer_value(*said);
   if (from ? !std::in_range<std::uint32_t>(*from) : from.error().detail.ends_with("too large")) {
     return plain(400,

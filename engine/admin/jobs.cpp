@@ -87,6 +87,7 @@ Result<std::string> job_from_in(const nlohmann::json& value, Action action) {
   std::string word = wire::keyword_of(text);
   if (word != "failed" && word != "start") return std::to_string(from->value());
   if (action == retry_action) return word;
+  if (word == "start") return "0";
   return fail(Code::invalid, "from: a restart takes the index of the last journal entry to keep");
 }
 

@@ -1,7 +1,11 @@
 #include "engine/admin/option_notices.h"
 
+#include <algorithm>
 #include <map>
+#include <set>
 
+#include "engine/wire/failure_retention.h"
+#include "engine/wire/labels.h"
 #include "engine/wire/new_invocation.h"
 #include "engine/wire/read_mode.h"
 #include "engine/wire/time_text.h"
@@ -91,6 +95,56 @@ std::vector<std::string> overridden_options(const wire::Service& service,
       notices.add(override_notice("reads", wire::name_of(mode)), handler);
   }
   return notices.messages(service);
+}
+
+std::vector<std::string> unknown_settings(const wire::Service& service) {
+  std::set<std::string> keys;
+  const auto collect = [&keys](const std::vector<wire::KeyValue>& metadata) {
+    for (const auto& [key, value] : metadata) {
+      if (key.starts_with("perdure.") && !key.starts_with(wire::label_path_prefix) &&
+          key != wire::failure_retention_key && key != wire::read_mode_key)
+        keys.insert(key);
+    }
+  };
+  collect(service.metadata);
+  for (const wire::Handler& handler : service.handlers) collect(handler.metadata);
+  std::vector<std::string> notices;
+  notices.reserve(keys.size());
+  for (const std::string& key : keys) {
+    notices.push_back("The metadata '" + key + "' of '" + service.name +
+                      "' has no effect. The settings are perdure.label.NAME, "
+                      "perdure.failure_retention and perdure.reads.");
+  }
+  return notices;
+}
+
+PatchedOptions patched_options(const wire::Schema& schema) {
+  PatchedOptions all;
+  for (const wire::Service& service : schema.services) {
+    if (!service.patched.empty()) all[service.name] = service.patched;
+  }
+  return all;
+}
+
+std::vector<std::string> inheritance_notices(const wire::Schema& schema,
+                                             const wire::Service& revision,
+                                             const PatchedOptions& before) {
+  std::vector<std::string> notices;
+  std::string reset;
+  if (const auto patched = before.find(revision.name); patched != before.end()) {
+    for (const std::string& name : patched->second) {
+      if (std::ranges::count(revision.patched, name) == 0)
+        reset += (reset.empty() ? "" : ", ") + name;
+    }
+  }
+  if (!reset.empty()) {
+    notices.push_back("This revision of '" + revision.name + "' resets the patched " + reset +
+                      ". A patch with \"keep\": true also holds for later revisions.");
+  }
+  const wire::Service* service = schema.find_service(revision.name);
+  if (service != nullptr && service->kept && service->kept->options.ingress_private == true)
+    notices.push_back("'" + revision.name + "' stays private, as it was patched.");
+  return notices;
 }
 
 }  // namespace perdure::admin

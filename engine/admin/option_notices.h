@@ -1,6 +1,7 @@
 // Messages for `info` about options of a service that have less effect than their values suggest.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -16,5 +17,16 @@ std::vector<std::string> capped_journals(const wire::Service& service,
 // A handler's own option wins over its service's. `service` already has the patch.
 std::vector<std::string> overridden_options(const wire::Service& service,
                                             const wire::ServicePatch& patch);
+
+// The server ignores a metadata key that is not one of its settings.
+std::vector<std::string> unknown_settings(const wire::Service& service);
+
+// By service: the patched options that a new revision would reset.
+using PatchedOptions = std::map<std::string, std::vector<std::string>>;
+PatchedOptions patched_options(const wire::Schema& schema);
+// What a deployment's new revision has lost or taken over of earlier patches.
+std::vector<std::string> inheritance_notices(const wire::Schema& schema,
+                                             const wire::Service& revision,
+                                             const PatchedOptions& before);
 
 }  // namespace perdure::admin

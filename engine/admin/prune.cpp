@@ -41,8 +41,14 @@ OrRefused<bool> is_dry_run(const nlohmann::json& body) {
   return body.contains("dry_run") && body["dry_run"] == true;
 }
 
-// A canary with a share of 0 counts too.
+// A canary with a share of 0 counts too, and so does the last deployment with a hook's target.
 bool receives_new_invocations(const wire::Schema& schema, const wire::Deployment& deployment) {
+  const auto calls_it = [&](const wire::Hook& hook) {
+    return std::ranges::count(
+               fallback_deployments(schema, hook.target.service, hook.target.handler),
+               deployment.id) > 0;
+  };
+  if (std::ranges::any_of(schema.hooks, calls_it)) return true;
   return std::ranges::any_of(deployment.services, [&](const wire::Service& revision) {
     const wire::Service* service = schema.find_service(revision.name);
     return service != nullptr && (service->deployment == deployment.id ||

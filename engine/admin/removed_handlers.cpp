@@ -55,14 +55,12 @@ std::vector<wire::DeploymentId> fallback_deployments(const wire::Schema& schema,
   return ids;
 }
 
-std::vector<std::string> offered_handlers(const Call& call) {
+std::vector<std::string> offered_handlers(const wire::Schema& schema) {
   std::vector<std::string> names;
-  (void)call.needs.registry.read([&names](const wire::Schema& schema) {
-    for (const wire::Service& service : schema.services) {
-      for (const wire::Handler& handler : service.handlers)
-        names.push_back(service.name + "/" + handler.name);
-    }
-  });
+  for (const wire::Service& service : schema.services) {
+    for (const wire::Handler& handler : service.handlers)
+      names.push_back(service.name + "/" + handler.name);
+  }
   return names;
 }
 

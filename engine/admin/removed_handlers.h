@@ -18,7 +18,6 @@ std::vector<wire::DeploymentId> fallback_deployments(const wire::Schema& schema,
 std::vector<std::string> removed_handler_notices(const Call& call,
                                                  const std::vector<std::string>& handlers_before,
                                                  const wire::Schema& after);
-// Parks. "Service/handler" for each that the schema offers now. Empty if it cannot be read.
-std::vector<std::string> offered_handlers(const Call& call);
+std::vector<std::string> offered_handlers(const wire::Schema& schema);  // "Service/handler"
 
 }  // namespace perdure::admin

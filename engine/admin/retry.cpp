@@ -13,6 +13,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/probe.h"
 #include "engine/io/clock.h"
+#include "engine/io/fibers.h"
 #include "engine/io/random.h"
 #include "engine/wire/labels.h"
 #include "engine/wire/new_invocation.h"
@@ -25,6 +26,7 @@ namespace {
 
 constexpr std::size_t unsettled_callees_max = 10'000, callee_depth_max = 16;
 constexpr int retry_plans_max = 3;
+constexpr Duration job_wait_max = std::chrono::seconds(10);
 
 class RetryCall {
  public:
@@ -36,20 +38,31 @@ class RetryCall {
             (call.fixed != nullptr ? call.fixed->id.low : call.needs.random.draw("admin.retry")) |
             1) {}
 
-  // Apply drops a Retry whose facts have changed, and the next round then finds the reason.
+  // Apply drops a Retry whose facts have changed, and the next round then finds the reason. A job
+  // also waits for a busy object, which its own earlier retries may hold.
   MaybeReply run() {
+    io::Fibers& fibers = call_.needs.fibers;
+    const bool is_job = call_.fixed != nullptr && !call_.is_dry_run;
+    const Instant waits_until = fibers.now() + (is_job ? job_wait_max : Duration());
+    const WallTime listed_at = is_job ? call_.fixed->time : WallTime::max();
     for (int plans = 0;; ++plans) {
       const Result<Look> look = read_stage(call_, request_.id);
       const bool is_gone = !look && look.error().code == Code::not_found;
       if (is_gone) return unknown_invocation(request_.id);
       if (!look) return unavailable(look.error());
       if (look->repair && look->repair->retry_token == token_) return empty(200);
+      if (plans > 0 && look->repair && look->repair->retried_at >= listed_at)
+        return refused(conflict("another request has retried it meanwhile.").error());
       PROBE_IF(plans > 0, "admin.retry_overtaken");
       OrRefused<wire::Retry> retry = plan(*look);
-      if (!retry) return refused(retry.error());
+      const bool may_wait = fibers.now() < waits_until;
+      if (!retry && retry.error().code == object_is_busy && may_wait) {
+        if (!fibers.sleep_until(fibers.now() + call_.options.retry_pause)) return std::nullopt;
+        continue;
+      }
+      if (!retry) return refused(retry.error().status, retry.error().message);
       if (call_.is_dry_run) return empty(200);
-      // A job has one request id for this invocation, and has used it.
-      if (plans == (call_.fixed != nullptr ? 1 : retry_plans_max))
+      if (plans >= retry_plans_max && !may_wait)
         return refused(conflict("it or its object changed meanwhile. Try again.").error());
       const Result<Submitted> submitted =
           submit_command(call_, request_.id.partition_key, {std::move(*retry)});
@@ -57,6 +70,7 @@ class RetryCall {
         return refused(too_long(submitted.error()).error());
       if (!submitted) return unavailable(submitted.error());
       if (submitted->began) return empty(200);
+      call_.fixed = nullptr;  // A job's request id is used up. The token prevents a second retry.
     }
   }
 
@@ -76,6 +90,20 @@ class RetryCall {
     return refusal(503, "a partition is not available: " + error.detail);
   }
 
+  // A failed caller may be retried too, and both retries together could do the work twice.
+  OrRefused<void> check_consumer(const Look& look) const {
+    const std::string why =
+        "a caller has received its failure, and would not receive the new result. ";
+    if (look.invoked_by) {
+      const Result<Look> caller = read_stage(call_, *look.invoked_by);
+      if (!caller && caller.error().code != Code::not_found) return unread(caller.error());
+      if (caller && caller->has_failed)
+        return conflict(why + "Retry " + look.invoked_by->text() + " instead.");
+    }
+    if (request_.is_forced) return {};
+    return conflict(why + "To retry it anyway, add force=true.");
+  }
+
   OrRefused<void> check_status(const Look& look) const {
     if (look.stage == Stage::paused) return conflict("it is paused. Resume it instead.");
     if (look.stage != Stage::completed) return conflict("it has not completed.");
@@ -84,10 +112,7 @@ class RetryCall {
       return conflict("it failed before the upgrade, so it is unknown whether its caller " +
                       look.invoked_by->text() + " has received the failure.");
     }
-    if (look.repair && look.repair->is_consumed) {
-      return conflict("a caller has received its failure, and would not receive the new result." +
-                      (look.invoked_by ? " Retry " + look.invoked_by->text() + " instead." : ""));
-    }
+    if (look.repair && look.repair->is_consumed) TRY_VOID(check_consumer(look));
     const Result<std::string> superseded = why_superseded(call_, request_.id, look);
     if (!superseded) return unread(superseded.error());
     if (!superseded->empty()) return conflict(*superseded);
@@ -100,7 +125,9 @@ class RetryCall {
     if (!past) return unread(past.error());
     if (!past->failure) return conflict("it has succeeded.");
     callees_read_ = 0;
-    return plan(request_, *past, /*depth=*/0);
+    TRY(retry, plan(request_, *past, /*depth=*/0));
+    retry.may_be_consumed = request_.is_forced && look.repair && look.repair->is_consumed;
+    return std::move(retry);
   }
 
   OrRefused<wire::Retry> plan(RetryRequest request, const Past& past, std::size_t depth) {
@@ -123,9 +150,13 @@ class RetryCall {
       if (callee.empty()) continue;
       if (depth == callee_depth_max)
         return refusal(413, "its failed calls are nested more than 16 deep.");
-      TRY(nested,
-          plan({.id = callee.key(), .is_forced = request.is_forced}, callee.mapped(), depth + 1));
-      step.callee_retry = wire::encode(nested);
+      auto nested =
+          plan({.id = callee.key(), .is_forced = request.is_forced}, callee.mapped(), depth + 1);
+      if (!nested && depth == 0 && nested.error().status == 409)
+        nested.error().message +=
+            " It is a callee. To make the call anew, give the call's entry as 'from'.";
+      if (!nested) return nested;
+      step.callee_retry = wire::encode(*nested);
     }
     // A callee may be of a service that the given deployment lacks.
     const Destination to = depth > 0 && to_.given ? Destination{.newest = true} : to_;
@@ -149,9 +180,11 @@ class RetryCall {
     if (look->invoked_by != caller) return CalleeStatus::failed;
     if (look->repair && look->repair->restarted_as)
       return conflict("its callee " + id.text() + " was restarted as " +
-                      look->repair->restarted_as->text() + ". Purge the callee to call it again.");
+                      look->repair->restarted_as->text() +
+                      ". To call it again, purge it and add force=true.");
     Result<Past> past = read_past(call_, id, whole_journal);
     if (!past) return unread(past.error());
+    if (past->journal.empty() && !has_fixed_id) return CalleeStatus::gone;
     if (!past->failure || !is_retried_with_caller(*past, has_fixed_id)) return CalleeStatus::failed;
     retried.emplace(id, std::move(*past));
     return CalleeStatus::retried;

@@ -61,15 +61,20 @@ class RetryPlanner {
       : request_(request),
         past_(past),
         journal_(past.journal),
-        failure_(journal_.failure_point(past.failure.value())) {}
+        failure_(journal_.failure_point(past.failure.value())),
+        from_(request.from) {}
 
   OrRefused<wire::Retry> plan() {
     if (past_.journal.empty()) {
       return refusal(410,
                      "its journal is no longer kept. Set failure_retention to keep it longer.");
     }
-    if (request_.from) {
-      TRY_VOID(take_given_cut(*request_.from));
+    // Keeping a compensation only makes it fail again, but discarding a step could repeat it.
+    if (!from_ && request_.is_forced && failure_.is_guess &&
+        first_effect_from(failure_.index) != nullptr)
+      from_ = end();
+    if (from_) {
+      TRY_VOID(take_given_cut(*from_));
     } else {
       find_cut();
     }
@@ -85,9 +90,11 @@ class RetryPlanner {
     if (!request_.is_forced) TRY_VOID(expect_state(retry));
     if (past_.target.handler_type == wire::HandlerType::exclusive && past_.is_locked &&
         retry.depends_on_object()) {
-      return refusal(409,
-                     "another invocation holds its object, and may change what the kept steps rely "
-                     "on. Try again when the object is idle.");
+      auto busy = refusal(409,
+                          "another invocation holds its object, and may change what the kept steps "
+                          "rely on. Try again when the object is idle.");
+      busy.error().code = object_is_busy;
+      return busy;
     }
     return retry;
   }
@@ -101,28 +108,42 @@ class RetryPlanner {
 
   std::uint32_t size() const { return static_cast<std::uint32_t>(journal_.frames().size()); }
 
+  std::uint32_t end() const {
+    const JournalStep& last = journal_.steps().back();
+    return last.command.header.type == MessageType::output_command ? last.index : size();
+  }
+
+  const JournalStep* first_effect_from(std::uint32_t index) const {
+    const auto found = std::ranges::find_if(journal_.steps(), [index](const JournalStep& step) {
+      return step.index >= index && has_effect(step);
+    });
+    return found != journal_.steps().end() ? &*found : nullptr;
+  }
+
   OrRefused<void> take_given_cut(std::uint32_t from) {
     cut_ = std::max(from, 1U);
-    const JournalStep& last = journal_.steps().back();
-    const std::uint32_t end =
-        last.command.header.type == MessageType::output_command ? last.index : size();
-    if (cut_ > end)
-      return refusal(400,
-                     "'from' must be at most " + std::to_string(end) + ", where its journal ends.");
-    if (cut_ == end || wire::is_command(journal_.frames()[cut_].header.type)) return {};
+    if (cut_ > end())
+      return refusal(
+          400, "'from' must be at most " + std::to_string(end()) + ", where its journal ends.");
+    if (cut_ == end() || wire::is_command(journal_.frames()[cut_].header.type)) return {};
     return refusal(
         400, "entry " + std::to_string(cut_) +
                  " is a result or a signal. Give the index of the step that should run again.");
   }
 
   // Steps at the end are discarded, so that the fixed code may replace them. One that other steps
-  // have overtaken, or whose callee goes on, keeps its place and loses only its result.
+  // have overtaken, or whose callee goes on, keeps its place and loses only its result. A
+  // failure after which the handler took no step has not been handled, so it is repeated too.
   void find_cut() {
     cut_ = failure_.index;
     bool is_last = true;
+    std::uint32_t last_step = 0;
     for (const JournalStep& step : std::views::reverse(journal_.steps())) {
       if (step.index >= failure_.index) continue;
-      const bool has_failed = step.has_failed && step.result_at >= failure_.index;
+      last_step = std::max(last_step, step.index);
+      const std::uint32_t unhandled_from = failure_.step != nullptr ? last_step : failure_.index;
+      const bool has_failed =
+          &step == failure_.step || (step.has_failed && step.result_at >= unhandled_from);
       if (has_failed && can_repeat_in_place(step)) repeated_.insert(step.index);
       is_last = is_last && (has_failed || step.is_open()) && !awaits_callee(step);
       if (is_last) cut_ = step.index;
@@ -154,8 +175,7 @@ class RetryPlanner {
 
   bool awaits_callee(const JournalStep& step) const {
     const std::optional<CalleeStatus> status = callee_status(step);
-    return status == CalleeStatus::retried ||
-           (status == CalleeStatus::unfinished_or_succeeded && step.is_open());
+    return status == CalleeStatus::retried || status == CalleeStatus::unfinished_or_succeeded;
   }
 
   bool runs_again(const JournalStep& step) const {
@@ -163,28 +183,41 @@ class RetryPlanner {
   }
 
   OrRefused<void> check_compensations() const {
-    for (const JournalStep& step : journal_.steps()) {
-      if (step.index < std::max(failure_.index, cut_) || !has_effect(step)) continue;
-      PROBE("admin.retry_refused_after_compensation");
-      return refusal(
-          409, "it ran " + described(step) +
-                   " after the failure, which may have undone earlier steps. If it undid "
-                   "nothing, add force=true; the steps after the failure are then discarded.");
+    const JournalStep* effect = first_effect_from(std::max(failure_.index, cut_));
+    if (effect == nullptr) return {};
+    PROBE("admin.retry_refused_after_compensation");
+    const std::string ran = "it ran " + described(*effect) + " after ";
+    if (from_ || !failure_.is_guess) {
+      return refusal(409,
+                     ran +
+                         "the failure, which may have undone earlier steps. If it undid nothing, "
+                         "add force=true; the steps after the failure are then discarded.");
     }
-    return {};
+    return refusal(
+        409, ran +
+                 (failure_.step != nullptr ? "the failure of " + described(*failure_.step)
+                                           : "a cancellation or rejection") +
+                 ", and then ended with another error. If it had recovered, add force=true, which "
+                 "keeps all steps. To repeat an earlier step, also give its entry as 'from'.");
   }
 
   // A call to a workflow, or with an idempotency key, would find the same failed invocation.
   OrRefused<void> check_callees() const {
     for (const JournalStep& step : journal_.steps()) {
       const std::optional<wire::InvocationId> callee = journal_.callee_of(step);
+      if ((step.index < cut_ || !from_) && callee_status(step) == CalleeStatus::gone) {
+        return refusal(409, "the callee of " + described(step) +
+                                " is no longer kept, so it is unknown what that has done. To call "
+                                "it again, add force=true.");
+      }
       if (step.command.header.type != MessageType::call_command || !callee || !runs_again(step) ||
           !has_fixed_id(step, *callee) || !(step.has_failed || step.is_open()))
         continue;
       const CalleeStatus status = status_of(*callee, /*has_fixed_id=*/true);
       if (status != CalleeStatus::failed && status != CalleeStatus::retried) continue;
       return refusal(409, described(step) + " would find its callee " + callee->text() +
-                              " again, which has failed. Purge that invocation first.");
+                              " again, which has failed. Repair that invocation first, or purge it "
+                              "and add force=true.");
     }
     return {};
   }
@@ -222,8 +255,7 @@ class RetryPlanner {
       if (index < cut_) late.see_in_prefix(frame);
       const bool is_early = index < cut_ || late.belongs_to_prefix(frame);
       if (frame.header.type != MessageType::signal_notification) continue;
-      is_kept[index] =
-          request_.from ? is_early : index != failure_.index && !journal_.is_cancel(index);
+      is_kept[index] = from_ ? is_early : index != failure_.index && !journal_.is_cancel(index);
     }
     for (const JournalStep& step : journal_.steps()) {
       is_kept[step.index] = step.index < cut_;
@@ -275,7 +307,7 @@ class RetryPlanner {
     wire::AttemptError error{.code = past_.failure.value().code,
                              .message = shortened(past_.failure.value().message),
                              .stacktrace = shortened(past_.stacktrace)};
-    if (const JournalStep* step = failure_.step) {
+    if (const JournalStep* step = failure_.is_guess ? nullptr : failure_.step) {
       error.command_index = static_cast<std::uint32_t>(step - journal_.steps().data());
       error.command_name = shortened(step->name());
       error.command_type = step->command.header.type;
@@ -287,6 +319,7 @@ class RetryPlanner {
   const Past& past_;
   const wire::JournalSteps journal_;
   const wire::FailurePoint failure_;
+  std::optional<std::uint32_t> from_;
   std::uint32_t cut_ = 1;             // The steps from this index on are discarded.
   std::set<std::uint32_t> repeated_;  // the steps whose failure is discarded
   mutable std::map<wire::InvocationId, CalleeStatus> statuses_;
@@ -296,12 +329,10 @@ class RetryPlanner {
 
 bool is_retried_with_caller(const Past& callee, bool has_fixed_id) {
   const wire::JournalSteps journal(callee.journal);
-  const std::uint32_t failed_at = journal.failure_point(callee.failure.value()).index;
-  bool has_work = false;
-  for (const JournalStep& step : journal.steps() | std::views::filter(has_effect)) {
-    if (step.index >= failed_at) return false;
-    has_work |= !step.has_failed || step.command.header.type != MessageType::run_command;
-  }
+  const bool has_work = std::ranges::any_of(journal.steps(), [](const JournalStep& step) {
+    return has_effect(step) &&
+           (!step.has_failed || step.command.header.type != MessageType::run_command);
+  });
   return !callee.journal.empty() && (has_work || has_fixed_id);
 }
 

@@ -12,24 +12,27 @@
 namespace perdure::admin {
 
 enum class CalleeStatus : std::uint8_t {
-  gone,
+  gone,  // What it has done is unknown.
   failed,
   unfinished_or_succeeded,
   retried,  // It has failed, and is retried in place with its caller.
 };
 
+// Refused::code, if the same request may succeed once the object is idle. It is not for clients.
+inline constexpr std::string_view object_is_busy = "busy";
+
 struct RetryRequest {
   wire::InvocationId id;
   // The index of the first journal entry that is discarded. Absent: from the step that failed.
   std::optional<std::uint32_t> from;
-  bool is_forced = false;  // The operator accepts compensations, changed state and failed callees.
+  bool is_forced = false;  // The operator accepts compensations, changed state and unknown callees.
   // Is called at most once for each callee whose call would otherwise be made again. It has a
   // fixed id if that call would find it again.
   std::function<CalleeStatus(const wire::InvocationId&, bool has_fixed_id)> status_of;
 };
 
 // Whether a failed callee is retried with its caller, instead of being called again. That is so if
-// it has not undone its work, and either has some or has a fixed id.
+// it has had an effect, or has a fixed id.
 bool is_retried_with_caller(const Past& callee, bool has_fixed_id);
 
 // Precondition: `past` has a failure. The caller of this function sets the token, the deployment,

@@ -9,6 +9,7 @@
 #include "engine/schedule/text.h"
 #include "engine/schedule/timetable.h"
 #include "engine/wire/json.h"
+#include "engine/wire/labels.h"
 #include "engine/wire/scope.h"
 #include "engine/wire/time_text.h"
 #include "engine/wire/values.h"
@@ -176,6 +177,9 @@ Result<std::vector<wire::KeyValue>> schedule_headers(const nlohmann::json& body)
                                      std::to_string(schedule_header_bytes_max) + " bytes");
     }
   }
+  if (const Result<wire::Labels> labels = wire::labels_in_headers(headers); !labels)
+    return fail(Code::invalid,
+                "headers: " + std::string(wire::label_header) + ": " + labels.error().detail);
   return headers;
 }
 

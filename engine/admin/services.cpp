@@ -178,15 +178,15 @@ MaybeReply modify_service(Call& call) {
       .reads = read_mode_in(body, wrong),
       .state_ttl = state_ttl_in(body, wrong),
       .failure_retention = span(body, "failure_retention", wrong)};
-  const auto is_public = body.find("public");
-  if (is_public != body.end() && !is_public->is_null()) {
-    if (is_public->is_boolean()) {
-      patch.is_public = is_public->get<bool>();
-    } else {
-      wrong = "public: invalid type, expected a boolean";
-    }
+  for (const auto& [name, flag] : {std::pair("public", &patch.is_public), {"keep", &patch.keep}}) {
+    const json given = body.value(name, json());
+    if (given.is_boolean()) *flag = given.get<bool>();
+    if (!given.is_boolean() && !given.is_null())
+      wrong = std::string(name) + ": invalid type, expected a boolean";
   }
   if (!wrong.empty()) return wrong_shape(wrong);
+  patch.is_recorded = call.needs.uses(wire::kept_patches);
+  if (patch.keep == true && !patch.is_recorded) return needs_upgrade("keep");
   if (patch.failure_retention && !call.needs.uses(wire::repairs))
     return needs_upgrade("failure_retention");
   const auto schema = call.needs.registry.modify(call.parameter(), patch);

@@ -85,7 +85,7 @@ constexpr Shape all_shapes[] = {
     {"ModifyServiceRequest",
      "public? bool, idempotency_retention? text, workflow_completion_retention? text, "
      "journal_retention? text, inactivity_timeout? text, abort_timeout? text, reads? ReadMode, "
-     "state_ttl? text, failure_retention? text"},
+     "state_ttl? text, failure_retention? text, keep? bool"},
     {"ModifyServiceStateRequest",
      "object_key! text, new_state! {[number]}, version? text, scope? text"},
     {"OnMaxAttempts", "Pause | Kill"},

@@ -5,6 +5,7 @@
 #include "engine/admin/invocation_request.h"
 #include "engine/admin/requests.h"
 #include "engine/admin/text.h"
+#include "engine/wire/id_text.h"
 
 namespace perdure::admin {
 namespace {
@@ -58,6 +59,13 @@ MaybeReply signal_invocation(Call& call) {
   Result<wire::Signal> signal = signal_in(std::get<nlohmann::json>(body));
   if (!signal) return refused(400, "Invalid request body: " + signal.error().detail);
   const wire::InvocationId& invocation = signal->id = std::get<wire::InvocationId>(id);
+  const auto* name = std::get_if<std::string>(&signal->signal);
+  if (const auto awakeable = wire::awakeable_id_from_client(name != nullptr ? *name : "")) {
+    if (awakeable->invocation != invocation || awakeable->signal < wire::first_awakeable_signal)
+      return refused(400,
+                     "Invalid request body: name: this is not an awakeable of that invocation");
+    signal->signal = awakeable->signal;
+  }
   const Result<Look> look = read_stage(call, invocation);
   if (!look && look.error().code == Code::not_found) return unknown_invocation(invocation);
   if (!look) return unavailable(look.error());

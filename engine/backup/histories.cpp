@@ -137,7 +137,8 @@ Result<Choice> choose_point(const std::vector<History>& histories, std::string_v
   const std::optional<std::uint64_t> number = number_in(cluster ? text.substr(dash + 1) : text);
   if (number) return choose_numbered(histories, cluster, *number, quoted);
   return fail(Code::invalid,
-              quoted + " is not the name of a restore point" + std::string(see_the_list));
+              quoted + " is not the name of a restore point, or a time like 2027-01-05T09:30:00Z" +
+                  std::string(see_the_list));
 }
 
 }  // namespace perdure::backup

@@ -167,8 +167,10 @@ bool may_block_callee(const wire::Schema& schema, const tables::InvocationRow& r
   const auto is_shared = [&](const wire::Target& callee) {
     return shares_concurrency_limit(schema, row, callee);
   };
-  // The unknown callee may be another invocation like this one.
-  if (row.flow->has_unknown_callee && is_shared(row.target)) return true;
+  // The unknown callee may be another invocation like this one. A retry in place reopens calls
+  // before the invocation has a slot, and so before they can be noted.
+  const bool was_retried = row.repair && row.repair->retries > 0;
+  if ((row.flow->has_unknown_callee || was_retried) && is_shared(row.target)) return true;
   return !row.open_calls.empty() && std::ranges::any_of(row.flow->callees, is_shared);
 }
 

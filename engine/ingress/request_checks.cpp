@@ -11,6 +11,7 @@
 #include "engine/wire/json.h"
 #include "engine/wire/labels.h"
 #include "engine/wire/new_invocation.h"
+#include "engine/wire/schedule.h"
 #include "engine/wire/time_text.h"
 #include "engine/wire/values.h"
 
@@ -20,10 +21,11 @@ namespace {
 constexpr std::string_view limit_key_header = "x-restate-limit-key";
 constexpr std::string_view ingress_path_header = "x-restate-ingress-path";
 
-// Not told to the handler: they concern only this hop, or us.
+// Not told to the handler: they concern only this hop, or only the server may set them.
 bool is_ours(std::string_view name) {
   return name == "connection" || name == "host" || name == idempotency_key_header ||
-         name == "idempotency-expires" || name == ingress_path_header;
+         name == "idempotency-expires" || name == ingress_path_header ||
+         name.starts_with(wire::schedule_name_header);
 }
 
 bool is_visible_ascii(std::string_view value) {

@@ -263,14 +263,14 @@ std::optional<AttemptFailure> Attempt::prepare(Replay& replay, const wire::Deplo
     pin = wire::Pin{.id = id_, .deployment = deployment.id, .protocol_version = version_};
   }
   const bool listens = mode_ == wire::ProtocolMode::bidi_stream;
-  conversation_.emplace(
-      ConversationSetup{.id = id_,
-                        .target = replay.target,
-                        .version = version_,
-                        .listens = listens,
-                        .pin = pin,
-                        .payload_max = shared_.options.message_bytes_max,
-                        .output_type = output_type_of(replay.target, deployment)});
+  conversation_.emplace(ConversationSetup{.id = id_,
+                                          .target = replay.target,
+                                          .version = version_,
+                                          .listens = listens,
+                                          .pin = pin,
+                                          .payload_max = shared_.options.message_bytes_max,
+                                          .output_type = output_type_of(replay.target, deployment),
+                                          .deployment = deployment.id});
   if (const auto known =
           conversation_->opening(replay.frames, replay.entries - replay.rest.entries);
       !known) {

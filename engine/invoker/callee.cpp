@@ -8,6 +8,7 @@
 #include "engine/wire/labels.h"
 #include "engine/wire/new_invocation.h"
 #include "engine/wire/scope.h"
+#include "engine/wire/traffic_split.h"
 
 namespace perdure::invoker {
 namespace {
@@ -85,6 +86,14 @@ std::expected<wire::Callee, AttemptFailure> resolve_callee(const wire::Invocatio
     return refuse("RT0018", "service '" + std::string(request.service) + "' not found");
   }
   const wire::Handler* handler = wire::find_handler(*service, request.handler);
+  if (!handler && request.caller_deployment) {
+    // Older code may call a handler that only its own deployment still has.
+    const wire::Service* own =
+        wire::find_revision(around.schema, *request.caller_deployment, request.service);
+    if (own != nullptr && own->type == service->type)
+      handler = wire::find_handler(*own, request.handler);
+    if (handler != nullptr) service = own;
+  }
   if (!handler) {
     return refuse("RT0018", "handler '" + quoted(request.service, request.handler) + "' not found");
   }

@@ -43,6 +43,7 @@ struct CallRequest {
   std::string_view scope = {}, limit_key = {};  // as the handler gave them; empty: none
   std::span<const wire::KeyValue> headers = {};
   std::string_view input = {};
+  std::optional<wire::DeploymentId> caller_deployment = {};
 };
 
 // Errors: RT0018 (no such service or handler), RT0017 (key or idempotency key do not

@@ -45,7 +45,8 @@ std::expected<wire::Callee, AttemptFailure> callee_of(const T& call, bool answer
                          .scope = call.scope.value_or(""),
                          .limit_key = call.limit_key.value_or(""),
                          .headers = call.headers,
-                         .input = call.parameter},
+                         .input = call.parameter,
+                         .caller_deployment = setup.deployment},
                         around);
 }
 

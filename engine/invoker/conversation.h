@@ -62,6 +62,7 @@ struct ConversationSetup {
   std::optional<wire::Pin> pin;  // due before the first entry; absent: stored already
   std::uint32_t payload_max = 32u << 20;
   std::optional<wire::OutputType> output_type = {};  // as the deployment declares it
+  std::optional<wire::DeploymentId> deployment = {};
 };
 
 class Conversation {

@@ -370,7 +370,8 @@ void Context::let_next_in(const tables::ObjectName& object) {
 
 void Context::finish(Live& live, wire::Outcome outcome, Keep wish, wire::HookEvent if_failed) {
   tables::InvocationRow& row = change(live);
-  const bool keeps_nothing = wish == Keep::nothing && !was_retried(row);
+  const bool keeps_nothing =
+      wish == Keep::nothing && !was_retried(row) && row.retention.failure.count() == 0;
   const wire::Retention retention = retention_after(row.retention, outcome);
   if (const auto* failure = std::get_if<wire::Failure>(&outcome)) {
     report_failure(*this, live, *failure, if_failed);

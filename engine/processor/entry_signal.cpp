@@ -5,11 +5,21 @@
 
 namespace perdure::processor {
 
+namespace {
+
+void local_signal_reads(Gather& gather, const wire::InvocationId& id) {
+  if (!gather.owns(id)) return;
+  gather.notified(id);
+  gather.outcome_of(id);  // A failed invocation keeps the signal.
+}
+
+}  // namespace
+
 void send_signal_reads(Gather& gather, const wire::Entry& entry) {
   const auto send = wire::decode<wire::SendSignalCommand>(entry.payload);
   if (!send) return;
   const auto id = wire::InvocationId::from_text(send->target_invocation_id);
-  if (id && gather.owns(*id)) gather.notified(*id);
+  if (id) local_signal_reads(gather, *id);
 }
 
 void send_signal(Context& context, const wire::SendSignalCommand& send) {
@@ -29,7 +39,7 @@ void complete_awakeable_reads(Gather& gather, const wire::Entry& entry) {
   const auto id = wire::AwakeableId::from_text(complete->awakeable_id);
   if (!id) return;
   if (id->signal == wire::cancel_signal) return gather.ends(id->invocation);
-  if (gather.owns(id->invocation)) gather.notified(id->invocation);
+  local_signal_reads(gather, id->invocation);
 }
 
 void complete_awakeable(Context& context, const wire::CompleteAwakeableCommand& complete) {

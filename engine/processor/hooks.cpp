@@ -58,7 +58,10 @@ void name_step(Context& context, const Live& live, wire::HookReport& report) {
   const std::string frames = recent_frames(context, live);
   const wire::JournalSteps journal(frames);
   const wire::JournalStep* step = nullptr;
-  if (report.event == HookEvent::failed) step = journal.failure_point(*report.error).step;
+  if (report.event == HookEvent::failed) {
+    const wire::FailurePoint point = journal.failure_point(*report.error);
+    if (!point.is_guess) step = point.step;
+  }
   const auto is_open = [&live](const wire::JournalStep& each) {
     return each.is_open() && !live.row.journal.completions.contains(each.completion_id);
   };

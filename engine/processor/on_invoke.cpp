@@ -111,19 +111,24 @@ void begin(Context& context, const wire::Invoke& invoke) {
     record_entry_time(context, live);
   }
   context.changes.began = true;
-  const bool is_ordered = context.uses(wire::ordered_starts);
-  if (invoke.due && is_ordered) row.times.due = *invoke.due;
+  if (invoke.due && context.uses(wire::ordered_starts)) row.times.due = *invoke.due;
   watch_deadline(context, live);
   if (!invoke.due || *invoke.due <= context.at) return context.admit(live);
-  const std::uint64_t arrival =
-      is_ordered ? tables::arrival_of(context.partition.applied, context.delayed_starts++) : 0;
-  row.status = tables::Scheduled{.due = *invoke.due, .arrival = arrival};
-  row.times.scheduled = context.at;
-  context.add_timer(
-      {.due = *invoke.due, .kind = wire::TimerKind::start, .id = invoke.id, .arrival = arrival});
+  delay_start(context, live, *invoke.due);
 }
 
 }  // namespace
+
+void delay_start(Context& context, Live& live, WallTime due) {
+  const std::uint64_t arrival =
+      context.uses(wire::ordered_starts)
+          ? tables::arrival_of(context.partition.applied, context.delayed_starts++)
+          : 0;
+  live.row.status = tables::Scheduled{.due = due, .arrival = arrival};
+  live.row.times.scheduled = context.at;
+  context.add_timer(
+      {.due = due, .kind = wire::TimerKind::start, .id = live.id, .arrival = arrival});
+}
 
 void reads(Gather& gather, const wire::Invoke& invoke) {
   gather.begins(invoke.id, invoke.target, invoke.waiter);

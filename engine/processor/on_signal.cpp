@@ -3,6 +3,7 @@
 #include "engine/base/match.h"
 #include "engine/processor/commands.h"
 #include "engine/processor/gather.h"
+#include "engine/processor/repairs.h"
 
 namespace perdure::processor {
 namespace {
@@ -18,7 +19,7 @@ wire::NotificationResult result_of(const wire::Signal& signal) {
 void by_number(Context& context, const wire::Signal& signal, std::uint32_t number) {
   if (number == wire::cancel_signal) return on(context, wire::Cancel{.id = signal.id});
   Live* live = context.live(signal.id);
-  if (!live) return;
+  if (!live) return keep_for_retry(context, signal);
   // An awakeable is completed once; whoever comes later changes nothing.
   if (live->row.journal.signals.contains(number)) return;
   context.notify(*live, wire::MessageType::signal_notification,
@@ -27,7 +28,7 @@ void by_number(Context& context, const wire::Signal& signal, std::uint32_t numbe
 
 void by_name(Context& context, const wire::Signal& signal, const std::string& name) {
   Live* live = context.live(signal.id);
-  if (!live) return;
+  if (!live) return keep_for_retry(context, signal);
   context.notify(*live, wire::MessageType::signal_notification,
                  wire::Notification::of_named_signal(name, result_of(signal)));
 }
@@ -36,6 +37,7 @@ void by_name(Context& context, const wire::Signal& signal, const std::string& na
 
 void reads(Gather& gather, const wire::Signal& signal) {
   gather.ends(signal.id);  // number 1 may end it
+  gather.outcome_of(signal.id);
 }
 
 void on(Context& context, const wire::Signal& signal) {

@@ -62,7 +62,7 @@ bool may_retry(Context& context, const wire::Retry& retry, tables::InvocationRow
   const wire::Repair& repair = repair_of(row);
   const bool is_with_caller = retry.caller && retry.caller->invocation == row.invoked_by;
   if (row.born != retry.born || !std::holds_alternative<wire::Failure>(row.output) ||
-      (repair.is_consumed && !is_with_caller) || repair.restarted_as)
+      (repair.is_consumed && !is_with_caller && !retry.may_be_consumed) || repair.restarted_as)
     return false;
   const tables::ObjectName object = tables::object_of(retry.id, row.target);
   if (has_lock(row.target) && retry.depends_on_object() &&
@@ -129,6 +129,23 @@ void note_consumed(Context& context, const wire::InvocationId& id, const tables:
   context.store.put(completed_key_of(id, ended), wire::encode(row));
 }
 
+void keep_for_retry(Context& context, const wire::Signal& signal) {
+  constexpr std::size_t signals_max = 64, bytes_max = 256 << 10;
+  if (!context.uses(wire::repairs)) return;
+  const auto ended = context.ended(signal.id);
+  std::optional<tables::CompletedRow> row = completed_row(context, signal.id, ended);
+  if (!row || ended.value().journal_until <= context.at ||
+      !std::holds_alternative<wire::Failure>(row->invocation.output))
+    return;
+  std::vector<std::string>& signals = repair_of(row->invocation).signals;
+  signals.push_back(wire::encode(signal));
+  std::size_t bytes = 0;
+  for (const std::string& each : signals) bytes += each.size();
+  if (signals.size() > signals_max || bytes > bytes_max) return;
+  PROBE("processor.signal_kept_for_retry");
+  context.store.put(completed_key_of(signal.id, ended.value()), wire::encode(*row));
+}
+
 bool note_restart(Context& context, const wire::Invoke& restart) {
   const wire::InvocationId& id = restart.restarted_from.value();
   if (!context.uses(wire::repairs) || !context.owner.owns(id.partition_key)) return true;
@@ -184,6 +201,7 @@ void on(Context& context, const wire::Retry& retry) {
   row.slot_holders.clear();
   row.times.queued = row.times.running = {};
   row.journal = {.events = ended->events};
+  const std::vector<std::string> signals = std::move(repair_of(row).signals);
   row.repair = {
       .retries = repair_of(row).retries + 1, .retried_at = context.at, .retry_token = retry.token};
   if (retry.deployment) row.deployment = retry.deployment;
@@ -191,8 +209,13 @@ void on(Context& context, const wire::Retry& retry) {
   context.take_journal(live, retry.journal, retry.entry_times);
   record_event(context, live, tables::retried_event, retry.failure);
   watch_deadline(context, live);
-  context.admit(live);
+  if (row.times.due > context.at && !row.deployment) {
+    delay_start(context, live, row.times.due);  // It was killed or cancelled before it was due.
+  } else {
+    context.admit(live);
+  }
   for (const wire::Reopened& step : retry.reopened) reopen(context, live, step);
+  for (const std::string& signal : signals) on(context, decoded<wire::Signal>(&signal).value());
 }
 
 }  // namespace perdure::processor

@@ -6,6 +6,7 @@
 #include "engine/wire/failure_retention.h"
 #include "engine/wire/labels.h"
 #include "engine/wire/read_mode.h"
+#include "engine/wire/service_patch.h"
 #include "engine/wire/traffic_split.h"
 
 namespace perdure::registry {
@@ -24,7 +25,11 @@ wire::Deployment* find(std::vector<wire::Deployment>& deployments, wire::Deploym
 // What `deployment` serves from now on, with the revisions that stand there.
 void declare(wire::Schema& schema, wire::Deployment& deployment,
              std::vector<wire::Service> declared) {
-  for (wire::Service& service : declared) service.deployment = deployment.id;
+  for (wire::Service& service : declared) {
+    service.deployment = deployment.id;
+    if (const wire::Service* current = schema.find_service(service.name))
+      wire::inherit_options(service, *current);
+  }
   deployment.services = std::move(declared);
   wire::resolve_services(schema);
 }
@@ -45,27 +50,13 @@ std::string versions(const auto& spoken) {
          std::to_string(spoken.max_protocol_version);
 }
 
-// What a handler said of its own stands: who hid one does not mean it to be seen when the rest is.
-void patch(wire::Service& service, const ServicePatch& said) {
-  const auto take = [](auto& into, const auto& from) {
-    if (from) into = from;
-  };
-  take(service.options.idempotency_retention, said.idempotency_retention);
-  take(service.options.workflow_completion_retention, said.workflow_completion_retention);
-  take(service.options.journal_retention, said.journal_retention);
-  take(service.options.inactivity_timeout, said.inactivity_timeout);
-  take(service.options.abort_timeout, said.abort_timeout);
-  if (said.failure_retention) wire::set_failure_retention(service, *said.failure_retention);
-  if (said.is_public) service.options.ingress_private = !*said.is_public;
-}
-
 // The patch has been checked against the service that new invocations see.
 void patch_revision(wire::Schema& schema, wire::DeploymentId id, std::string_view name,
                     const ServicePatch& said) {
   wire::Deployment* deployment = find(schema.deployments, id);
   wire::Service* revision = deployment ? find(deployment->services, name) : nullptr;
   if (!revision) return;
-  patch(*revision, said);
+  wire::patch_options(*revision, said);
   if (!said.reads) return;
   // During a traffic split, one of the two revisions may lack the handler.
   wire::Service changed = *revision;
@@ -247,7 +238,8 @@ OrSchemaError<wire::Schema> modify_service(const wire::Schema& schema, std::stri
     if (!set)
       return refuse(set.error().code == Code::not_found ? 404 : 400, "", set.error().detail);
   }
-  patch(*service, said);
+  wire::patch_options(*service, said);
+  wire::record_kept_options(*service, said);
   patch_revision(next, service->deployment, name, said);
   if (service->split) {
     patch_revision(next, service->split->deployment, name, said);

@@ -248,8 +248,7 @@ struct StateDigest {
 struct Reopened {
   Entry entry;
   bool awaits_callee = false;  // It is a call whose callee exists, so only its result is requested.
-  std::string callee_retry =
-      {};  // With `awaits_callee`: an encoded Retry, if the callee has failed.
+  std::string callee_retry = {};  // With `awaits_callee`: an encoded Retry, if it has failed.
   static constexpr auto fields =
       list(field(1, "entry", &Reopened::entry), field(2, "awaits_callee", &Reopened::awaits_callee),
            field(3, "callee_retry", &Reopened::callee_retry));
@@ -270,12 +269,14 @@ struct Retry {
   std::vector<std::uint64_t> entry_times = {};  // of `journal`, in ms since 1970; 0: unknown
   // Set if it is retried with its caller, which gets the old result if this has no effect.
   std::optional<Waiter> caller = {};
+  bool may_be_consumed = false;  // The operator accepts that others have received its failure.
   static constexpr auto fields = list(
       field(1, "id", &Retry::id), field(2, "born", &Retry::born), field(3, "token", &Retry::token),
       field(4, "journal", &Retry::journal), field(5, "deployment", &Retry::deployment),
       field(6, "reopened", &Retry::reopened), field(7, "state", &Retry::state),
       field(8, "state_keys", &Retry::state_keys), field(9, "failure", &Retry::failure),
-      field(10, "entry_times", &Retry::entry_times), field(11, "caller", &Retry::caller));
+      field(10, "entry_times", &Retry::entry_times), field(11, "caller", &Retry::caller),
+      field(12, "may_be_consumed", &Retry::may_be_consumed));
 
   // If so, an exclusive handler must get its object at once, without waiting in the queue.
   bool depends_on_object() const { return !state.empty() || state_keys || !reopened.empty(); }

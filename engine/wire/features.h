@@ -63,6 +63,7 @@ inline constexpr std::uint32_t invocation_labels = 12;  // labels.h, tables/labe
 inline constexpr std::uint32_t invocation_hooks = 12;   // hooks.h
 inline constexpr std::uint32_t repairs = 12;  // Retry, Repair, Retention::failure, options of jobs
 inline constexpr std::uint32_t prompt_cancel = 12;   // A cancel ends a retry delay in a lane.
+inline constexpr std::uint32_t kept_patches = 12;    // service_patch.h
 inline constexpr std::uint32_t restore_window = 12;  // backup/window.h
 
 }  // namespace perdure::wire

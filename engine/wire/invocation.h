@@ -89,11 +89,13 @@ struct Repair {
   std::optional<InvocationId> restarted_as;  // by the latest restart
   std::uint32_t retries = 0;
   WallTime retried_at;
-  std::uint64_t retry_token = 0;  // of the latest Retry
-  static constexpr auto fields = list(
-      field(1, "is_consumed", &Repair::is_consumed),
-      field(2, "restarted_as", &Repair::restarted_as), field(3, "retries", &Repair::retries),
-      field(4, "retried_at", &Repair::retried_at), field(5, "retry_token", &Repair::retry_token));
+  std::uint64_t retry_token = 0;          // of the latest Retry
+  std::vector<std::string> signals = {};  // Each encoded Signal that has come since it failed.
+  static constexpr auto fields =
+      list(field(1, "is_consumed", &Repair::is_consumed),
+           field(2, "restarted_as", &Repair::restarted_as), field(3, "retries", &Repair::retries),
+           field(4, "retried_at", &Repair::retried_at),
+           field(5, "retry_token", &Repair::retry_token), field(6, "signals", &Repair::signals));
 };
 
 // The content type of a result, as the deployment that produced the result declared it.

@@ -131,17 +131,24 @@ std::optional<InvocationId> JournalSteps::callee_of(const JournalStep& step) con
 }
 
 FailurePoint JournalSteps::failure_point(const Failure& outcome) const {
-  constexpr std::uint32_t cancelled_code = 409;
+  constexpr std::uint32_t cancelled_code = 409, timeout_code = 408;
   std::optional<std::uint32_t> same, last_failure, output;
+  bool is_quoted = false, has_later_step = false;  // of `last_failure`
   for (std::uint32_t index = 0; index < frames_.size(); ++index) {
     const MessageType type = frames_[index].header.type;
     if (type == MessageType::output_command) output = index;
-    if (!is_notification(type) || output) continue;
+    if (output) continue;
+    has_later_step |= is_command(type);
+    if (!is_notification(type)) continue;
     if (outcome.code == cancelled_code && is_cancel(index) && !same) return {.index = index};
     const auto notification = decoded_or_empty<Notification>(frames_[index]);
     const auto* failure = std::get_if<Failure>(&notification.result);
-    if (failure == nullptr && !is_cancel(index)) continue;
+    const bool is_timeout = outcome.code == timeout_code && type == MessageType::sleep_completion;
+    if (failure == nullptr && !is_cancel(index) && !is_timeout) continue;
     last_failure = index;
+    has_later_step = false;
+    is_quoted = failure != nullptr && !failure->message.empty() &&
+                outcome.message.contains(failure->message);
     if (!same && failure != nullptr && failure->code == outcome.code &&
         failure->message == outcome.message)
       same = index;
@@ -149,7 +156,9 @@ FailurePoint JournalSteps::failure_point(const Failure& outcome) const {
   if (!output) return {.index = static_cast<std::uint32_t>(frames_.size())};
   const std::uint32_t index = same.value_or(last_failure.value_or(*output));
   const auto step = std::ranges::find(steps_, index, &JournalStep::result_at);
-  return {.index = index, .step = step != steps_.end() ? &*step : nullptr};
+  return {.index = index,
+          .step = step != steps_.end() ? &*step : nullptr,
+          .is_guess = !same && last_failure && !is_quoted && has_later_step};
 }
 
 StateUse JournalSteps::state_use(std::uint32_t limit) const {

@@ -30,6 +30,8 @@ struct JournalStep {
 struct FailurePoint {
   std::uint32_t index = 0;            // of a failed result, a signal, the output, or the end
   const JournalStep* step = nullptr;  // whose result that is
+  // The outcome does not name that failure, and other steps follow. It may have been handled.
+  bool is_guess = false;
 };
 
 // What steps have read or written of their object's state.
@@ -52,6 +54,7 @@ class JournalSteps {
 
   // The cancel signal, if that caused the outcome; or else the first failure that equals the
   // outcome; or else, if the handler returned the outcome itself, the last failure that it saw.
+  // For the code of a timeout, the end of a sleep counts as a failure.
   FailurePoint failure_point(const Failure& outcome) const;
   // The state that the invocation left behind, as far as the steps before `limit` depend on it.
   StateUse state_use(std::uint32_t limit) const;

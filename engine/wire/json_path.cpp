@@ -106,9 +106,13 @@ Result<JsonPath> json_path_from_text(std::string_view text) {
                                    "$.items[0]['sku'], of at most " +
                                    std::to_string(json_path_steps_max) + " steps");
   };
-  std::string_view rest = bare_value(text);
-  if (!rest.starts_with('$')) return invalid();
-  rest.remove_prefix(1);
+  std::string steps(bare_value(text));
+  if (steps.starts_with('$')) {
+    steps.erase(0, 1);
+  } else if (!steps.starts_with('.') && !steps.starts_with('[')) {
+    steps.insert(0, ".");
+  }
+  std::string_view rest = steps;
   JsonPath path;
   while (!rest.empty()) {
     std::optional<JsonPath::value_type> step = take_path_step(rest);

@@ -1,4 +1,5 @@
 // The part of JSONPath (RFC 9535) that names one value: $, $.order.id, $.items[0], $['order id'].
+// The leading "$." may be left out.
 #pragma once
 
 #include <cstdint>

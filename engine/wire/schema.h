@@ -87,6 +87,14 @@ struct Handler {
            field(7, "metadata", &Handler::metadata));
 };
 
+// What operators have patched, and later revisions take over. Needs `kept_patches`.
+struct KeptPatch {
+  HandlerOptions options;
+  std::optional<std::chrono::milliseconds> failure_retention;
+  static constexpr auto fields = list(field(1, "options", &KeptPatch::options),
+                                      field(2, "failure_retention", &KeptPatch::failure_retention));
+};
+
 struct Service {
   std::string name;
   ServiceType type = ServiceType::service;
@@ -101,7 +109,9 @@ struct Service {
   std::optional<TrafficSplit> split = {};  // only in Schema::services
   // In place of `handlers`, in a large revision that has been replaced; see packed_revisions.h.
   SharedVector<Handler> packed_handlers = {};
-  std::string packed_texts = {};  // a PackedTexts::digest
+  std::string packed_texts = {};          // a PackedTexts::digest
+  std::optional<KeptPatch> kept = {};     // only in Schema::services
+  std::vector<std::string> patched = {};  // The options that the next revision resets.
   static constexpr auto fields = list(
       field(1, "name", &Service::name), field(2, "type", &Service::type),
       field(3, "revision", &Service::revision), field(4, "deployment", &Service::deployment),
@@ -109,7 +119,8 @@ struct Service {
       field(7, "documentation", &Service::documentation), field(8, "metadata", &Service::metadata),
       field(9, "state_ttl", &Service::state_ttl), field(10, "rollout", &Service::rollout),
       field(11, "split", &Service::split), field(12, "packed_handlers", &Service::packed_handlers),
-      field(13, "packed_texts", &Service::packed_texts));
+      field(13, "packed_texts", &Service::packed_texts), field(14, "kept", &Service::kept),
+      field(15, "patched", &Service::patched));
 };
 
 struct Deployment {

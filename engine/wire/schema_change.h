@@ -27,6 +27,9 @@ struct ServicePatch {  // absent: as it is
   // Zero switches state expiry off. Needs `release_6`.
   std::optional<std::chrono::milliseconds> state_ttl = {};
   std::optional<std::chrono::milliseconds> failure_retention = {};
+  // Whether later revisions take these values over. Absent: see service_patch.h.
+  std::optional<bool> keep = {};
+  bool is_recorded = false;  // The cluster uses `kept_patches`.
 };
 
 }  // namespace perdure::wire

@@ -10,6 +10,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/wire/packed_revisions.h"
+#include "engine/wire/service_patch.h"
 
 namespace perdure::wire {
 namespace {
@@ -149,9 +150,13 @@ void resolve_services(Schema& schema) {
     const Service& stable = stable_of(revisions);
     Service& service = services.emplace_back(unpacked(schema, stable).value());
     service.rollout.reset();
+    const Service* before = schema.find_service(name);
+    if (before != nullptr) {
+      inherit_options(service, *before);  // An older revision may be back.
+      service.kept = before->kept;
+    }
     if (const Service* canary = canary_of(revisions, stable))
       add_canary(service, unpacked(schema, *canary).value());
-    const Service* before = schema.find_service(name);
     if (before != nullptr && service.type == ServiceType::virtual_object) {
       service.state_ttl = before->state_ttl;
     }

@@ -73,7 +73,7 @@ Result<std::string> checked_id(const std::string& typed) {
 }
 
 void print_invocation(const nlohmann::json& row) {
-  constexpr std::array<std::pair<const char*, const char*>, 15> labels = {{
+  constexpr std::array<std::pair<const char*, const char*>, 17> labels = {{
       {"Target", "target"},
       {"Labels", "labels"},
       {"Scope", "scope"},
@@ -89,6 +89,8 @@ void print_invocation(const nlohmann::json& row) {
       {"Completed", "completed_at"},
       {"Attempts", "retry_count"},
       {"Next attempt", "next_retry_at"},
+      {"Awaits", "last_awaiting_on_future_json"},
+      {"Awaits", "suspended_waiting_future_json"},
   }};
   const auto print_field = [](const std::string& label, const std::string& value) {
     if (!value.empty()) print(fmt::format("{:<16} {}\n", label + ":", value));

@@ -82,6 +82,9 @@ Result<void> run(const ApiClient& admin, const StartJob& job, Output output) {
   if (job.from) body["from"] = *job.from;
   if (job.rate) body["rate"] = *job.rate;
   TRY(answer, admin.json("POST", "/jobs", json_text(body)));
+  if (member_text(answer, "matched") == "0" && job.filter.contains("'failed'"))
+    print_note(
+        "in SQL, a failed invocation has status = 'completed' and completion_result = 'failure'");
   if (!job.dry_run) return report_job(admin, std::move(answer), job.waits, output);
   if (output == Output::json) print(json_text(answer) + "\n");
   if (output == Output::text) print_preview(answer);

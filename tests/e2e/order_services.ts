@@ -46,6 +46,9 @@ const invoice = restate.service({
       await ctx.genericCall({ service: "Order", key: ctx.rand.uuidv4(), method: "run", parameter,
         headers: { "content-type": "application/json" } });
     },
+    nest: async (ctx: restate.Context) => {
+      await ctx.genericCall({ service: "Invoice", method: "book", parameter: new Uint8Array() });
+    },
     book: async (ctx: restate.Context) => {
       await ctx.run("charge", () => mark("charge", {}));
       try {
@@ -75,6 +78,11 @@ const cart = restate.object({
       await ctx.run("ship", findCarrier);
       return items;
     },
+    leave: async (ctx: restate.ObjectContext) => {
+      await ctx.signal("go");
+      return ctx.genericCall({ service: "Cart", key: "other", method: "expire", parameter: new Uint8Array(),
+        outputSerde: restate.serde.json });
+    },
     hold: async (ctx: restate.ObjectContext) => ctx.signal("go"),
     stall: restate.handlers.object.exclusive(
       { retryPolicy: { initialInterval: { seconds: 300 }, maxInterval: { seconds: 300 } } },
@@ -89,7 +97,11 @@ const approval = restate.service({
   name: "Approval",
   handlers: {
     bySignal: async (ctx: restate.Context) => ctx.signal("approved").orTimeout({ days: 2 }),
-    byAwakeable: async (ctx: restate.Context) => ctx.awakeable().promise.orTimeout({ days: 2 }),
+    byAwakeable: async (ctx: restate.Context) => {
+      const { id, promise } = ctx.awakeable();
+      mark("awakeable", { id });
+      return promise.orTimeout({ days: 2 });
+    },
   },
   options: { inactivityTimeout: { hours: 1 } },
 });

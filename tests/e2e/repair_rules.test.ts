@@ -80,6 +80,69 @@ test("a failed callee is retried with its caller, and does not charge again", as
   assert.equal(orders.marks("charge").length, 1);
 });
 
+test("a caller's retry is refused if its callee has compensated, and frees a slot for it", async (t) => {
+  const orders = await Orders.of(t, { PERDURE_INACTIVITY_TIMEOUT: "1h" });
+  await orders.admin("PUT", "/limits/services/Invoice", { concurrency: 1 });
+  const id = await orders.fail("/Invoice/nest");
+  await orders.deploy(2);
+  await refuses(orders, id, /'refund'.*It is a callee/);
+  await orders.perdure("invocations", "retry", id, "--force");
+  await orders.have(2, SUCCEEDED);
+  assert.equal(orders.marks("charge").length, 1);
+});
+
+test("a job retries all failures of one object", async (t) => {
+  const orders = await Orders.of(t);
+  for (let i = 0; i < 5; i++) await orders.fail("/Cart/ann/checkout");
+  await orders.deploy(2);
+  assert.equal((await runJob(orders, { action: "retry", filter: FAILED })).succeeded, 5);
+  await orders.have(5, SUCCEEDED);
+});
+
+test("a retry undoes a kill: a signal sent since then arrives, and a delayed call waits again", async (t) => {
+  const orders = await Orders.of(t, { PERDURE_FAILURE_RETENTION: "1d" });
+  const waiting = await orders.reach("status = 'running' AND last_awaiting_on_future_json IS NOT NULL", "/Approval/byAwakeable/send");
+  const delayed = await orders.reach("status = 'scheduled'", "/Cart/ann/add/send?delay=1h");
+  await runJob(orders, { action: "kill", filter: "true" });
+  const [{ id }] = orders.marks<{ id: string }>("awakeable");
+  assert.equal((await orders.world.raw(`/restate/awakeables/${id}/resolve`, "late")).status, 202);
+  assert.equal((await runJob(orders, { action: "retry", filter: FAILED })).succeeded, 2);
+  assert.equal((await orders.attach(waiting)).body, "late");
+  await orders.have(1, `id = '${delayed}' AND status = 'scheduled'`);
+});
+
+test("older code and hooks can still call a handler that the latest revision lacks", async (t) => {
+  const orders = await Orders.of(t);
+  await orders.admin("PUT", "/hooks/old", hook(["paused"], { target: "Cart/ops/expire" }), 201);
+  const id = await orders.reach("status = 'running'", "/Cart/ann/leave/send");
+  await orders.have(1, "last_awaiting_on_future_json IS NOT NULL");
+  await orders.deploy(2);
+  await orders.perdure("invocations", "signal", id, "go", "1");
+  assert.equal((await orders.attach(id)).body, "1");
+  assert.deepEqual((await orders.admin("POST", "/deployments/prune", {})).removed, []);
+});
+
+test("a new revision keeps failure_retention, privacy and kept patches, and names those that it resets", async (t) => {
+  const orders = await Orders.of(t);
+  await orders.admin("PATCH", "/services/Cart", { public: false, failure_retention: "30d", abort_timeout: "7m" });
+  await orders.admin("PATCH", "/services/Cart", { inactivity_timeout: "9m", keep: true });
+  const shown = async (name: string) => {
+    const service = await orders.admin("GET", `/services/${name}`);
+    return [service.public, service.failure_retention, service.inactivity_timeout, service.abort_timeout];
+  };
+  const [, , inactivity, abort] = await shown("Invoice");
+  const { id, info } = await orders.deploy(2);
+  assert.match(JSON.stringify(info), /'Cart' resets the patched abort_timeout\..*'Cart' stays private/);
+  assert.deepEqual(await shown("Cart"), [false, "30d", "9m", abort]);
+
+  await orders.admin("PATCH", "/services/Invoice", { public: false, failure_retention: "2d" });
+  await orders.admin("POST", `/deployments/${id}/rollback`, {});
+  assert.deepEqual(await shown("Invoice"), [false, "2d", inactivity, abort]);
+  await orders.admin("PATCH", "/services/Invoice", { public: true });
+  await orders.deploy(3);
+  assert.equal((await shown("Invoice"))[0], true);
+});
+
 test("failure_retention keeps a failure that would otherwise have no journal", async (t) => {
   const orders = await Orders.of(t);
   await orders.admin("PATCH", "/services/Order", { journal_retention: "0s" });

@@ -128,7 +128,7 @@ std::optional<Stage> stage_after(const wire::Command& command, const InvocationS
   const bool kills = std::holds_alternative<wire::Kill>(command.body);
   if (!kills && !std::holds_alternative<wire::Cancel>(command.body)) return std::nullopt;
   if (!before.is_live()) return before.stage;
-  if (!before.has_begun() && !before.was_retried) return Stage::absent;
+  if (!before.has_begun() && !before.is_kept_unbegun) return Stage::absent;
   if (!kills && before.has_begun()) return Stage::running;
   return before.failure_retention.count() > 0 ? Stage::completed : Stage::absent;
 }

@@ -33,7 +33,7 @@ struct InvocationState {
   std::size_t generation = 0;               // from 1
   std::uint32_t entries = 0, commands = 0;  // of its journal
   std::chrono::milliseconds retention{0}, failure_retention{0};
-  bool was_retried = false;
+  bool is_kept_unbegun = false;  // if it is killed or cancelled before it begins
   bool fences_attempts = false;  // false while the cluster runs a release that cannot
   WallTime due;                  // while scheduled
   WallTime kept_until;           // once completed; 1970 if nothing is kept

@@ -196,7 +196,7 @@ void Timeline::follow_rows(const CommittedRecord& committed, const Id& id) {
   state.commands = row->journal.commands;
   state.retention = std::max(row->retention.completion, row->retention.journal);
   state.failure_retention = std::max(state.retention, row->retention.failure);
-  state.was_retried = row->repair.has_value();
+  state.is_kept_unbegun = row->repair.has_value() || row->retention.failure.count() > 0;
   state.fences_attempts = row->born != Lsn();
   if (const auto* scheduled = std::get_if<tables::Scheduled>(&row->status)) {
     state.due = scheduled->due;

@@ -68,7 +68,8 @@ class Driver {
     const std::string name = kind == word ? "" : word.substr(kind.size() + 1);
     const std::string key = name.substr(0, name.find(':'));
     const wire::Value value{.content = name.substr(name.find(':') + 1)};
-    const wire::Failure failure{.code = name == "cancelled" ? 409U : 500U, .message = name};
+    const std::uint32_t code = name == "cancelled" ? 409 : name == "timeout" ? 408 : 500;
+    const wire::Failure failure{.code = code, .message = name};
     const auto result = [&](wire::NotificationResult what) {
       const Step& step = steps_.at(name);
       put(word, step.result, wire::Notification::of_completion(step.completion, std::move(what)));

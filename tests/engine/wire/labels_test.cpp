@@ -60,7 +60,7 @@ TEST(JsonPath, FindsScalars) {
   const std::string document =
       R"({"n": {"id": 1}, "id": "é", "items": [[0], {"sku": 1.50}], "a b": true, "no": null})";
   EXPECT_EQ(at("$.id", document), "é");
-  EXPECT_EQ(at("$.n.id", document), "1");
+  for (const char* path : {"$.n.id", ".n.id", "n.id"}) EXPECT_EQ(at(path, document), "1");
   EXPECT_EQ(at("$.items[1]['sku']", document), "1.50");
   EXPECT_EQ(at(R"($["a b"])", document), "true");
   EXPECT_EQ(at("$", R"("bare")"), "bare");
@@ -75,7 +75,7 @@ TEST(JsonPath, SkipsDeepValuesAndSurvivesOtherInput) {
 }
 
 TEST(JsonPath, RefusesWhatNamesNoSingleValue) {
-  for (const char* path : {"", "id", "$.", "$..id", "$.*", "$[*]", "$[-1]", "$[0:2]", "$['a"})
+  for (const char* path : {"", "$id", "$.", "$..id", "$.*", "$[*]", "$[-1]", "$[0:2]", "$['a"})
     EXPECT_FALSE(json_path_from_text(path)) << path;
 }
 

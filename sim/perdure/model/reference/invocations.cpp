@@ -95,8 +95,13 @@ void Model::create(const wire::Invoke& request) {
            wire::encode(wire::InputCommand{.headers = request.headers, .value = {request.input}}));
   }
   if (request.due <= record_->at) return admit(invocation);
+  delay_start(invocation);
+}
+
+void Model::delay_start(Invocation& invocation) {
   invocation.status = Status::scheduled;
-  Timer start{.due = *request.due, .kind = wire::TimerKind::start, .id = request.id};
+  Timer start{
+      .due = *invocation.request.due, .kind = wire::TimerKind::start, .id = invocation.id()};
   if (feature_level_ >= wire::ordered_starts)
     start.arrival = last_arrival_ = std::max(last_arrival_ + 1, tables::arrival_of(lsn_, 0));
   add_timer(start);
@@ -202,7 +207,8 @@ void Model::finish(Invocation& invocation, wire::Outcome outcome, bool may_retai
   const Id id = invocation.id();
   invocation.output = std::move(outcome);
   wire::Retention retention = invocation.request.retention;
-  may_retain |= invocation.repair.has_value();  // It has been retried.
+  const bool was_retried = invocation.repair.has_value();
+  may_retain |= was_retried || retention.failure.count() > 0;
   if (const auto* failure = std::get_if<wire::Failure>(&invocation.output)) {
     report(invocation, if_failed, failure);
     retention.journal = std::max(retention.journal, retention.failure);

@@ -146,7 +146,7 @@ void Model::on(const wire::Signal& command) {
   const auto* number = std::get_if<std::uint32_t>(&command.signal);
   if (number != nullptr && *number == wire::cancel_signal) return on(wire::Cancel{command.id});
   Invocation* invocation = find(command.id);
-  if (invocation == nullptr) return;
+  if (invocation == nullptr) return keep_for_retry(command);
   if (const auto* name = std::get_if<std::string>(&command.signal)) {
     notify(*invocation, MessageType::signal_notification,
            wire::Notification::of_named_signal(*name, result_as(command.result)));

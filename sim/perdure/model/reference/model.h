@@ -88,6 +88,8 @@ class Model {
   std::map<std::string, WallTime> open_deadlines(const Invocation& invocation) const;
   bool accept_restart(const wire::Invoke& request);
   bool has_expected_object(const wire::Retry& command, const wire::Target& target);
+  void keep_for_retry(const wire::Signal& signal);
+  void delay_start(Invocation& invocation);
   bool retry(const wire::Retry& command);  // Returns whether it took effect.
   void reopen(Invocation& invocation, const wire::Reopened& step);
 

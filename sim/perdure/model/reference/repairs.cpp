@@ -125,6 +125,19 @@ bool Model::accept_restart(const wire::Invoke& request) {
   return true;
 }
 
+// Generated signals are small, so only the limit on their number applies.
+void Model::keep_for_retry(const wire::Signal& signal) {
+  const Retained* retained = find_result(signal.id);
+  if (feature_level_ < wire::repairs || retained == nullptr ||
+      retained->journal_until <= record_->at ||
+      !std::holds_alternative<wire::Failure>(retained->invocation.output))
+    return;
+  Invocation& failed = state_.retained.at(signal.id).invocation;
+  failed.repair = repair_of(failed);
+  if (failed.repair->signals.size() < 64) failed.repair->signals.push_back(wire::encode(signal));
+  effects_.invocations.insert(signal.id);
+}
+
 bool Model::has_expected_object(const wire::Retry& command, const wire::Target& target) {
   if (target.service_type == wire::ServiceType::service) return true;
   const Object& now = object(object_of(target));
@@ -153,8 +166,8 @@ bool Model::retry(const wire::Retry& command) {
   const bool is_for_its_caller =
       command.caller && command.caller->invocation == failed.request.invoked_by;
   if (failed.born != command.born || !std::holds_alternative<wire::Failure>(failed.output) ||
-      (repair.is_consumed && !is_for_its_caller) || repair.restarted_as ||
-      !has_expected_object(command, failed.target()))
+      (repair.is_consumed && !is_for_its_caller && !command.may_be_consumed) ||
+      repair.restarted_as || !has_expected_object(command, failed.target()))
     return false;
 
   Invocation& invocation = state_.live[command.id] = {
@@ -183,8 +196,10 @@ bool Model::retry(const wire::Retry& command) {
   }
   effects_.retried.push_back(invocation);
   set_deadline(invocation);
-  admit(invocation);
+  const bool is_early = !invocation.forgets_due && invocation.request.due > record_->at;
+  is_early && !invocation.deployment ? delay_start(invocation) : admit(invocation);
   for (const wire::Reopened& step : command.reopened) reopen(invocation, step);
+  for (const std::string& signal : repair.signals) on(decoded<wire::Signal>(signal));
   return true;
 }
 
