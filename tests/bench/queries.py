@@ -77,9 +77,9 @@ def finish_load(load: "subprocess.Popen[str]") -> None:
         sys.exit(f"requests failed:\n{output}")
 
 
-def send(node: Node, paths: list[str], count: int, connections: int = 1) -> None:
+def send(node: Node, paths: list[str], count: int, connections: int = 1, label: str = "batch=0") -> None:
     finish_load(start_load(node, paths, [f"--requests={count}", f"--clients={connections}",
-                                         "--max-concurrent-streams=100"]))
+                                         "--max-concurrent-streams=100", f"--header=x-perdure-label: {label}"]))
 
 
 def mixed_paths() -> list[str]:
@@ -96,7 +96,7 @@ def count_completed(node: Node) -> int:
 
 
 def prepare(node: Node, unfinished: int) -> None:
-    send(node, ["/Orders/checkout"], 100)  # These stay the oldest, and rare.
+    send(node, ["/Orders/checkout"], 100, label="order=ORD-4711")  # These stay the oldest, and rare.
     wait_until(lambda: count_completed(node) == 300, 60, "the first invocations have completed")
     send(node, [f"/restate/scope/s{n}/call/Cart/k{n}/add" for n in range(100)], 100)
     send(node, ["/Cart/held/hold/send"], 50)
@@ -106,7 +106,8 @@ def prepare(node: Node, unfinished: int) -> None:
 def fill(node: Node, invocations: int) -> None:
     start = time.monotonic()
     while (completed := count_completed(node)) < invocations:
-        send(node, mixed_paths(), min(max(invocations - completed, CONNECTIONS), 1_000_000), CONNECTIONS)
+        send(node, mixed_paths(), min(max(invocations - completed, CONNECTIONS), 1_000_000), CONNECTIONS,
+             f"batch={completed}")
         print(f"{count_completed(node):,} completed after {time.monotonic() - start:.0f} s", file=sys.stderr)
 
 
@@ -143,6 +144,8 @@ def main_queries(node: Node) -> dict[str, str]:
         "Newest of a rare service": newest.format("target_service_name = 'Orders'"),
         "Newest of a key": newest.format(f"{cart} = 'k7'"),
         "Newest of a frequent key": newest.format(f"{cart} = 'hot'"),
+        "Newest with a label": newest.format("label('order') = 'ORD-4711'"),
+        "A label that none has": newest.format("has_label_value('nowhere')"),
         "A page in the middle": newest.format(f"created_at < {at} OR (created_at = {at} AND id > '{cursor['id']}')"),
         "Search: its bound": bound,
         "Search: no match": newest.format(f"({search}) AND created_at BETWEEN '{searched[0]}' AND '{searched[1]}'"),
