@@ -3,52 +3,21 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/base/number.h"
 #include "engine/base/percent.h"
+#include "engine/s3/object_steps.h"
 #include "engine/s3/xml.h"
 
 namespace perdure::s3 {
 namespace {
 
-// Limits of S3.
-constexpr std::size_t key_bytes_max = 1024;
-constexpr std::uint64_t parts_max = 10'000;
-constexpr std::uint64_t object_bytes_max = std::uint64_t{5} << 40;
+constexpr std::uint64_t parts_max = 10'000;  // a limit of S3
 
 constexpr const char* write_id_header = "x-amz-meta-perdure-write";
 
 io::Header binary_content() { return {"content-type", "application/octet-stream"}; }
 
-std::string unquoted_etag(const Reply& reply) {
-  std::string etag = reply.header("etag");
-  std::erase(etag, '"');
-  return etag;
-}
-
-bool has_etag(const Reply& reply) { return reply.succeeded() && !unquoted_etag(reply).empty(); }
-
 std::function<bool(const Reply&)> is_document(std::string_view root) {
   return [root](const Reply& reply) { return reply.succeeded() && Xml(reply.body).root() == root; };
-}
-
-// Whether a 206 reply holds all bytes from `at` to `last`, or to the end of the object.
-bool holds_range(const Reply& reply, std::uint64_t at, std::uint64_t last) {
-  const std::string range = reply.header("content-range");  // "bytes 10-19/100"
-  const auto total = number_in(std::string_view(range).substr(range.find('/') + 1));
-  return total && at < *total && range.starts_with("bytes " + std::to_string(at) + "-") &&
-         reply.body.size() == std::min(last + 1, *total) - at;
-}
-
-Result<void> fill_part(std::string& part, std::size_t size, const io::Objects::Source& source) {
-  part.clear();
-  part.reserve(size);
-  while (part.size() < size) {
-    TRY(piece, source(size - part.size()));
-    CHECK(!piece.empty());
-    CHECK(piece.size() <= size - part.size());
-    part += piece;
-  }
-  return {};
 }
 
 }  // namespace
@@ -58,18 +27,6 @@ Bucket::Bucket(const Context& context, Location location, CredentialCache::Fetch
     : context_(context),
       options_(options),
       client_(context, std::move(location), std::move(fetch), options.retry) {}
-
-Result<void> Bucket::check_key(std::string_view key) const {
-  if (!key.empty() && client_.location().prefix.size() + key.size() <= key_bytes_max) return {};
-  return fail(Code::invalid, "'" + printable(std::string(key)) +
-                                 "' is not a valid object key: it must not be empty, and may have "
-                                 "at most 1024 bytes with the prefix");
-}
-
-std::string Bucket::new_write_id() {
-  const std::string first = std::to_string(context_.random.draw("s3.write_id"));
-  return first + "-" + std::to_string(context_.random.draw("s3.write_id"));
-}
 
 Result<std::optional<Bucket::Version>> Bucket::current_version(std::string_view key,
                                                                Instant deadline) {
@@ -81,7 +38,7 @@ Result<std::optional<Bucket::Version>> Bucket::current_version(std::string_view 
 
 Result<std::string> Bucket::put(std::string_view key, std::string_view bytes, io::PutIf condition,
                                 Instant deadline) {
-  TRY_VOID(check_key(key));
+  TRY_VOID(check_key(client_.location().prefix, key));
   Operation operation = {.method = "PUT",
                          .key = key,
                          .headers = {binary_content()},
@@ -103,7 +60,7 @@ Result<std::string> Bucket::put_conditionally(Operation operation, const io::Put
   };
   // A service would ignore an empty If-Match, and take "*" to match any version.
   if (on_etag && (condition.etag.empty() || condition.etag == "*")) return conflict();
-  const std::string write_id = new_write_id();
+  const std::string write_id = new_write_id(context_.random);
   operation.headers.push_back({write_id_header, write_id});
   operation.headers.push_back({on_etag ? "if-match" : "if-none-match", "*"});
 
@@ -134,7 +91,7 @@ Result<std::string> Bucket::put_conditionally(Operation operation, const io::Put
 }
 
 Result<io::Object> Bucket::get(std::string_view key, Instant deadline) {
-  TRY_VOID(check_key(key));
+  TRY_VOID(check_key(client_.location().prefix, key));
   TRY(reply, client_.send({.method = "GET",
                            .key = key,
                            .reply_bytes_max = options_.read_bytes_max,
@@ -146,26 +103,10 @@ Result<io::Object> Bucket::get(std::string_view key, Instant deadline) {
 
 Result<std::string> Bucket::get_range(std::string_view key, std::uint64_t at, std::size_t size,
                                       Instant deadline) {
-  TRY_VOID(check_key(key));
-  // HTTP has no empty range, and no object extends beyond object_bytes_max.
-  at = std::min(at, object_bytes_max);
-  const std::uint64_t last = at + std::clamp<std::uint64_t>(size, 1, object_bytes_max) - 1;
-  const auto accepts = [&](const Reply& reply) {
-    return reply.status == 206 ? holds_range(reply, at, last)
-                               : reply.status == 416 || has_etag(reply);
-  };
-  TRY(reply,
-      client_.send(
-          {.method = "GET",
-           .key = key,
-           .headers = {{"range", "bytes=" + std::to_string(at) + "-" + std::to_string(last)}},
-           .reply_bytes_max = options_.read_bytes_max,
-           .accepts = accepts},
-          deadline));
-  if (reply.status == 416) return std::string();
-  if (reply.status != 206) reply.body.erase(0, at);  // the service sent the whole object
-  if (reply.body.size() > size) reply.body.resize(size);
-  return std::move(reply.body);
+  TRY_VOID(check_key(client_.location().prefix, key));
+  return read_range({.method = "GET", .key = key, .reply_bytes_max = options_.read_bytes_max}, at,
+                    size, has_etag,
+                    [&](const Operation& operation) { return client_.send(operation, deadline); });
 }
 
 Result<io::Objects::Page> Bucket::list_page(std::string_view prefix, std::string_view after,
@@ -208,23 +149,11 @@ Result<io::Objects::Page> Bucket::list_page(std::string_view prefix, std::string
 }
 
 Result<std::vector<std::string>> Bucket::list(std::string_view prefix, Instant deadline) {
-  std::vector<std::string> keys;
-  std::string token;
-  do {
-    TRY(page, list_page(prefix, {}, token, deadline));
-    std::ranges::move(page.keys, std::back_inserter(keys));
-    if (keys.size() > options_.listed_keys_max) {
-      return fail(Code::invalid, "cannot list " + client_.url_of(prefix) + ": it has more than " +
-                                     std::to_string(options_.listed_keys_max) + " objects");
-    }
-    token = std::move(page.next);
-  } while (!token.empty());
-  if (!std::ranges::is_sorted(keys)) std::ranges::sort(keys);
-  return keys;
+  return list_all_pages(*this, prefix, client_.url_of(prefix), options_.listed_keys_max, deadline);
 }
 
 Result<void> Bucket::remove(std::string_view key, Instant deadline) {
-  TRY_VOID(check_key(key));
+  TRY_VOID(check_key(client_.location().prefix, key));
   const Result<Reply> reply = client_.send({.method = "DELETE", .key = key}, deadline);
   if (!reply && reply.error().code != Code::not_found) return std::unexpected(reply.error());
   if (reply && reply->header("x-amz-delete-marker") == "true" &&
@@ -239,7 +168,7 @@ Result<void> Bucket::remove(std::string_view key, Instant deadline) {
 
 Result<void> Bucket::put_stream(std::string_view key, std::uint64_t size, const Source& source,
                                 Instant deadline) {
-  TRY_VOID(check_key(key));
+  TRY_VOID(check_key(client_.location().prefix, key));
   if (size > object_bytes_max) {
     return fail(Code::invalid, "cannot upload " + client_.url_of(key) + ": it exceeds 5 TiB");
   }
@@ -249,7 +178,7 @@ Result<void> Bucket::put_stream(std::string_view key, std::uint64_t size, const 
     TRY_VOID(put(key, bytes, {}, deadline));
     return {};
   }
-  const std::string write_id = new_write_id();
+  const std::string write_id = new_write_id(context_.random);
   const auto has_upload_id = [](const Reply& reply) {
     return reply.succeeded() && !Xml(reply.body).text("UploadId").empty();
   };

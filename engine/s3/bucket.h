@@ -64,8 +64,6 @@ class Bucket final : public io::Objects {
     std::string write_id;
   };
 
-  Result<void> check_key(std::string_view key) const;
-  std::string new_write_id();
   Result<std::optional<Version>> current_version(std::string_view key, Instant deadline);
   Result<std::string> put_conditionally(Operation operation, const io::PutIf& condition,
                                         Instant deadline);
