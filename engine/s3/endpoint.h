@@ -34,6 +34,12 @@ struct EndpointVariant {
 Endpoint aws_endpoint(std::string_view service, std::string_view region,
                       EndpointVariant variant = {});
 
+// The server-side encryption that each new object asks for.
+struct Encryption {
+  std::string algorithm;  // empty: none is requested, and the bucket's default applies
+  std::string kms_key;    // may be empty
+};
+
 struct Location {
   std::string bucket;
   std::string prefix;                // empty, or ends with '/'
@@ -42,6 +48,7 @@ struct Location {
   // Default: path style for a custom endpoint and for a name that is no DNS label.
   std::optional<bool> path_style;
   EndpointVariant variant = {};  // without an endpoint
+  Encryption encryption = {};
 };
 
 // The URL to which "/" and a key are appended.

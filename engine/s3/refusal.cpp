@@ -7,6 +7,26 @@
 #include "engine/wire/time_text.h"
 
 namespace perdure::s3 {
+namespace {
+
+// S3 does not say which condition of a policy has denied a request. AWS says whether one has.
+std::string advice_on_denial(const Encryption* encryption, bool is_explicit) {
+  std::string permissions =
+      "allow s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject and "
+      "s3:AbortMultipartUpload for these credentials, and kms:GenerateDataKey and "
+      "kms:Decrypt if the bucket has a KMS key";
+  if (encryption == nullptr) return permissions;
+  const std::string policy =
+      encryption->algorithm.empty()
+          ? "if a policy demands server-side encryption, set AWS_SERVER_SIDE_ENCRYPTION, and "
+            "AWS_SSE_KMS_KEY_ID if it demands a key"
+          : "check that the policies accept AWS_SERVER_SIDE_ENCRYPTION=" + encryption->algorithm +
+                (encryption->kms_key.empty() ? " without" : " with this") + " AWS_SSE_KMS_KEY_ID";
+  return policy + "; otherwise " +
+         (is_explicit ? "find the Deny statement that matches" : permissions);
+}
+
+}  // namespace
 
 // The error codes are those of "Error responses" in the S3 API Reference, and those that Ceph and
 // MinIO add for quotas.
@@ -84,15 +104,19 @@ Refusal interpret(const Reply& reply, const Signed& request) {
                    "check the credentials and the endpoint");
   }
   if (reply.status == 401 || reply.status == 403) {
-    return refusal(reply.body.empty() ? Next::new_credentials : Next::give_up, Code::invalid,
-                   "access is denied",
-                   "allow s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject and "
-                   "s3:AbortMultipartUpload for these credentials, and kms:GenerateDataKey and "
-                   "kms:Decrypt if the bucket has a KMS key");
+    return refusal(
+        reply.body.empty() ? Next::new_credentials : Next::give_up, Code::invalid,
+        "access is denied",
+        advice_on_denial(request.encryption, xml.text("Message").contains("explicit deny")));
   }
 
-  if (reply.status == 429 || code == "SlowDown") {
+  if (reply.status == 429 || code_in({"SlowDown", "KMS.ThrottlingException"})) {
     return refusal(Next::retry, Code::failed, "the service limits the request rate");
+  }
+  if (reply.status == 400 && code.starts_with("KMS.")) {
+    return refusal(Next::give_up, Code::invalid, "the KMS key is unusable",
+                   "check that AWS_SSE_KMS_KEY_ID, or else the bucket's default key, is an enabled "
+                   "key in the bucket's region");
   }
   if (code_in({"ConditionalRequestConflict", "OperationAborted", "ConcurrentModification"})) {
     return refusal(Next::retry, Code::failed, "another request is changing the object");

@@ -28,6 +28,7 @@ struct Signed {
   const Credentials& credentials;
   std::string_view region;
   WallTime time;
+  const Encryption* encryption = nullptr;  // set if the request creates an object
 };
 
 // The error's code is not_found only for a missing key, and its detail contains no secret.

@@ -4,11 +4,13 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <ranges>
 #include <system_error>
 
 #include "engine/base/text_file.h"
+#include "engine/s3/round_trip.h"
 #include "engine/wire/values.h"
 #include "net/config/environment.h"
 #include "net/loop/fd.h"
@@ -235,6 +237,28 @@ Result<s3::CredentialSource> instance_role(const AwsConfig& config) {
   return s3::InstanceRole{service};
 }
 
+Result<s3::Encryption> requested_encryption(const AwsConfig& config) {
+  const std::string given = config.variable("AWS_SERVER_SIDE_ENCRYPTION");
+  const std::string key = config.variable("AWS_SSE_KMS_KEY_ID");
+  std::string algorithm = given.empty() && !key.empty() ? "aws:kms" : wire::keyword_of(given);
+  if (algorithm == "aes256") {
+    algorithm = "AES256";
+    if (!key.empty()) {
+      return fail(Code::invalid,
+                  "AWS_SSE_KMS_KEY_ID is set, but AWS_SERVER_SIDE_ENCRYPTION is AES256, which uses "
+                  "no KMS key; set it to aws:kms, or unset the key");
+    }
+  } else if (!algorithm.empty() && algorithm != "aws:kms" && algorithm != "aws:kms:dsse") {
+    return fail(Code::invalid, "AWS_SERVER_SIDE_ENCRYPTION is '" + s3::printable(given) +
+                                   "'; set it to AES256, aws:kms or aws:kms:dsse");
+  }
+  if (std::ranges::any_of(key, [](char c) { return c <= ' ' || c > '~'; })) {
+    return fail(Code::invalid, "AWS_SSE_KMS_KEY_ID is '" + s3::printable(key) +
+                                   "'; set it to the ARN, id or alias of a KMS key");
+  }
+  return s3::Encryption{.algorithm = algorithm, .kms_key = key};
+}
+
 }  // namespace
 
 AwsVariables aws_variables() {
@@ -262,6 +286,8 @@ Result<S3Settings> resolve_s3_settings(s3::Location location, const AwsVariables
     location.endpoint = std::move(endpoint);
   }
   location.variant = config.variant();
+  TRY(encryption, requested_encryption(config));
+  location.encryption = std::move(encryption);
   const std::string style = config.property("s3.addressing_style");
   if (!location.path_style && (style == "path" || style == "virtual")) {
     location.path_style = style == "path";

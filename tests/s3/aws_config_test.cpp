@@ -69,6 +69,21 @@ class AwsConfiguration : public testing::Test, protected RealHost {
   AwsVariables variables = {{"HOME", home.path()}, {"AWS_EC2_METADATA_DISABLED", "true"}};
 };
 
+TEST_F(AwsConfiguration, EncryptionNeedsAnAlgorithmThatFitsTheKey) {
+  EXPECT_EQ(location().encryption.algorithm, "");
+  variables["AWS_SERVER_SIDE_ENCRYPTION"] = "aes256";
+  EXPECT_EQ(location().encryption.algorithm, "AES256");
+  variables["AWS_SSE_KMS_KEY_ID"] = "alias/backups";
+  EXPECT_TRUE(fails_with(resolve_s3_settings({}, variables), Code::invalid, "uses no KMS key"));
+  variables["AWS_SERVER_SIDE_ENCRYPTION"] = "true";
+  EXPECT_TRUE(fails_with(resolve_s3_settings({}, variables), Code::invalid, "is 'true'"));
+  variables["AWS_SERVER_SIDE_ENCRYPTION"] = "";
+  EXPECT_EQ(location().encryption.algorithm, "aws:kms");
+  EXPECT_EQ(location().encryption.kms_key, "alias/backups");
+  variables["AWS_SSE_KMS_KEY_ID"] = "two\nlines";
+  EXPECT_TRUE(fails_with(resolve_s3_settings({}, variables), Code::invalid, "ARN, id or alias"));
+}
+
 TEST_F(AwsConfiguration, VariablesWinOverProfilesAndTheCredentialsFileOverTheConfig) {
   EXPECT_TRUE(
       fails_with(find_credential_source(variables, ""), Code::invalid, "AWS_ACCESS_KEY_ID"));

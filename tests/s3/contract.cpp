@@ -119,6 +119,19 @@ TEST_F(Radosgw, ExplainsDeniedAccessAndQuotas) {
   });
 }
 
+TEST_F(Radosgw, WritesToABucketWhosePolicyDemandsEncryption) {
+  run([&] {
+    const std::string url = fresh_url(random, "encrypted");
+    EXPECT_TRUE(fails_with(put_large(*open(url)), Code::invalid, "set AWS_SERVER_SIDE_ENCRYPTION"));
+    variables["AWS_SSE_KMS_KEY_ID"] = "backups";
+    const auto bucket = open(url);
+    ASSERT_TRUE(succeeds(bucket->put("a", "text", {PutIf::Kind::absent}, soon())));
+    EXPECT_EQ(bucket->get("a", soon()).value().bytes, "text");
+    variables["AWS_SERVER_SIDE_ENCRYPTION"] = "aws:kms:dsse";
+    EXPECT_TRUE(fails_with(put_large(*open(url)), Code::invalid, "ENCRYPTION=aws:kms:dsse"));
+  });
+}
+
 TEST_F(Radosgw, ExplainsClockSkew) {
   struct Late final : Clock {
     explicit Late(Clock& of) : real(of) {}

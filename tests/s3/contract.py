@@ -2,6 +2,7 @@
 
     contract.py PROGRAM [ARGS]
 """
+import json
 import subprocess
 import sys
 
@@ -13,6 +14,14 @@ with radosgw() as s3:
     s3.admin("quota", "set", "--uid", other.key_id, "--quota-scope", "bucket", "--max-size", "65536")
     s3.admin("quota", "enable", "--uid", other.key_id, "--quota-scope", "bucket")
     s3.create_bucket("small", other)
+    s3.create_bucket("encrypted")
+    policy = {"Version": "2012-10-17", "Statement": [{
+        "Effect": "Deny", "Principal": "*", "Action": "s3:PutObject", "Resource": "arn:aws:s3:::encrypted/*",
+        "Condition": condition} for condition in ({"Null": {"s3:x-amz-server-side-encryption": "true"}},
+                                                  {"StringNotEquals": {"s3:x-amz-server-side-encryption": "aws:kms"}})]}
+    status, reply = s3.request("PUT", "/encrypted?policy=", json.dumps(policy).encode())
+    if status // 100 != 2:
+        sys.exit(f"cannot set the bucket's policy: HTTP {status} {reply!r}")
     failed = subprocess.call(sys.argv[1:], env=s3.environment | {
         "TEST_TLS_ENDPOINT": s3.tls_endpoint,
         "TEST_CERTIFICATE": str(s3.certificate),

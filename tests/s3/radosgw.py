@@ -70,6 +70,9 @@ rgw override bucket index max shards = 1
 rgw enable lc threads = false
 rgw enable quota threads = false
 rgw run sync thread = false
+rgw crypt require ssl = false
+rgw crypt s3 kms backend = testing
+rgw crypt s3 kms encryption keys = backups=MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=
 """
 CAPABILITIES = {
     "mon.": {"mon": "allow *"},

@@ -162,6 +162,36 @@ TEST_F(ScriptedS3, ALargeBodyHasAContentLength) {
   EXPECT_EQ(seen[0].header("x-amz-content-sha256"), sha256_hex(seen[0].body));
 }
 
+TEST_F(ScriptedS3, AsksForEncryptionOnlyWhenItCreatesAnObject) {
+  location.encryption = {.algorithm = "aws:kms", .kms_key = "alias/backups"};
+  script = {
+      reply(200), created(), reply(200), reply(200), reply(200, "<CompleteMultipartUploadResult/>"),
+      reply(200)};
+  run([&](Bucket& bucket) {
+    EXPECT_TRUE(succeeds(bucket.put("a", "", {Kind::absent}, soon())));
+    EXPECT_TRUE(succeeds(bucket.put_stream("b", 15, letters, soon())));
+    EXPECT_TRUE(succeeds(bucket.get("a", soon())));
+  });
+  for (std::size_t i = 0; i < seen.size(); ++i) {
+    EXPECT_EQ(seen[i].header("x-amz-server-side-encryption"), i < 2 ? "aws:kms" : "") << i;
+    EXPECT_EQ(seen[i].header("x-amz-server-side-encryption-aws-kms-key-id"),
+              i < 2 ? "alias/backups" : "");
+  }
+}
+
+TEST_F(ScriptedS3, ADeniedWriteSuggestsEncryption) {
+  script = {refuse(403, "AccessDenied", "<Message>with an explicit deny in a policy</Message>"),
+            refuse(403, "AccessDenied"), refuse(400, "KMS.ThrottlingException"),
+            refuse(400, "KMS.DisabledException")};
+  run([&](Bucket& bucket) {
+    const auto write = bucket.put("a", "", {}, soon());
+    ASSERT_TRUE(fails_with(write, Code::invalid, "set AWS_SERVER_SIDE_ENCRYPTION"));
+    EXPECT_FALSE(write.error().detail.contains("allow s3:"));
+    EXPECT_TRUE(fails_with(bucket.get("a", soon()), Code::invalid, "); allow s3:ListBucket"));
+    EXPECT_TRUE(fails_with(bucket.put("a", "", {}, soon()), Code::invalid, "KMS key is unusable"));
+  });
+}
+
 TEST_F(ScriptedS3, FollowsTheBucketsRegionIfNoneIsSet) {
   script = {reply(301, "", {{"x-amz-bucket-region", "eu-west-1"}}), reply(200), reply(200)};
   run([&](Bucket& bucket) {
