@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -34,12 +35,26 @@ struct UserCredentials {
   s3::Endpoint token_url;
 };
 
+// Workload identity federation: a token of another issuer is exchanged for one of Google.
+struct ExternalAccount {
+  s3::Endpoint token_url;
+  std::string audience, subject_token_type;
+  std::string user_project;  // of a workforce pool; may be empty
+  // The other issuer's token is in `subject`, or else in the response from `subject_url`. If there
+  // is a `subject_field`, that text is a JSON object.
+  std::string subject, subject_field;
+  std::optional<s3::Endpoint> subject_url;
+  io::Headers subject_headers;
+  std::optional<s3::Endpoint> impersonation_url;  // of a service account's generateAccessToken
+  std::chrono::seconds lifetime = std::chrono::hours(1);  // of the service account's token
+};
+
 struct MetadataServer {
   s3::Endpoint url;
 };
 
 struct GoogleSetup {
-  std::variant<ServiceAccountKey, UserCredentials, MetadataServer> source;
+  std::variant<ServiceAccountKey, UserCredentials, MetadataServer, ExternalAccount> source;
   s3::Endpoint iam;  // The IAM Service Account Credentials API.
 };
 

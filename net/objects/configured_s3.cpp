@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "net/loop/offload.h"
+#include "net/objects/off_the_loop.h"
 #include "net/tls/trust.h"
 
 namespace perdure::net {
@@ -81,19 +81,16 @@ class ConfiguredS3 final : public io::Objects {
   // An error is not kept, so that an operator can correct a file without a restart.
   Result<void> configure() {
     if (bucket_ != nullptr) return {};
-    Result<S3Settings> settings = fail(Code::cancelled, "the process is stopping");
-    offload_.run([&] { settings = resolve_s3_settings(location_, variables_); });
-    if (!settings) return std::unexpected(settings.error());
+    TRY(settings,
+        off_the_loop(offload_, [&] { return resolve_s3_settings(location_, variables_); }));
     if (bucket_ != nullptr) return {};  // another fiber was faster
-    http_.ca_bundle = settings->ca_bundle;
-    auto fetch = [this, region = settings->location.region](Instant deadline) -> Result<s3::Lease> {
-      Result<s3::CredentialSource> source = fail(Code::cancelled, "the process is stopping");
-      offload_.run([&] { source = find_credential_source(variables_, region); });
-      if (!source) return std::unexpected(source.error());
-      return s3::fetch_credentials(context_, *source, deadline);
+    http_.ca_bundle = settings.ca_bundle;
+    auto fetch = [this, region = settings.location.region](Instant deadline) -> Result<s3::Lease> {
+      TRY(source,
+          off_the_loop(offload_, [&] { return find_credential_source(variables_, region); }));
+      return s3::fetch_credentials(context_, source, deadline);
     };
-    bucket_ =
-        std::make_unique<s3::Bucket>(context_, settings->location, std::move(fetch), options_);
+    bucket_ = std::make_unique<s3::Bucket>(context_, settings.location, std::move(fetch), options_);
     return {};
   }
 

@@ -2,22 +2,11 @@
 
 #include <utility>
 
-#include "net/loop/offload.h"
+#include "net/objects/off_the_loop.h"
 #include "net/serverless/google_config.h"
 #include "net/tls/trust.h"
 
 namespace perdure::net {
-namespace {
-
-// Runs `job`, which blocks, on a thread of the pool.
-template <class Job>
-auto off_the_loop(Offload& offload, const Job& job) {
-  decltype(job()) result = fail(Code::cancelled, "the process is stopping");
-  offload.run([&] { result = job(); });
-  return result;
-}
-
-}  // namespace
 
 CloudEnvironment::CloudEnvironment(Process& process, std::span<const std::string> variables,
                                    std::shared_ptr<const RequestSigner> signer)
@@ -45,14 +34,7 @@ Result<serverless::AwsSetup> CloudEnvironment::aws(std::uint32_t shard, const st
 }
 
 Result<serverless::GoogleSetup> CloudEnvironment::google(std::uint32_t shard) {
-  Offload& offload = process_.bucket_parts(shard).offload;
-  TRY(setup, off_the_loop(offload, [&] { return find_google_setup(variables_); }));
-  if (auto* const key = std::get_if<serverless::ServiceAccountKey>(&setup.source)) {
-    key->sign = [&offload, sign = std::move(key->sign)](std::string_view content) {
-      return off_the_loop(offload, [&] { return sign(content); });
-    };
-  }
-  return std::move(setup);
+  return load_google_setup(process_.bucket_parts(shard).offload, variables_);
 }
 
 void CloudEnvironment::add_identity(io::Request& request, WallTime now) {

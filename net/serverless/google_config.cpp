@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "engine/serverless/encoding.h"
+#include "net/objects/off_the_loop.h"
 
 namespace perdure::net {
 namespace {
@@ -49,6 +50,65 @@ Result<std::string> sign_rs256(EVP_PKEY& key, std::string_view content) {
   return signature;
 }
 
+// An error continues the sentence "the Google credentials file …".
+Result<GoogleSource> external_account(nlohmann::json file) {
+  for (const char* name : {"token_url", "audience", "subject_token_type"}) {
+    if (text_member(file, name).empty())
+      return fail(Code::invalid, "has no '" + std::string(name) + "'");
+  }
+  const auto url_in = [](const nlohmann::json& object,
+                         const char* name) -> Result<std::optional<s3::Endpoint>> {
+    const std::string text = text_member(object, name);
+    if (text.empty()) return std::nullopt;
+    TRY(url, s3::parse_url(text, "is invalid: '" + std::string(name) + "'"));
+    return url;
+  };
+  nlohmann::json& source = file["credential_source"];
+  const std::string path = text_member(source, "file");
+  TRY(subject_url, url_in(source, "url"));
+  if (source.contains("environment_id") || (path.empty() && !subject_url)) {
+    return fail(Code::invalid,
+                "needs a 'credential_source' that reads a token from a 'file' or a 'url'; AWS, "
+                "executables and certificates are not supported");
+  }
+  if (file.contains("client_secret")) {
+    return fail(Code::invalid, "has a 'client_secret', which is not supported");
+  }
+  TRY(token_url, url_in(file, "token_url"));
+  TRY(impersonation_url, url_in(file, "service_account_impersonation_url"));
+  serverless::ExternalAccount account = {
+      .token_url = *token_url,
+      .audience = text_member(file, "audience"),
+      .subject_token_type = text_member(file, "subject_token_type"),
+      .user_project = text_member(file, "workforce_pool_user_project"),
+      .impersonation_url = impersonation_url};
+  if (text_member(source["format"], "type") == "json") {
+    account.subject_field = text_member(source["format"], "subject_token_field_name");
+    if (account.subject_field.empty())
+      return fail(Code::invalid, "has no 'subject_token_field_name'");
+  }
+  if (const nlohmann::json& options = file["service_account_impersonation"];
+      options.contains("token_lifetime_seconds")) {
+    const nlohmann::json& seconds = options["token_lifetime_seconds"];
+    if (!seconds.is_number_unsigned() || seconds < 600 || seconds > 43'200) {
+      return fail(Code::invalid, "needs a 'token_lifetime_seconds' from 600 to 43200");
+    }
+    account.lifetime = std::chrono::seconds(seconds.get<int>());
+  }
+  if (path.empty()) {
+    account.subject_url = subject_url;
+    const nlohmann::json& headers = source["headers"];
+    for (const auto& header : headers.items()) {
+      account.subject_headers.push_back({header.key(), text_member(headers, header.key().c_str())});
+    }
+    return account;
+  }
+  Result<std::string> subject = read_credentials_file(path);
+  if (!subject) return fail(Code::invalid, "names a token: " + subject.error().detail);
+  account.subject = std::move(*subject);
+  return account;
+}
+
 Result<GoogleSource> source_in_file(const std::string& path) {
   const Result<std::string> text = read_credentials_file(path);
   if (!text) return fail(Code::invalid, text.error().detail);
@@ -62,8 +122,13 @@ Result<GoogleSource> source_in_file(const std::string& path) {
         "impersonates a service account; use a file with its 'source_credentials', and register "
         "the deployment with 'impersonate_service_account'");
   }
+  if (type == "external_account") {
+    Result<GoogleSource> account = external_account(file);
+    return account ? std::move(account) : unusable(account.error().detail);
+  }
   if (type != "service_account" && type != "authorized_user") {
-    return unusable("must be JSON with the 'type' service_account or authorized_user");
+    return unusable(
+        "must be JSON with the 'type' service_account, external_account or authorized_user");
   }
   std::string url = text_member(file, "token_uri");
   if (url.empty()) url = "https://oauth2.googleapis.com/token";
@@ -109,6 +174,16 @@ Result<serverless::GoogleSetup> find_google_setup(const AwsVariables& variables)
                variable_or(variables, setting, "https://iamcredentials.googleapis.com"), setting));
   TRY(source, google_source(variables));
   return serverless::GoogleSetup{.source = std::move(source), .iam = iam};
+}
+
+Result<serverless::GoogleSetup> load_google_setup(Offload& offload, const AwsVariables& variables) {
+  TRY(setup, off_the_loop(offload, [&] { return find_google_setup(variables); }));
+  if (auto* const key = std::get_if<serverless::ServiceAccountKey>(&setup.source)) {
+    key->sign = [&offload, sign = std::move(key->sign)](std::string_view content) {
+      return off_the_loop(offload, [&] { return sign(content); });
+    };
+  }
+  return std::move(setup);
 }
 
 }  // namespace perdure::net
