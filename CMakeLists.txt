@@ -13,7 +13,7 @@ set(COMPILED_ALONE engine/admin/views.cpp net/verbs/talk.cpp sim/perdure/workloa
 
 # Folders in which neither an invocation nor a simulated step spends its time. They are optimised less.
 set(COLD_CODE
-  compat/query engine/admin engine/backup engine/console engine/jobs engine/metadata engine/ops engine/query/sql
+  compat/query engine/admin engine/backup engine/clouds engine/console engine/jobs engine/metadata engine/ops engine/query/sql
   engine/migration engine/registry engine/s3 engine/schedule engine/scrub engine/serverless faults
   net net/client net/config net/dev net/migration net/orchestration net/processes net/serverless net/tools net/verbs
   net/runner sim sim/framework sim/framework/api sim/framework/bucket sim/framework/cli sim/framework/selftest
@@ -78,6 +78,7 @@ room(engine/tables     ON engine/base engine/io engine/wire)
 room(engine/rpc        ON engine/base engine/io)
 room(engine/s3         ON engine/base engine/io engine/wire USES crypto json pugixml)
 room(engine/serverless ON engine/base engine/io engine/wire engine/s3 USES json zstd)
+room(engine/clouds     ON engine/base engine/io engine/wire engine/http engine/s3 engine/serverless USES json)
 room(engine/telemetry  ON engine/base engine/io engine/wire USES json)
 room(engine/flow       ON engine/base engine/wire engine/tables)
 room(engine/schedule   ON engine/base engine/io engine/wire USES zones)
@@ -129,10 +130,10 @@ room(net/migration     ON engine/base engine/io engine/wire engine/tables engine
                           engine/registry engine/migration USES crypto json fmt)
 room(net               ON build_info host net/tools engine/node engine/backup engine/console engine/query engine/http engine/rocks engine/s3 engine/wire engine/io engine/base
                           engine/serverless engine/telemetry engine/schedule engine/migration engine/tables net/migration
-                          net/loop net/disk net/sockets net/random host/input
+                          engine/clouds net/loop net/disk net/sockets net/random host/input
                        USES fmt spdlog cli11 tomlplusplus json ssl)
 room(net/allocator     ON net)
-room(net/kafka         ON net net/loop engine/io engine/wire engine/base USES rdkafka)
+room(net/kafka         ON net net/loop engine/s3 engine/serverless engine/io engine/wire engine/base USES rdkafka)
 room(sdk/serve         ON sdk net net/loop net/sockets host engine/http engine/io engine/base)
 if(PERDURE_SIMULATOR)
 # The second layer of the simulator: Perdure's simulation.

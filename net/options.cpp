@@ -349,7 +349,8 @@ Option bucket_url(Words words, Find<std::string> find,
 std::vector<Option> backup_options() {
   return {
       bucket_url({"snapshot-destination",
-                  "Bucket for snapshots and the log archive: s3://bucket/prefix or file:///path. "
+                  "Bucket for snapshots and the log archive: s3://bucket/prefix, "
+                  "gs://bucket/prefix, az://container/prefix or file:///path. "
                   "Give all nodes the same one. If unset, there are no backups."},
                  [](Settings& s) -> std::string& { return s.node.backup.destination; }),
       duration<Duration>({"archive-interval",

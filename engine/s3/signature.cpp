@@ -44,15 +44,6 @@ std::string digest_of(const EVP_MD* algorithm, std::string_view bytes,
   return ok ? std::string(digest.begin(), digest.begin() + size) : std::string();
 }
 
-std::string hmac_sha256(std::string_view key, std::string_view text) {
-  Digest digest;
-  const unsigned char* const done = ::HMAC(::EVP_sha256(), key.data(), static_cast<int>(key.size()),
-                                           reinterpret_cast<const unsigned char*>(text.data()),
-                                           text.size(), digest.data(), nullptr);
-  CHECK(done != nullptr);
-  return {digest.begin(), digest.end()};
-}
-
 std::string escape_except(std::string_view text, std::string_view kept) {
   std::string escaped;
   for (const char& c : text) {
@@ -92,6 +83,15 @@ std::string sha256_hex(std::string_view bytes, const std::function<void()>& paus
   const std::string digest = digest_of(::EVP_sha256(), bytes, pause);
   CHECK(!digest.empty());
   return to_hex(digest);
+}
+
+std::string hmac_sha256(std::string_view key, std::string_view text) {
+  Digest digest;
+  const unsigned char* const done = ::HMAC(::EVP_sha256(), key.data(), static_cast<int>(key.size()),
+                                           reinterpret_cast<const unsigned char*>(text.data()),
+                                           text.size(), digest.data(), nullptr);
+  CHECK(done != nullptr);
+  return {digest.begin(), digest.end()};
 }
 
 std::string md5_base64(std::string_view bytes, const std::function<void()>& pause) {

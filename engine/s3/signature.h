@@ -33,6 +33,7 @@ std::string encode_query(const Query& query);
 std::string sha256_hex(std::string_view bytes, const std::function<void()>& pause = nullptr);
 // The same for the header Content-MD5. It is empty if OpenSSL has no MD5, as in FIPS mode.
 std::string md5_base64(std::string_view bytes, const std::function<void()>& pause = nullptr);
+std::string hmac_sha256(std::string_view key, std::string_view text);  // 32 bytes
 
 // Adds the x-amz-* and authorization headers. All headers of `request` are signed. Its target must
 // come from encode_path() and encode_query().

@@ -20,10 +20,12 @@ std::string Xml::text(const char* path) const {
   return document_->document_element().first_element_by_path(path).text().get();
 }
 
-std::vector<std::string> Xml::texts(const char* element, const char* field) const {
+std::vector<std::string> Xml::texts(const char* element, const char* field,
+                                    const char* parent) const {
   std::vector<std::string> found;
-  for (const pugi::xml_node child : document_->document_element().children(element)) {
-    found.emplace_back(child.child(field).text().get());
+  const pugi::xml_node list = document_->document_element().first_element_by_path(parent);
+  for (const pugi::xml_node child : list.children(element)) {
+    found.emplace_back(child.first_element_by_path(field).text().get());
   }
   return found;
 }

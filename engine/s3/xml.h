@@ -24,8 +24,10 @@ class Xml {
   std::string_view root() const;
   // The text of the first element at a path below the root, such as "Error/Code"; or "".
   std::string text(const char* path) const;
-  // The text of `field` in each child of the root that is named `element`.
-  std::vector<std::string> texts(const char* element, const char* field) const;
+  // The text at the path `field` in each child named `element` of the root, or of its child
+  // `parent`.
+  std::vector<std::string> texts(const char* element, const char* field,
+                                 const char* parent = "") const;
 
  private:
   std::unique_ptr<pugi::xml_document> document_;

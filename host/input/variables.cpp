@@ -122,7 +122,8 @@ Result<void> VariableCheck::check(const std::string& origin, std::string_view va
 void VariableCheck::warn_of(std::string_view entry) {
   const std::string name(entry.substr(0, entry.find('=')));
   const std::string_view value = entry.substr(std::min(name.size() + 1, entry.size()));
-  if (name.ends_with("_TOKEN") || name.ends_with("_KEY") || name.ends_with("_HEADERS")) {
+  if (name.ends_with("_TOKEN") || name.ends_with("_KEY") || name.ends_with("_HEADERS") ||
+      name.ends_with("_SECRET")) {
     warn_of_secrets(name, value);
   } else if (const std::string variable(find(value)); !variable.empty()) {
     warnings_.push_back(name + ": '" + variable + "' was not expanded");
@@ -135,11 +136,26 @@ void VariableCheck::warn_of_secrets(const std::string& origin, std::string_view 
 }
 
 bool is_shared_variable(std::string_view entry) {
-  constexpr auto starts = std::to_array<std::string_view>(
-      {"AWS_", "OTEL_", "GOOGLE_APPLICATION_CREDENTIALS=", "GCE_METADATA_HOST=", "CLOUDSDK_",
-       "HTTP_PROXY=", "HTTPS_PROXY=", "NO_PROXY=", "http_proxy=", "https_proxy=", "no_proxy=",
-       "SSL_CERT_",
-       "TMPDIR=", "TZDIR=", "RESTATE_AUTH_TOKEN=", "RESTATE_ADMIN_URL=", "RESTATE_INGRESS_URL="});
+  constexpr auto starts = std::to_array<std::string_view>({"AWS_",
+                                                           "AZURE_",
+                                                           "GOOGLE_SERVICE_ACCOUNT=",
+                                                           "STORAGE_EMULATOR_HOST=",
+                                                           "OTEL_",
+                                                           "GOOGLE_APPLICATION_CREDENTIALS=",
+                                                           "GCE_METADATA_HOST=",
+                                                           "CLOUDSDK_",
+                                                           "HTTP_PROXY=",
+                                                           "HTTPS_PROXY=",
+                                                           "NO_PROXY=",
+                                                           "http_proxy=",
+                                                           "https_proxy=",
+                                                           "no_proxy=",
+                                                           "SSL_CERT_",
+                                                           "TMPDIR=",
+                                                           "TZDIR=",
+                                                           "RESTATE_AUTH_TOKEN=",
+                                                           "RESTATE_ADMIN_URL=",
+                                                           "RESTATE_INGRESS_URL="});
   return std::ranges::any_of(starts, [entry](auto start) { return entry.starts_with(start); });
 }
 

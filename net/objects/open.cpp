@@ -5,6 +5,7 @@
 #include "engine/http/http_over_streams.h"
 #include "net/loop/loop.h"
 #include "net/loop/offload.h"
+#include "net/objects/cloud_buckets.h"
 #include "net/objects/configured_s3.h"
 #include "net/objects/folder.h"
 #include "net/objects/url.h"
@@ -20,6 +21,9 @@ Result<std::unique_ptr<io::Objects>> open_bucket(std::string_view url, const Buc
   if (const auto* folder = std::get_if<FolderUrl>(&parsed)) {
     return std::make_unique<FolderObjects>(folder->path, parts.offload, parts.random,
                                            FolderObjects::Layout::nested);
+  }
+  if (const auto* cloud = std::get_if<CloudUrl>(&parsed)) {
+    return open_cloud_bucket(*cloud, cloud_bucket_variables(), parts);
   }
   return open_s3(std::get<s3::Location>(parsed), aws_variables(), parts);
 }

@@ -1,6 +1,8 @@
 // Opens the bucket that a URL names.
 //
 //     s3://bucket/prefix?endpoint=http://localhost:9000&region=eu-west-1&path-style=true
+//     gs://bucket/prefix
+//     az://container/prefix?account=name
 //     file:///var/backups/perdure
 //     /var/backups/perdure
 //

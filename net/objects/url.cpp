@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <functional>
 #include <ranges>
 #include <set>
 #include <vector>
@@ -60,6 +61,38 @@ Result<BucketUrl> parse_file_url(std::string_view rest) {
   return parse_folder(percent_decode(rest));
 }
 
+Result<std::string> parse_prefix(std::string_view path) {
+  const std::string decoded = percent_decode(path);
+  std::string prefix;
+  for (const std::string_view name : nonempty_parts(decoded, '/')) {
+    if (name == "." || name == "..") return invalid_url("the prefix must not contain '.' or '..'");
+    prefix.append(name).append("/");
+  }
+  if (prefix.size() > prefix_bytes_max) {
+    return invalid_url("the prefix exceeds " + std::to_string(prefix_bytes_max) + " bytes");
+  }
+  return prefix;
+}
+
+// `query` is empty, or starts with '?'.
+Result<void> for_each_url_option(
+    std::string_view query,
+    const std::function<Result<void>(const std::string& name, const std::string& value)>& apply) {
+  std::set<std::string> seen;
+  for (const auto option : nonempty_parts(query.substr(query.empty() ? 0 : 1), '&')) {
+    const std::size_t equals = option.find('=');
+    std::string name = in_lower_case(option.substr(0, equals));
+    std::ranges::replace(name, '_', '-');
+    if (name == "pathstyle" || name == "force-path-style") name = "path-style";
+    if (name == "endpoint-url") name = "endpoint";
+    std::string value = name == "path-style" ? "true" : "";
+    if (equals != std::string_view::npos) value = percent_decode(option.substr(equals + 1));
+    TRY_VOID(apply(name, value));
+    if (!seen.insert(name).second) return invalid_url("option '" + name + "' appears twice");
+  }
+  return {};
+}
+
 Result<void> apply_url_option(const std::string& name, const std::string& value,
                               s3::Location& location) {
   if (name == "endpoint") {
@@ -102,44 +135,86 @@ Result<BucketUrl> parse_s3_url(std::string_view rest) {
                        "' is not a bucket name: use 3 to 255 letters, digits, '-', '.' or '_'");
   }
 
-  const std::string prefix = percent_decode(path.substr(location.bucket.size()));
-  for (const std::string_view name : nonempty_parts(prefix, '/')) {
-    if (name == "." || name == "..") return invalid_url("the prefix must not contain '.' or '..'");
-    location.prefix.append(name).append("/");
-  }
-  if (location.prefix.size() > prefix_bytes_max) {
-    return invalid_url("the prefix exceeds " + std::to_string(prefix_bytes_max) + " bytes");
-  }
-
-  std::set<std::string> seen;
-  for (const auto option : nonempty_parts(rest.substr(std::min(query_at + 1, rest.size())), '&')) {
-    const std::size_t equals = option.find('=');
-    std::string name = in_lower_case(option.substr(0, equals));
-    std::ranges::replace(name, '_', '-');
-    if (name == "pathstyle" || name == "force-path-style") name = "path-style";
-    if (name == "endpoint-url") name = "endpoint";
-    std::string value = name == "path-style" ? "true" : "";
-    if (equals != std::string_view::npos) value = percent_decode(option.substr(equals + 1));
-    TRY_VOID(apply_url_option(name, value, location));
-    if (!seen.insert(name).second) return invalid_url("option '" + name + "' appears twice");
-  }
+  TRY(prefix, parse_prefix(path.substr(location.bucket.size())));
+  location.prefix = std::move(prefix);
+  TRY_VOID(for_each_url_option(rest.substr(query_at), [&](const auto& name, const auto& value) {
+    return apply_url_option(name, value, location);
+  }));
   return location;
 }
 
-std::string s3_url_text(const s3::Location& location) {
-  std::string text = "s3://" + location.bucket + "/" + s3::encode_path(location.prefix);
-  text.pop_back();
-  char separator = '?';
-  const auto add = [&](const char* name, const std::string& value) {
-    text.append(1, std::exchange(separator, '&')).append(name).append("=").append(value);
-  };
-  if (const auto& endpoint = location.endpoint) {
-    add("endpoint",
+bool is_lower_case_name(std::string_view name, std::size_t size_max, std::string_view others) {
+  return name.size() >= 3 && name.size() <= size_max && std::ranges::all_of(name, [&](char c) {
+           return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || others.contains(c);
+         });
+}
+
+Result<void> apply_url_option(const std::string& name, const std::string& value, CloudUrl& url) {
+  const bool is_azure = url.cloud == CloudUrl::Cloud::azure;
+  if (name == "endpoint") {
+    TRY(endpoint, s3::parse_endpoint(value, "invalid bucket URL: the endpoint"));
+    url.endpoint = std::move(endpoint);
+  } else if (name == "account" && is_azure) {
+    if (!is_azure_account(value)) {
+      return invalid_url("the account must have 3 to 24 lower-case letters and digits");
+    }
+    url.account = value;
+  } else {
+    return invalid_url(
+        "unknown option '" + s3::printable(name) + "'; " +
+        (is_azure ? "the options are account and endpoint" : "the only option is endpoint") +
+        ", and credentials come from the environment");
+  }
+  return {};
+}
+
+Result<BucketUrl> parse_cloud_url(CloudUrl::Cloud cloud, std::string_view rest) {
+  const std::size_t query_at = std::min(rest.find('?'), rest.size());
+  const std::string_view path = rest.substr(0, query_at);
+  CloudUrl url = {.cloud = cloud, .bucket = std::string(path.substr(0, path.find('/')))};
+  // The name is not repeated, because it may be "account:key@container".
+  if (cloud == CloudUrl::Cloud::azure && !is_lower_case_name(url.bucket, 63, "-")) {
+    return invalid_url(
+        "az:// is followed by the container, which has 3 to 63 lower-case letters, digits or '-'; "
+        "write az://container/prefix?account=name");
+  }
+  if (!is_lower_case_name(url.bucket, 222, "-._")) {
+    return invalid_url(
+        "gs:// is followed by the bucket, which has 3 to 222 lower-case letters, digits, '-', '.' "
+        "or '_'; write gs://bucket/prefix");
+  }
+  TRY(prefix, parse_prefix(path.substr(url.bucket.size())));
+  url.prefix = std::move(prefix);
+  TRY_VOID(for_each_url_option(rest.substr(query_at), [&](const auto& name, const auto& value) {
+    return apply_url_option(name, value, url);
+  }));
+  return url;
+}
+
+// An option without a value is left out.
+std::string url_text(const std::string& start, const std::string& prefix,
+                     const std::optional<s3::Endpoint>& endpoint,
+                     std::vector<std::pair<const char*, std::string>> options) {
+  if (endpoint) {
+    options.emplace(
+        options.begin(), "endpoint",
         endpoint->scheme + "://" + endpoint->authority + s3::encode_path(endpoint->path));
   }
-  if (!location.region.empty()) add("region", location.region);
-  if (location.path_style) add("path-style", *location.path_style ? "true" : "false");
+  std::string text = start + "/" + s3::encode_path(prefix);
+  text.pop_back();
+  char separator = '?';
+  for (const auto& [name, value] : options) {
+    if (value.empty()) continue;
+    text.append(1, std::exchange(separator, '&')).append(name).append("=").append(value);
+  }
   return text;
+}
+
+std::string s3_url_text(const s3::Location& location) {
+  std::string path_style;
+  if (location.path_style) path_style = *location.path_style ? "true" : "false";
+  return url_text("s3://" + location.bucket, location.prefix, location.endpoint,
+                  {{"region", location.region}, {"path-style", path_style}});
 }
 
 }  // namespace
@@ -150,19 +225,34 @@ Result<BucketUrl> parse_bucket_url(std::string_view url) {
   const std::string lower = in_lower_case(url);
   if (lower.starts_with("file:")) return parse_file_url(url.substr(5));
   if (lower.starts_with("s3://")) return parse_s3_url(url.substr(5));
+  if (lower.starts_with("gs://")) return parse_cloud_url(CloudUrl::Cloud::google, url.substr(5));
+  if (lower.starts_with("az://") || lower.starts_with("azure://")) {
+    return parse_cloud_url(CloudUrl::Cloud::azure, url.substr(lower.find("//") + 2));
+  }
+  if (lower.contains(".core.windows.net")) {
+    return invalid_url("write az://container/prefix?account=name for Azure Blob Storage");
+  }
   if (lower.starts_with("http://") || lower.starts_with("https://")) {
     return invalid_url(
         "write s3://bucket/prefix, and add ?endpoint=https://host for a service "
         "other than AWS");
   }
-  return invalid_url("expected s3://bucket/prefix, file:///path or an absolute path");
+  return invalid_url(
+      "expected s3://bucket/prefix, gs://bucket/prefix, az://container/prefix, file:///path or an "
+      "absolute path");
 }
 
 std::string bucket_url_text(const BucketUrl& url) {
   return match(
       url, [](const FolderUrl& folder) { return "file://" + s3::encode_path(folder.path); },
-      [](const s3::Location& location) { return s3_url_text(location); });
+      [](const s3::Location& location) { return s3_url_text(location); },
+      [](const CloudUrl& cloud) {
+        return url_text((cloud.cloud == CloudUrl::Cloud::azure ? "az://" : "gs://") + cloud.bucket,
+                        cloud.prefix, cloud.endpoint, {{"account", cloud.account}});
+      });
 }
+
+bool is_azure_account(std::string_view name) { return is_lower_case_name(name, 24, ""); }
 
 std::optional<bool> parse_switch(std::string_view text) {
   const Result<bool> value = wire::boolean_value(text);
