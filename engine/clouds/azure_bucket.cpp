@@ -58,7 +58,7 @@ s3::Refusal azure_refusal(const s3::Reply& reply, const s3::Credentials& credent
                        ", which is too far from the service's",
                    "synchronize the clock");
   }
-  if (reply.status == 401 || code == "AuthenticationFailed") {
+  if (reply.status == 401 || code_in({"AuthenticationFailed", "InvalidAuthenticationInfo"})) {
     return refusal(Next::new_credentials, Code::invalid, "the credentials were rejected",
                    azure_advice(credentials));
   }

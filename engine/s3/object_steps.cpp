@@ -10,11 +10,12 @@ namespace {
 
 constexpr std::size_t key_bytes_max = 1024;
 
-// Whether a 206 reply holds all bytes from `at` to `last`, or to the end of the object.
+// Whether a 206 reply holds all bytes from `at` to `last`, or to the end of the object. Azurite
+// answers a range that starts at the end with an empty 206.
 bool holds_range(const Reply& reply, std::uint64_t at, std::uint64_t last) {
   const std::string range = reply.header("content-range");  // "bytes 10-19/100"
   const auto total = number_in(std::string_view(range).substr(range.find('/') + 1));
-  return total && at < *total && range.starts_with("bytes " + std::to_string(at) + "-") &&
+  return total && at <= *total && range.starts_with("bytes " + std::to_string(at) + "-") &&
          reply.body.size() == std::min(last + 1, *total) - at;
 }
 
