@@ -18,7 +18,6 @@ tests(tests/engine/ingress   ON engine/ingress host)
 tests(tests/engine/rpc       ON engine/rpc host sim)
 tests(tests/engine/s3        ON engine/s3 engine/http host)
 tests(tests/engine/serverless ON engine/serverless host)
-tests(tests/engine/clouds    ON engine/clouds host)
 tests(tests/engine/membership ON engine/membership host sim)
 tests(tests/engine/reshard   ON engine/reshard host)
 tests(tests/engine/metadata  ON engine/metadata host)
@@ -89,10 +88,13 @@ endif()
 
 program(sdk_e2e_handlers tests/sdk/e2e/handlers.cpp ON sdk/serve)
 
-# The S3 client against a real server.
+# The clients of object stores against real servers. `./dev nightly clouds` runs the second program.
 add_executable(s3_contract s3/contract.cpp io/objects_twins_test.cpp)
-target_link_libraries(s3_contract PRIVATE tests_support net host GTest::gtest_main rapidcheck Threads::Threads)
-compile_as(test s3_contract gtest)
+add_executable(cloud_contract s3/cloud_contract.cpp io/objects_twins_test.cpp)
+foreach(contract s3_contract cloud_contract)
+  target_link_libraries(${contract} PRIVATE tests_support net host GTest::gtest_main rapidcheck Threads::Threads)
+  compile_as(test ${contract} gtest)
+endforeach()
 add_test(NAME s3/radosgw COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/s3/contract.py $<TARGET_FILE:s3_contract>)
 set_tests_properties(s3/radosgw PROPERTIES ${real_processes} TIMEOUT 300 SKIP_RETURN_CODE 77)
 

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import kubernetes_part
 from arm64 import arm64
+from clouds_part import clouds
 from line_coverage import coverage, probes
 from releases import FIRST_RELEASE, PREVIOUS_RELEASE, checkout_of, server_of
 from replay_tokens import tokens
@@ -309,7 +310,7 @@ def sql(run: Run) -> str:
 
 
 def kafka(run: Run) -> str:
-    """Consume from Apache Kafka across crashes of the server and the broker, and with SCRAM over TLS, once."""
+    """Consume from Apache Kafka across crashes of the server and the broker, and with SCRAM and OAuth over TLS, once."""
     return run.require("kafka", sys.executable, ROOT / "tests/kafka/real_broker.py", run.build / "perdure",
                        run.build / "tests/kafka/kafka_service", run.directory, "--seed", run.seed,
                        limit=KAFKA_HUNG_SECONDS).splitlines()[-1]
@@ -412,6 +413,8 @@ PARTS = [
          packages=("qemu-system-x86", "e2fsprogs", "xfsprogs", "iproute2")),
     Part("sql", "2m", "release", ("perdure",), sql, packages=("npm", "iproute2")),
     Part("kafka", "3m", "release", ("perdure", "kafka_service"), kafka, packages=("maven", "default-jdk-headless")),
+    Part("clouds", "3m", "release", ("perdure", "backup_bank", "cloud_contract"), clouds,
+         packages=("golang-go", "npm")),
     Part("upgrade", "5m", "release", ("perdure",), upgrade),
     Part("package", "30m", "release", ("perdure", "perdure-sim", "example_counter", "backup_bank"), package,
          packages=("debootstrap", "iproute2", "skopeo", "umoci", "python3-venv", "mandoc", "zsh", "fish", "qemu-user")),

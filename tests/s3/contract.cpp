@@ -1,22 +1,11 @@
 // Runs tests/io/objects_twins_test.cpp on the buckets that open_bucket() returns, and tests what
 // only a real S3 server can show. contract.py provides the server.
-#include <cstdlib>
-
+#include "tests/s3/contract.h"
 #include "net/objects/configured_s3.h"
 #include "net/objects/url.h"
-#include "tests/engine/s3/expect_error.h"
-#include "tests/io/net_twin.h"
-#include "tests/s3/real_host.h"
 
 namespace perdure::io {
 namespace {
-
-std::string required_variable(const char* name) {
-  const char* const value = std::getenv(name);
-  const bool started_by_contract_py = value != nullptr;
-  CHECK(started_by_contract_py);
-  return value;
-}
 
 // Names the endpoint, so that no setting of this machine can send a request elsewhere.
 std::string fresh_url(Random& random, const std::string& bucket = "perdure",
@@ -26,24 +15,7 @@ std::string fresh_url(Random& random, const std::string& bucket = "perdure",
          "?endpoint=" + required_variable(endpoint);
 }
 
-class OpenedTwin : public NetTwin {
- public:
-  explicit OpenedTwin(bool s3)
-      : bucket_(
-            net::open_bucket(s3 ? fresh_url(host_.random) : folder_.path() + "/a/b", host_.parts)
-                .value()) {}
-  Fibers& fibers() override { return host_.loop.scheduler; }
-  Clock& clock() override { return host_.loop.clock; }
-  Objects& objects() override { return *bucket_; }
-  void run(std::move_only_function<void()> body) override { host_.run(std::move(body)); }
-
- private:
-  net::TemporaryFolder folder_;
-  net::RealHost host_;
-  std::unique_ptr<Objects> bucket_;
-};
-
-class Radosgw : public testing::Test, protected net::RealHost {
+class Radosgw : public testing::Test, public net::RealHost {
  protected:
   std::unique_ptr<Objects> open(const std::string& url) { return open(url, parts); }
   std::unique_ptr<Objects> open(const std::string& url, const net::BucketParts& on) {
@@ -63,23 +35,7 @@ class Radosgw : public testing::Test, protected net::RealHost {
 };
 
 TEST_F(Radosgw, ListsMoreThanOnePage) {
-  run([&] {
-    const auto bucket = open(fresh_url(random));
-    std::vector<std::string> keys;
-    keys.reserve(1010);
-    for (int i = 0; i < 1010; ++i) keys.push_back("p/a+b &<" + std::to_string(10000 + i));
-    Group group(loop.scheduler);
-    std::size_t next = 0;
-    for (int i = 0; i < 8; ++i) {
-      group.start("put", [&] {
-        while (next < keys.size()) EXPECT_TRUE(succeeds(bucket->put(keys[next++], "", {}, soon())));
-      });
-    }
-    group.join();
-    const std::uint64_t before = trace.counts["s3.requests"];
-    EXPECT_EQ(bucket->list("p/", soon()).value(), keys);
-    EXPECT_EQ(trace.counts["s3.requests"] - before, 2U);
-  });
+  run([&] { expect_two_pages(*this, *open(fresh_url(random))); });
 }
 
 TEST_F(Radosgw, ExplainsBadCredentialsWithoutShowingThem) {
@@ -99,12 +55,7 @@ TEST_F(Radosgw, AMissingBucketIsNotAMissingKey) {
   run([&] {
     const auto bucket = open(fresh_url(random, "missing"));
     const char* const text = "the bucket does not exist";
-    EXPECT_TRUE(fails_with(bucket->get("a", soon()), Code::invalid, text));
-    EXPECT_TRUE(fails_with(bucket->get_range("a", 0, 1, soon()), Code::invalid, text));
-    EXPECT_TRUE(fails_with(bucket->list("", soon()), Code::invalid, text));
-    EXPECT_TRUE(fails_with(bucket->remove("a", soon()), Code::invalid, text));
-    EXPECT_TRUE(
-        fails_with(bucket->put("a", "", {PutIf::Kind::etag, "1"}, soon()), Code::invalid, text));
+    expect_all_to_be_invalid(*bucket, text, soon());
     EXPECT_TRUE(fails_with(put_large(*bucket), Code::invalid, text));
   });
 }
@@ -186,48 +137,14 @@ TEST_F(Radosgw, AddressesTheBucketAsAVirtualHost) {
   });
 }
 
-// The first reply to each PUT or POST is lost after the server has acted.
 TEST_F(Radosgw, RecognizesItsOwnWritesAfterLostReplies) {
-  struct Losing final : Http {
-    struct Call final : HttpCall {
-      Result<void> write(std::string_view bytes, Instant deadline) override {
-        return real->write(bytes, deadline);
-      }
-      void finish() override { real->finish(); }
-      Result<Response> response(Instant deadline) override {
-        TRY_VOID(real->response(deadline));
-        return fail(Code::failed, "lost");
-      }
-      Result<std::string> read(Instant deadline) override { return real->read(deadline); }
-      std::unique_ptr<HttpCall> real;
-    };
-    explicit Losing(Http& of) : real(of) {}
-    Result<std::unique_ptr<HttpServer>> serve(std::string_view, HttpLimits, Serve) override {
-      return fail(Code::invalid, "only a client");
-    }
-    Result<std::unique_ptr<HttpCall>> call(const HttpTarget& target, Request request,
-                                           Instant deadline) override {
-      // A lost reply to the creation of an upload leaves that upload to the lifecycle rule.
-      const bool writes = request.body_size && !request.target.ends_with("?uploads=");
-      TRY(call, real.call(target, std::move(request), deadline));
-      if (!writes || count++ % 2 == 1) return std::move(call);
-      auto losing = std::make_unique<Call>();
-      losing->real = std::move(call);
-      return losing;
-    }
-    Http& real;
-    int count = 0;
-  } losing(http);
+  LosingHttp losing(http);
+  // A lost reply to the creation of an upload leaves that upload to the lifecycle rule.
+  losing.is_spared = [](const std::string& target) { return target.ends_with("?uploads="); };
   run([&] {
     const auto bucket = open(fresh_url(random),
                              {loop.clock, loop.scheduler, losing, random, trace, streams, offload});
-    const auto first = bucket->put("a", "1", {PutIf::Kind::absent}, soon());
-    ASSERT_TRUE(succeeds(first));
-    EXPECT_TRUE(succeeds(bucket->put("a", "2", {PutIf::Kind::etag, *first}, soon())));
-    EXPECT_EQ(bucket->get("a", soon()).value().bytes, "2");
-    const auto zeros = [](std::size_t size) -> Result<std::string> { return std::string(size, 0); };
-    EXPECT_TRUE(succeeds(bucket->put_stream("b", 9 << 20, zeros, soon())));
-    EXPECT_EQ(bucket->get("b", soon()).value().bytes.size(), 9U << 20);
+    expect_writes_to_succeed(*bucket, soon());
   });
 }
 
@@ -235,8 +152,11 @@ TEST_F(Radosgw, RecognizesItsOwnWritesAfterLostReplies) {
 
 const std::vector<TwinMaker>& all_twins() {
   static const std::vector<TwinMaker> twins = {
-      {"radosgw", []() -> std::unique_ptr<Twin> { return std::make_unique<OpenedTwin>(true); }},
-      {"folder", []() -> std::unique_ptr<Twin> { return std::make_unique<OpenedTwin>(false); }},
+      {"radosgw",
+       []() -> std::unique_ptr<Twin> {
+         return std::make_unique<OpenedTwin>([](Random& random) { return fresh_url(random); });
+       }},
+      {"folder", []() -> std::unique_ptr<Twin> { return std::make_unique<OpenedTwin>(nullptr); }},
   };
   return twins;
 }
