@@ -65,6 +65,23 @@ std::string basic_time(WallTime now) {
   return text;
 }
 
+// When and where a signature is valid.
+struct Scope {
+  std::string time;
+  std::string_view region, service;
+
+  std::string date() const { return time.substr(0, time.find('T')); }
+  std::string text() const {
+    return date() + "/" + std::string(region) + "/" + std::string(service) + "/aws4_request";
+  }
+  std::string sign(std::string_view canonical_request, const Credentials& credentials) const {
+    std::string key = hmac_sha256("AWS4" + credentials.secret, date());
+    key = hmac_sha256(hmac_sha256(hmac_sha256(key, region), service), "aws4_request");
+    return to_hex(hmac_sha256(
+        key, "AWS4-HMAC-SHA256\n" + time + "\n" + text() + "\n" + sha256_hex(canonical_request)));
+  }
+};
+
 }  // namespace
 
 std::string uri_encode(std::string_view text) { return escape_except(text, "-._~"); }
@@ -134,19 +151,27 @@ void sign_for(std::string_view service, io::Request& request, std::string_view b
   }
   canonical.append("\n").append(names).append("\n").append(body_sha256);
 
-  const std::string date = time.substr(0, time.find('T'));
-  std::string key = "AWS4" + credentials.secret;
-  std::string scope;
-  for (const std::string_view part :
-       std::array<std::string_view, 4>{date, region, service, "aws4_request"}) {
-    key = hmac_sha256(key, part);
-    scope.append(scope.empty() ? "" : "/").append(part);
-  }
-  const std::string signature =
-      hmac_sha256(key, "AWS4-HMAC-SHA256\n" + time + "\n" + scope + "\n" + sha256_hex(canonical));
-  request.headers.push_back({"authorization", "AWS4-HMAC-SHA256 Credential=" + credentials.key_id +
-                                                  "/" + scope + ", SignedHeaders=" + names +
-                                                  ", Signature=" + to_hex(signature)});
+  const Scope scope = {.time = time, .region = region, .service = service};
+  request.headers.push_back(
+      {"authorization", "AWS4-HMAC-SHA256 Credential=" + credentials.key_id + "/" + scope.text() +
+                            ", SignedHeaders=" + names +
+                            ", Signature=" + scope.sign(canonical, credentials)});
+}
+
+std::string presigned_query(std::string_view service, std::string_view authority, Query query,
+                            std::chrono::seconds lifetime, const Credentials& credentials,
+                            std::string_view region, WallTime now) {
+  const Scope scope = {.time = basic_time(now), .region = region, .service = service};
+  query.insert({{"X-Amz-Algorithm", "AWS4-HMAC-SHA256"},
+                {"X-Amz-Credential", credentials.key_id + "/" + scope.text()},
+                {"X-Amz-Date", scope.time},
+                {"X-Amz-Expires", std::to_string(lifetime.count())},
+                {"X-Amz-SignedHeaders", "host"}});
+  if (!credentials.session_token.empty()) query["X-Amz-Security-Token"] = credentials.session_token;
+  const std::string text = encode_query(query);
+  const std::string canonical =
+      "GET\n/\n" + text + "\nhost:" + std::string(authority) + "\n\nhost\n" + sha256_hex("");
+  return text + "&X-Amz-Signature=" + scope.sign(canonical, credentials);
 }
 
 }  // namespace perdure::s3

@@ -42,5 +42,9 @@ void sign(io::Request& request, std::string_view body_sha256, const Credentials&
 // The same for any service, such as "lambda" or "sts".
 void sign_for(std::string_view service, io::Request& request, std::string_view body_sha256,
               const Credentials& credentials, std::string_view region, WallTime now);
+// Signs a GET of "/" in its query instead, and returns that query.
+std::string presigned_query(std::string_view service, std::string_view authority, Query query,
+                            std::chrono::seconds lifetime, const Credentials& credentials,
+                            std::string_view region, WallTime now);
 
 }  // namespace perdure::s3

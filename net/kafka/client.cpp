@@ -4,6 +4,8 @@
 
 #include <array>
 #include <tuple>
+#include <utility>
+#include <vector>
 
 namespace perdure::net::kafka {
 namespace {
@@ -26,22 +28,34 @@ Client::~Client() {
 }
 
 Result<void> Client::start(Configuration configuration, ClientRole role) {
-  ::rd_kafka_conf_set_opaque(configuration.get(), this);
-  ::rd_kafka_conf_set_log_cb(configuration.get(), on_log);
-  ::rd_kafka_conf_set_error_cb(configuration.get(), on_error);
+  rd_kafka_conf_t* const library = configuration.library.get();
+  ::rd_kafka_conf_set_opaque(library, this);
+  ::rd_kafka_conf_set_log_cb(library, on_log);
+  ::rd_kafka_conf_set_error_cb(library, on_error);
+  tokens_ = std::move(configuration.tokens);
+  if (tokens_) {
+    ::rd_kafka_conf_set_oauthbearer_token_refresh_cb(library, on_token_due);
+    ::rd_kafka_conf_enable_sasl_queue(library, 1);
+  }
   std::array<char, 512> why{};
-  handle_ = ::rd_kafka_new(RD_KAFKA_CONSUMER, configuration.get(), why.data(), why.size());
+  handle_ = ::rd_kafka_new(RD_KAFKA_CONSUMER, library, why.data(), why.size());
   if (handle_ == nullptr) {
     return fail(Code::invalid, "cannot create the Kafka client: " + redact_(why.data()));
   }
-  std::ignore = configuration.release();  // The handle owns it now.
+  std::ignore = configuration.library.release();  // The handle owns it now.
   if (role == ClientRole::member) {
     ::rd_kafka_poll_set_consumer(handle_);
     queue_ = ::rd_kafka_queue_get_consumer(handle_);
   }
   if (queue_ == nullptr) queue_ = ::rd_kafka_queue_get_main(handle_);
   ::rd_kafka_queue_cb_event_enable(queue_, on_event, this);
-  return {};
+  if (!tokens_) return {};
+  // Tokens are fetched on a thread of the library, so that a slow issuer delays no record.
+  const std::unique_ptr<rd_kafka_error_t, DestroyWith<::rd_kafka_error_destroy>> error(
+      ::rd_kafka_sasl_background_callbacks_enable(handle_));
+  if (error == nullptr) return {};
+  return fail(Code::failed, std::string("cannot start a thread for Kafka's tokens: ") +
+                                ::rd_kafka_error_string(error.get()));
 }
 
 Message Client::next() { return Message(::rd_kafka_consume_queue(queue_, 0)); }
@@ -90,6 +104,27 @@ void Client::on_error(rd_kafka_t* /*handle*/, int error, const char* text, void*
     problem.replace(at, std::string::npos, "the Kafka brokers have not answered");
   }
   client.report(problem, error == RD_KAFKA_RESP_ERR__FATAL);
+}
+
+// The library calls this after 80 % of a token's lifetime, and ten seconds after a failure.
+void Client::on_token_due(rd_kafka_t* handle, const char* /*settings*/, void* opaque) {
+  Client& client = of(opaque);
+  const Result<Token> token = fetch_token(*client.tokens_, aws_variables());
+  std::array<char, 512> why{};
+  if (token) {
+    std::vector<const char*> extensions;
+    for (const std::string& text : client.tokens_->extensions) extensions.push_back(text.c_str());
+    if (::rd_kafka_oauthbearer_set_token(
+            handle, token->value.c_str(), token->expires.time_since_epoch().count(),
+            token->principal.c_str(), extensions.data(), extensions.size(), why.data(),
+            why.size()) == RD_KAFKA_RESP_ERR_NO_ERROR) {
+      return;
+    }
+  }
+  const std::string problem = token ? why.data() : token.error().detail;
+  ::rd_kafka_oauthbearer_set_token_failure(handle, problem.c_str());
+  // The library reports a failure only once, but the status must show it for as long as it lasts.
+  client.report("Failed to acquire SASL OAUTHBEARER token: " + problem);
 }
 
 void Client::on_event(rd_kafka_t* /*handle*/, void* opaque) {

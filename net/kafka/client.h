@@ -29,7 +29,7 @@ class Client {
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
-  // Error: invalid.
+  // Errors: invalid, failed.
   Result<void> start(Configuration configuration, ClientRole role);
 
   // Runs the callbacks that are due, and returns the next record or consumer error, if there is
@@ -48,12 +48,14 @@ class Client {
  private:
   static void on_log(const rd_kafka_t* handle, int level, const char* facility, const char* text);
   static void on_error(rd_kafka_t* handle, int error, const char* text, void* opaque);
+  static void on_token_due(rd_kafka_t* handle, const char* settings, void* opaque);
   static void on_event(rd_kafka_t* handle, void* opaque);
 
   bool is_repeated(std::string_view text);
 
   Channel& channel_;
   const Redactor& redact_;
+  std::optional<TokenSource> tokens_;
   rd_kafka_t* handle_ = nullptr;
   rd_kafka_queue_t* queue_ = nullptr;
 

@@ -37,7 +37,7 @@ void on_rebalance(rd_kafka_t* handle, rd_kafka_resp_err_t kind,
 }  // namespace
 
 Result<void> Member::join(Configuration configuration) {
-  ::rd_kafka_conf_set_rebalance_cb(configuration.get(), on_rebalance);
+  ::rd_kafka_conf_set_rebalance_cb(configuration.library.get(), on_rebalance);
   TRY_VOID(client_.start(std::move(configuration), ClientRole::member));
   const std::string& topic = client_.channel().topic;
   const PartitionList topics = empty_list();

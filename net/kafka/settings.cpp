@@ -22,7 +22,7 @@ constexpr auto refused_prefixes = std::to_array<std::string_view>(
 constexpr auto secret_words = std::to_array<std::string_view>(
     {"password", "passphrase", "secret", "key.pem", "oauthbearer.config", "jaas"});
 constexpr auto mechanisms =
-    std::to_array<std::string_view>({"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"});
+    std::to_array<std::string_view>({"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"});
 
 std::string in_upper_case(std::string text) {
   for (char& letter : text) {
@@ -47,14 +47,17 @@ Result<void> check_allowed(const std::string& name, const std::string& value) {
   return {};
 }
 
+// Empty without SASL.
 Result<std::string> sasl_mechanism(const io::KafkaProperties& properties) {
+  if (!in_upper_case(value_or_empty(properties, "security.protocol")).starts_with("SASL"))
+    return "";
   std::string given = value_or_empty(properties, "sasl.mechanisms");
   if (given.empty()) given = value_or_empty(properties, "sasl.mechanism");
   std::string mechanism = in_upper_case(given);
   if (std::ranges::find(mechanisms, mechanism) != mechanisms.end()) return mechanism;
   return fail(Code::invalid, "the Kafka property 'sasl.mechanism' is " +
                                  (given.empty() ? "missing" : "'" + given + "'") +
-                                 "; set it to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
+                                 "; set it to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER");
 }
 
 std::vector<Property> defaults(const io::KafkaProperties& properties, std::size_t prefetch_bytes) {
@@ -117,14 +120,23 @@ Result<Configuration> configure(const io::KafkaProperties& given, ClientRole rol
                                 std::size_t prefetch_bytes) {
   for (const auto& [name, value] : given) TRY_VOID(check_allowed(name, value));
   TRY(properties, with_plain_brokers(given));
+  TRY(mechanism, sasl_mechanism(properties));
+  Configuration configuration = {.library = LibraryConfiguration(::rd_kafka_conf_new()),
+                                 .tokens = {}};
+  if (mechanism == "OAUTHBEARER") {
+    TRY(tokens, token_source(properties));
+    configuration.tokens = std::move(tokens);
+  } else if (properties.contains("sasl.oauthbearer.method")) {
+    return fail(Code::invalid,
+                "the Kafka property 'sasl.oauthbearer.method' needs 'sasl.mechanism' OAUTHBEARER, "
+                "and 'security.protocol' SASL_SSL or SASL_PLAINTEXT");
+  }
   std::vector<Property> values = defaults(properties, prefetch_bytes);
   for (const auto& [name, value] : properties) {
+    if (configuration.tokens && is_oauth_property(name)) continue;
     if (role == ClientRole::member || !is_for_members_only(name)) values.emplace_back(name, value);
   }
-  if (in_upper_case(value_or_empty(properties, "security.protocol")).starts_with("SASL")) {
-    TRY(mechanism, sasl_mechanism(properties));
-    values.emplace_back("sasl.mechanisms", mechanism);
-  }
+  if (!mechanism.empty()) values.emplace_back("sasl.mechanisms", mechanism);
   values.insert(values.end(), {{"enable.auto.commit", "false"},
                                {"enable.auto.offset.store", "false"},
                                {"auto.offset.reset", "error"},
@@ -134,10 +146,9 @@ Result<Configuration> configure(const io::KafkaProperties& given, ClientRole rol
                                {"log.thread.name", "false"},
                                {"statistics.interval.ms", "0"}});
 
-  Configuration configuration(::rd_kafka_conf_new());
   for (const auto& [name, value] : values) {
     std::array<char, 512> why{};
-    if (::rd_kafka_conf_set(configuration.get(), name.c_str(), value.c_str(), why.data(),
+    if (::rd_kafka_conf_set(configuration.library.get(), name.c_str(), value.c_str(), why.data(),
                             why.size()) != RD_KAFKA_CONF_OK) {
       return fail(Code::invalid, "the Kafka property '" + name +
                                      "' is not valid: " + Redactor(properties)(why.data()));

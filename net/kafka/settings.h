@@ -4,12 +4,14 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "engine/base/result.h"
 #include "engine/io/kafka.h"
+#include "net/kafka/oauth.h"
 
 struct rd_kafka_conf_s;
 
@@ -28,7 +30,12 @@ class Redactor {
 struct FreeConfiguration {
   void operator()(rd_kafka_conf_s* configuration) const;
 };
-using Configuration = std::unique_ptr<rd_kafka_conf_s, FreeConfiguration>;
+using LibraryConfiguration = std::unique_ptr<rd_kafka_conf_s, FreeConfiguration>;
+
+struct Configuration {
+  LibraryConfiguration library;
+  std::optional<TokenSource> tokens;  // for OAUTHBEARER
+};
 
 // A consumer has one client of each kind; session.h says why.
 enum class ClientRole { member, fetcher };

@@ -46,7 +46,7 @@ Result<std::string> canonical_export_url(std::string_view url) {
   return canonical_bucket_url(std::filesystem::absolute(url, ignored).string());
 }
 
-Result<void> with_bucket(std::string_view url, const BucketUser& body) {
+void with_own_loop(const std::function<void(const BucketParts& parts)>& body) {
   Pool pool("work", 4);
   Loop loop;
   Offload offload(loop, pool);
@@ -57,16 +57,22 @@ Result<void> with_bucket(std::string_view url, const BucketUser& body) {
   NoTrace trace;
   http::HttpOverStreams http(streams, loop.scheduler, loop.clock, trace);
   const BucketParts parts = {loop.clock, loop.scheduler, http, random, trace, streams, offload};
-  TRY(bucket, open_bucket(url, parts));
-  Result<void> result;
   loop.scheduler.spawn_root("bucket", [&] {
-    result = body(*bucket, parts);
+    body(parts);
     http.stop();
     loop.stop();
   });
   loop.run();
   pool.stop();  // its jobs write into the stacks of fibers
   loop.scheduler.kill_all();
+}
+
+Result<void> with_bucket(std::string_view url, const BucketUser& body) {
+  Result<void> result;
+  with_own_loop([&](const BucketParts& parts) {
+    const auto bucket = open_bucket(url, parts);
+    result = bucket ? body(**bucket, parts) : std::unexpected(bucket.error());
+  });
   return result;
 }
 

@@ -53,8 +53,11 @@ Result<std::string> canonical_bucket_url(std::string_view url);
 Result<std::unique_ptr<io::Objects>> open_export(std::string_view url, const BucketParts& parts);
 Result<std::string> canonical_export_url(std::string_view url);
 
-// For subcommands: starts an event loop, and runs `body` in a fiber with a large stack. Blocks
-// until `body` returns. Errors: those of open_bucket() and of `body`.
+// Starts an event loop on this thread, and runs `body` in a fiber with a large stack. Blocks until
+// `body` returns.
+void with_own_loop(const std::function<void(const BucketParts& parts)>& body);
+
+// The same with a bucket, for subcommands. Errors: those of open_bucket() and of `body`.
 using BucketUser = std::function<Result<void>(io::Objects& bucket, const BucketParts& parts)>;
 Result<void> with_bucket(std::string_view url, const BucketUser& body);
 

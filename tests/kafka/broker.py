@@ -1,4 +1,5 @@
 """One Apache Kafka broker in KRaft mode, on loopback ports. Maven downloads the version in broker/pom.xml."""
+import json
 import shutil
 import socket
 import subprocess
@@ -7,9 +8,12 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cluster"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "s3"))
+from issuer import base64url
 from processes import free_port
 
 USER, PASSWORD = "perdure", "correct-horse-battery"
+MSK_REGION, MSK_SECRET = "eu-west-1", "the-secret-of-an-aws-key"
 PARTITIONS = 8  # of each topic; the first producer creates it
 START_SECONDS_MAX = 120
 
@@ -26,19 +30,28 @@ def download_jars(directory: Path) -> Path:
 
 
 class Broker:
-    """`address` is plain text. `secure_address` needs TLS and SCRAM. Use it in a `with` statement."""
+    """Use it in a `with` statement.
+
+    `address` is plain text, and the others need TLS. `secure_address` needs SCRAM, `oauth_address` a JWT that sign()
+    has signed, and `msk_address` a token of Amazon MSK.
+    """
 
     def __init__(self, jars: Path, folder: Path) -> None:
-        self.folder = folder
+        self.folder, self._jars = folder, jars
         self.data = folder / "data"
         self.certificate = folder / "certificate.pem"
         self.version = next(jars.glob("kafka-clients-*.jar")).stem.removeprefix("kafka-clients-")
         self._port = free_port()
         self.address = f"127.0.0.1:{self._port}"
         self.secure_address = f"127.0.0.1:{free_port()}"
+        self.oauth_address = f"127.0.0.1:{free_port()}"
+        self.msk_address = f"127.0.0.1:{free_port()}"
+        self._key = folder / "key.pem"
+        self._key_set = folder.resolve() / "jwks.json"
         # Without the optimising compiler, the broker starts sooner and leaves more CPU to the server.
         self._java = ["java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
-                      "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", f"{jars}/*"]
+                      "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", f"{jars}/*:{folder}",
+                      f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={self._key_set.as_uri()}"]
         self._settings = folder / "server.properties"
         self._process: subprocess.Popen[bytes] | None = None
 
@@ -46,6 +59,9 @@ class Broker:
         shutil.rmtree(self.folder, ignore_errors=True)
         self.folder.mkdir(parents=True)
         self._write_settings(self._make_key_store())
+        self._write_key_set()
+        subprocess.run(["javac", "-cp", f"{self._jars}/*", "-d", self.folder,
+                        Path(__file__).resolve().parent / "broker/MskValidator.java"], check=True)
         users = [f"--add-scram=SCRAM-SHA-{bits}=[name={USER},password={PASSWORD}]" for bits in (256, 512)]
         subprocess.run([*self._java, "kafka.tools.StorageTool", "format", "--config", self._settings,
                         "--cluster-id", "cGVyZHVyZS1rYWZrYS0wMQ", *users], check=True, stdout=subprocess.DEVNULL)
@@ -56,23 +72,48 @@ class Broker:
         self.kill()
 
     def _make_key_store(self) -> Path:
-        key, store = self.folder / "key.pem", self.folder / "store.pem"
+        key, store = self._key, self.folder / "store.pem"
         subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=broker",
                         "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", self.certificate],
                        check=True, capture_output=True)
         store.write_text(key.read_text() + self.certificate.read_text())
         return store
 
+    def _write_key_set(self) -> None:
+        modulus = subprocess.check_output(["openssl", "rsa", "-in", self._key, "-noout", "-modulus"], text=True)
+        key = {"kty": "RSA", "kid": "test", "e": "AQAB", "n": base64url(bytes.fromhex(modulus.partition("=")[2]))}
+        self._key_set.write_text(json.dumps({"keys": [key]}))
+
+    def sign(self, content: bytes) -> bytes:
+        return subprocess.check_output(["openssl", "dgst", "-sha256", "-sign", self._key], input=content)
+
     def _write_settings(self, key_store: Path) -> None:
         controller = f"127.0.0.1:{free_port()}"
         login = "org.apache.kafka.common.security.scram.ScramLoginModule required;"
+        oauth = "org.apache.kafka.common.security.oauthbearer."
+        bearer = f'{oauth}OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="broker"'
         settings = {
             "process.roles": "broker,controller",
             "node.id": 1,
             "controller.quorum.voters": f"1@{controller}",
             "controller.listener.names": "CONTROLLER",
-            "listeners": f"PLAINTEXT://{self.address},SASL_SSL://{self.secure_address},CONTROLLER://{controller}",
-            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT",
+            "listeners": f"PLAINTEXT://{self.address},SASL_SSL://{self.secure_address},CONTROLLER://{controller},"
+                         f"OAUTH://{self.oauth_address},MSK://{self.msk_address}",
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT,"
+                                              "OAUTH:SASL_SSL,MSK:SASL_SSL",
+            "listener.name.oauth.sasl.enabled.mechanisms": "OAUTHBEARER",
+            "listener.name.oauth.oauthbearer.sasl.jaas.config": f"{bearer};",
+            "listener.name.oauth.oauthbearer.sasl.server.callback.handler.class":
+                f"{oauth}OAuthBearerValidatorCallbackHandler",
+            "listener.name.oauth.oauthbearer.connections.max.reauth.ms": 3_600_000,  # or when the token expires
+            # The default validator of Kafka 4.1.0 accepts a token for any audience.
+            "listener.name.oauth.sasl.oauthbearer.jwt.validator.class": f"{oauth}BrokerJwtValidator",
+            "sasl.oauthbearer.jwks.endpoint.url": self._key_set.as_uri(),
+            "sasl.oauthbearer.expected.audience": "kafka",
+            "sasl.oauthbearer.clock.skew.seconds": 0,
+            "listener.name.msk.sasl.enabled.mechanisms": "OAUTHBEARER",
+            "listener.name.msk.oauthbearer.sasl.jaas.config": f'{bearer} region="{MSK_REGION}" secret="{MSK_SECRET}";',
+            "listener.name.msk.oauthbearer.sasl.server.callback.handler.class": "MskValidator",
             "sasl.enabled.mechanisms": "SCRAM-SHA-256,SCRAM-SHA-512",
             "listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config": login,
             "listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config": login,

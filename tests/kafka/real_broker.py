@@ -1,4 +1,4 @@
-"""Subscriptions of a real server to Apache Kafka: crashes, compression, transactions, corruption, SCRAM and TLS."""
+"""Subscriptions of a real server to Apache Kafka: crashes, compression, transactions, corruption, SASL and TLS."""
 import argparse
 import json
 import os
@@ -7,6 +7,7 @@ import shutil
 import time
 from pathlib import Path
 
+import bearer_tokens
 import positions
 from broker import PASSWORD, USER, Broker, download_jars
 from client import Producer
@@ -133,6 +134,7 @@ def main():
     nodes = arguments.folder / "nodes"
     shutil.rmtree(nodes, ignore_errors=True)
     nodes.mkdir(parents=True)
+    bearer_tokens.isolate_aws_identity()
     with Broker(download_jars(arguments.folder / "jars"), arguments.folder / "broker") as broker, \
             servers(arguments.server, arguments.service, str(nodes)) as (node,):
         add_cluster(node, "plain", {"bootstrap.servers": broker.address})
@@ -144,6 +146,8 @@ def main():
         transactions(node, broker)
         corruption(node, broker)
         security(node, broker)
+        for sentence, holds in bearer_tokens.claims(node, broker):
+            require(holds, sentence)
         require(node.stop() == 0, "the server stops in order")
         require(PASSWORD not in Path(node.log_path).read_text(), "its log has no password")
     print(f"Apache Kafka {broker.version}, {arguments.records} records across {len(FAULTS)} faults")

@@ -4,6 +4,7 @@
 #include <librdkafka/rdkafka.h>
 
 #include <array>
+#include <tuple>
 
 namespace perdure::net::kafka {
 namespace {
@@ -14,7 +15,7 @@ std::string effective(const io::KafkaProperties& properties, const char* name) {
   if (!made) return made.error().detail;
   std::array<char, 64> value{};
   std::size_t size = value.size();
-  ::rd_kafka_conf_get(made->get(), name, value.data(), &size);
+  ::rd_kafka_conf_get(made->library.get(), name, value.data(), &size);
   return value.data();
 }
 
@@ -30,7 +31,7 @@ TEST(KafkaSettings, TheLibraryMatchesItsHeaderAndCannotRunOtherCode) {
   ASSERT_TRUE(made);
   std::array<char, 256> value{};
   std::size_t size = value.size();
-  ::rd_kafka_conf_get(made->get(), "builtin.features", value.data(), &size);
+  ::rd_kafka_conf_get(made->library.get(), "builtin.features", value.data(), &size);
   EXPECT_STREQ(value.data(),
                "gzip,snappy,ssl,sasl,regex,lz4,sasl_plain,sasl_scram,zstd,sasl_oauthbearer");
 }
@@ -49,6 +50,44 @@ TEST(KafkaSettings, SaslNeedsASupportedMechanismInAnyCase) {
   EXPECT_TRUE(effective(properties, "sasl.mechanisms").contains("is 'GSSAPI'"));
   properties["sasl.mechanism"] = "scram-sha-512";
   EXPECT_EQ(effective(properties, "sasl.mechanisms"), "SCRAM-SHA-512");
+}
+
+TEST(KafkaSettings, OAuthBearerNamesWhatIsMissingOrUnused) {
+  const io::KafkaProperties sasl = {{"security.protocol", "SASL_SSL"},
+                                    {"sasl.mechanism", "oauthbearer"}};
+  const io::KafkaProperties oidc = {
+      {"sasl.oauthbearer.method", "OIDC"},
+      {"sasl.oauthbearer.token.endpoint.url", "https://127.0.0.1/token"},
+      {"sasl.oauthbearer.client.credentials.client.id", "perdure"},
+      {"sasl.oauthbearer.client.secret", "hunter2"}};
+  const io::KafkaProperties msk = {
+      {"sasl.oauthbearer.config", "provider=msk-iam, region=eu-west-1"}};
+  const std::tuple<io::KafkaProperties, io::KafkaProperties, const char*> cases[] = {
+      {oidc, {}, "OAUTHBEARER"},
+      {msk, {}, "OAUTHBEARER"},
+      {{}, {}, "provider=msk-iam,region=REGION"},
+      {oidc, {{"sasl.mechanism", "PLAIN"}}, "needs 'sasl.mechanism' OAUTHBEARER"},
+      {oidc, {{"sasl.oauthbearer.method", "saml"}}, "must be oidc or default"},
+      {oidc, {{"sasl.oauthbearer.client.secret", " "}}, "client.secret' is missing"},
+      {oidc, {{"sasl.oauthbearer.token.endpoint.url", "http://a:hunter2@b"}}, "password"},
+      {oidc, {{"sasl.oauthbearer.grant.type", "password"}}, "must be client_credentials"},
+      {oidc, {{"sasl.oauthbearer.extensions", "hunter2"}}, "a=1,b=2"},
+      {oidc, {{"sasl.oauthbearer.assertion.file", "a"}}, "assertion.file' is not supported"},
+      {oidc, msk, "config' is not supported with oidc"},
+      {msk, {{"enable.sasl.oauthbearer.unsecure.jwt", "true"}}, "jwt' is not supported"},
+      {msk, {{"security.protocol", "SASL_PLAINTEXT"}}, "must be SASL_SSL"},
+      {{{"sasl.oauthbearer.config", "provider=msk-iam,key=hunter2"}}, {}, "may set only"},
+      {{{"sasl.oauthbearer.config", "provider=msk-iam,region=a/b"}}, {}, "needs a region"},
+  };
+  for (auto [base, properties, expected] : cases) {
+    properties.merge(base);
+    properties.insert(sasl.begin(), sasl.end());
+    const std::string outcome = effective(properties, "sasl.mechanisms");
+    EXPECT_TRUE(std::string_view(expected) == "OAUTHBEARER" ? outcome == expected
+                                                            : outcome.contains(expected))
+        << outcome;
+    EXPECT_FALSE(outcome.contains("hunter2")) << outcome;
+  }
 }
 
 TEST(KafkaSettings, SecretsAreRemovedFromText) {

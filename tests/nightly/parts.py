@@ -310,7 +310,7 @@ def sql(run: Run) -> str:
 
 
 def kafka(run: Run) -> str:
-    """Consume from Apache Kafka across crashes of the server and the broker, and with SCRAM and OAuth over TLS, once."""
+    """Consume from Apache Kafka across crashes of the server and the broker, and with SASL over TLS, once."""
     return run.require("kafka", sys.executable, ROOT / "tests/kafka/real_broker.py", run.build / "perdure",
                        run.build / "tests/kafka/kafka_service", run.directory, "--seed", run.seed,
                        limit=KAFKA_HUNG_SECONDS).splitlines()[-1]

@@ -35,6 +35,15 @@ TEST(Signature, MatchesThePublishedExamples) {
                   .ends_with("34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"));
 }
 
+// The expected signature is that of botocore's SigV4QueryAuth for the same request.
+TEST(Signature, SignsAQueryLikeTheSdkOfAws) {
+  using namespace std::chrono;
+  EXPECT_TRUE(presigned_query("kafka-cluster", "kafka.eu-west-1.amazonaws.com",
+                              {{"Action", "kafka-cluster:Connect"}}, 900s,
+                              {"KEY", "SECRET", "a/b+c="}, "eu-west-1", sys_days(2013y / May / 24))
+                  .ends_with("=8119d27ede16c31436758c113a3f510349326db6c4f6c2e3fcaa6cb2a5ae1a9b"));
+}
+
 TEST(Signature, HashesALargeBodyInSteps) {
   int pauses = 0;
   EXPECT_EQ(sha256_hex(std::string(1'000'000, 'a'), [&] { ++pauses; }),  // from FIPS 180
