@@ -128,7 +128,7 @@ tls:
   nodeSecret: ""
 
 backup:
-  # Such as s3://bucket/prefix?region=eu-west-1
+  # Such as s3://bucket/prefix?region=eu-west-1, gs://bucket/prefix or az://container/prefix?account=name
   destination: ""
   # Its keys become environment variables, such as AWS_ACCESS_KEY_ID. Leave it empty to use the
   # service account's role.
