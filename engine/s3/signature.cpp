@@ -44,15 +44,6 @@ std::string digest_of(const EVP_MD* algorithm, std::string_view bytes,
   return ok ? std::string(digest.begin(), digest.begin() + size) : std::string();
 }
 
-std::string hmac_sha256(std::string_view key, std::string_view text) {
-  Digest digest;
-  const unsigned char* const done = ::HMAC(::EVP_sha256(), key.data(), static_cast<int>(key.size()),
-                                           reinterpret_cast<const unsigned char*>(text.data()),
-                                           text.size(), digest.data(), nullptr);
-  CHECK(done != nullptr);
-  return {digest.begin(), digest.end()};
-}
-
 std::string escape_except(std::string_view text, std::string_view kept) {
   std::string escaped;
   for (const char& c : text) {
@@ -74,6 +65,23 @@ std::string basic_time(WallTime now) {
   return text;
 }
 
+// When and where a signature is valid.
+struct Scope {
+  std::string time;
+  std::string_view region, service;
+
+  std::string date() const { return time.substr(0, time.find('T')); }
+  std::string text() const {
+    return date() + "/" + std::string(region) + "/" + std::string(service) + "/aws4_request";
+  }
+  std::string sign(std::string_view canonical_request, const Credentials& credentials) const {
+    std::string key = hmac_sha256("AWS4" + credentials.secret, date());
+    key = hmac_sha256(hmac_sha256(hmac_sha256(key, region), service), "aws4_request");
+    return to_hex(hmac_sha256(
+        key, "AWS4-HMAC-SHA256\n" + time + "\n" + text() + "\n" + sha256_hex(canonical_request)));
+  }
+};
+
 }  // namespace
 
 std::string uri_encode(std::string_view text) { return escape_except(text, "-._~"); }
@@ -92,6 +100,15 @@ std::string sha256_hex(std::string_view bytes, const std::function<void()>& paus
   const std::string digest = digest_of(::EVP_sha256(), bytes, pause);
   CHECK(!digest.empty());
   return to_hex(digest);
+}
+
+std::string hmac_sha256(std::string_view key, std::string_view text) {
+  Digest digest;
+  const unsigned char* const done = ::HMAC(::EVP_sha256(), key.data(), static_cast<int>(key.size()),
+                                           reinterpret_cast<const unsigned char*>(text.data()),
+                                           text.size(), digest.data(), nullptr);
+  CHECK(done != nullptr);
+  return {digest.begin(), digest.end()};
 }
 
 std::string md5_base64(std::string_view bytes, const std::function<void()>& pause) {
@@ -134,19 +151,27 @@ void sign_for(std::string_view service, io::Request& request, std::string_view b
   }
   canonical.append("\n").append(names).append("\n").append(body_sha256);
 
-  const std::string date = time.substr(0, time.find('T'));
-  std::string key = "AWS4" + credentials.secret;
-  std::string scope;
-  for (const std::string_view part :
-       std::array<std::string_view, 4>{date, region, service, "aws4_request"}) {
-    key = hmac_sha256(key, part);
-    scope.append(scope.empty() ? "" : "/").append(part);
-  }
-  const std::string signature =
-      hmac_sha256(key, "AWS4-HMAC-SHA256\n" + time + "\n" + scope + "\n" + sha256_hex(canonical));
-  request.headers.push_back({"authorization", "AWS4-HMAC-SHA256 Credential=" + credentials.key_id +
-                                                  "/" + scope + ", SignedHeaders=" + names +
-                                                  ", Signature=" + to_hex(signature)});
+  const Scope scope = {.time = time, .region = region, .service = service};
+  request.headers.push_back(
+      {"authorization", "AWS4-HMAC-SHA256 Credential=" + credentials.key_id + "/" + scope.text() +
+                            ", SignedHeaders=" + names +
+                            ", Signature=" + scope.sign(canonical, credentials)});
+}
+
+std::string presigned_query(std::string_view service, std::string_view authority, Query query,
+                            std::chrono::seconds lifetime, const Credentials& credentials,
+                            std::string_view region, WallTime now) {
+  const Scope scope = {.time = basic_time(now), .region = region, .service = service};
+  query.insert({{"X-Amz-Algorithm", "AWS4-HMAC-SHA256"},
+                {"X-Amz-Credential", credentials.key_id + "/" + scope.text()},
+                {"X-Amz-Date", scope.time},
+                {"X-Amz-Expires", std::to_string(lifetime.count())},
+                {"X-Amz-SignedHeaders", "host"}});
+  if (!credentials.session_token.empty()) query["X-Amz-Security-Token"] = credentials.session_token;
+  const std::string text = encode_query(query);
+  const std::string canonical =
+      "GET\n/\n" + text + "\nhost:" + std::string(authority) + "\n\nhost\n" + sha256_hex("");
+  return text + "&X-Amz-Signature=" + scope.sign(canonical, credentials);
 }
 
 }  // namespace perdure::s3

@@ -33,6 +33,7 @@ std::string encode_query(const Query& query);
 std::string sha256_hex(std::string_view bytes, const std::function<void()>& pause = nullptr);
 // The same for the header Content-MD5. It is empty if OpenSSL has no MD5, as in FIPS mode.
 std::string md5_base64(std::string_view bytes, const std::function<void()>& pause = nullptr);
+std::string hmac_sha256(std::string_view key, std::string_view text);  // 32 bytes
 
 // Adds the x-amz-* and authorization headers. All headers of `request` are signed. Its target must
 // come from encode_path() and encode_query().
@@ -41,5 +42,9 @@ void sign(io::Request& request, std::string_view body_sha256, const Credentials&
 // The same for any service, such as "lambda" or "sts".
 void sign_for(std::string_view service, io::Request& request, std::string_view body_sha256,
               const Credentials& credentials, std::string_view region, WallTime now);
+// Signs a GET of "/" in its query instead, and returns that query.
+std::string presigned_query(std::string_view service, std::string_view authority, Query query,
+                            std::chrono::seconds lifetime, const Credentials& credentials,
+                            std::string_view region, WallTime now);
 
 }  // namespace perdure::s3

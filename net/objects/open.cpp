@@ -5,6 +5,7 @@
 #include "engine/http/http_over_streams.h"
 #include "net/loop/loop.h"
 #include "net/loop/offload.h"
+#include "net/objects/cloud_buckets.h"
 #include "net/objects/configured_s3.h"
 #include "net/objects/folder.h"
 #include "net/objects/url.h"
@@ -20,6 +21,9 @@ Result<std::unique_ptr<io::Objects>> open_bucket(std::string_view url, const Buc
   if (const auto* folder = std::get_if<FolderUrl>(&parsed)) {
     return std::make_unique<FolderObjects>(folder->path, parts.offload, parts.random,
                                            FolderObjects::Layout::nested);
+  }
+  if (const auto* cloud = std::get_if<CloudUrl>(&parsed)) {
+    return open_cloud_bucket(*cloud, cloud_bucket_variables(), parts);
   }
   return open_s3(std::get<s3::Location>(parsed), aws_variables(), parts);
 }
@@ -42,7 +46,7 @@ Result<std::string> canonical_export_url(std::string_view url) {
   return canonical_bucket_url(std::filesystem::absolute(url, ignored).string());
 }
 
-Result<void> with_bucket(std::string_view url, const BucketUser& body) {
+void with_own_loop(const std::function<void(const BucketParts& parts)>& body) {
   Pool pool("work", 4);
   Loop loop;
   Offload offload(loop, pool);
@@ -53,16 +57,22 @@ Result<void> with_bucket(std::string_view url, const BucketUser& body) {
   NoTrace trace;
   http::HttpOverStreams http(streams, loop.scheduler, loop.clock, trace);
   const BucketParts parts = {loop.clock, loop.scheduler, http, random, trace, streams, offload};
-  TRY(bucket, open_bucket(url, parts));
-  Result<void> result;
   loop.scheduler.spawn_root("bucket", [&] {
-    result = body(*bucket, parts);
+    body(parts);
     http.stop();
     loop.stop();
   });
   loop.run();
   pool.stop();  // its jobs write into the stacks of fibers
   loop.scheduler.kill_all();
+}
+
+Result<void> with_bucket(std::string_view url, const BucketUser& body) {
+  Result<void> result;
+  with_own_loop([&](const BucketParts& parts) {
+    const auto bucket = open_bucket(url, parts);
+    result = bucket ? body(**bucket, parts) : std::unexpected(bucket.error());
+  });
   return result;
 }
 
