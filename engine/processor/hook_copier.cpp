@@ -48,7 +48,7 @@ Result<void> propose_and_wait(Proposer& proposer, wire::CommandBody command) {
 Result<void> copy_hooks(HookCopier& copier) {
   wire::SetHooks command = hooks_to_copy(copier.handlers);
   if (digest_of(command.hooks) != copier.digest && command.schema_version <= copier.version) {
-    const Result<void> current =
+    Result<void> current =
         copier.handlers.catch_up_schema(copier.fibers.now() + copier_schema_timeout);
     if (!current && current.error().code == Code::cancelled) return current;
     if (!current) return fail(Code::retry_later, current.error().detail);

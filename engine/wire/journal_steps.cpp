@@ -108,7 +108,8 @@ JournalSteps::JournalSteps(std::string_view frames) {
     }
     const auto notification = decoded_or_empty<Notification>(*frame);
     const auto* id = std::get_if<1>(&notification.id);
-    const auto owner = id != nullptr ? by_completion.find(*id) : by_completion.end();
+    if (id == nullptr) continue;
+    const auto owner = by_completion.find(*id);
     if (owner == by_completion.end()) continue;
     JournalStep& step = steps_[owner->second];
     (*id == step.completion_id ? step.result_at : step.callee_id_at) = index;

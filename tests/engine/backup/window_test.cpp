@@ -30,9 +30,9 @@ class WindowTest : public testing::Test {
   void add_point(std::chrono::seconds at, std::chrono::seconds idle_until = {}) {
     Catalog& catalog = histories_.back().catalog.value();
     const Lsn cut(catalog.generation + 1);
-    catalog = with_point(catalog, {.at = start + at, .cut = {cut}}, {{.through = cut}},
-                         {.window = 800s})
-                  .value();
+    catalog =
+        with_point(catalog, {.at = start + at, .cut = {cut}}, {{.through = cut}}, {.window = 800s})
+            .value();
     const TimedPoint timed{.point = catalog.latest.value(),
                            .until = start + at + 1s,
                            .previous_covered_until = start + idle_until,
