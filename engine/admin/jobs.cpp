@@ -141,7 +141,10 @@ OrRefused<void> check_job_deployment(const Call& call, const std::string& deploy
 Result<JobRequest> job_request(const nlohmann::json& body) {
   if (!body.is_object()) return fail(Code::invalid, "expected an object");
   for (const auto& [name, value] : body.items()) {
-    if (name == "deployment" || name == "from" || name == "rate") continue;
+    if (name == "deployment" || name == "from" || name == "rate") {
+      if (!value.is_structured()) continue;
+      return fail(Code::invalid, name + ": expected a string or a number");
+    }
     const bool is_flag = name == "dry_run" || name == "force";
     if (name != "action" && name != "filter" && !is_flag) {
       return fail(

@@ -87,6 +87,8 @@ std::vector<std::string> overridden_options(const wire::Service& service,
     compare("journal_retention", patch.journal_retention, own.journal_retention);
     compare("inactivity_timeout", patch.inactivity_timeout, own.inactivity_timeout);
     compare("abort_timeout", patch.abort_timeout, own.abort_timeout);
+    compare("failure_retention", patch.failure_retention,
+            wire::failure_retention_in(handler.metadata));
     if (patch.is_public && own.ingress_private == patch.is_public)
       notices.add(override_notice("public", *patch.is_public ? "false" : "true"), handler);
     if (!patch.reads || handler.type != wire::HandlerType::shared) continue;

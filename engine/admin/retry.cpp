@@ -45,13 +45,17 @@ class RetryCall {
     const bool is_job = call_.fixed != nullptr && !call_.is_dry_run;
     const Instant waits_until = fibers.now() + (is_job ? job_wait_max : Duration());
     const WallTime listed_at = is_job ? call_.fixed->time : WallTime::max();
+    std::uint32_t retries_at_first = 0;
     for (int plans = 0;; ++plans) {
       const Result<Look> look = read_stage(call_, request_.id);
       const bool is_gone = !look && look.error().code == Code::not_found;
       if (is_gone) return unknown_invocation(request_.id);
       if (!look) return unavailable(look.error());
       if (look->repair && look->repair->retry_token == token_) return empty(200);
-      if (plans > 0 && look->repair && look->repair->retried_at >= listed_at)
+      // A later retry replaces the token, so this request may have had its effect already.
+      const wire::Repair repair = look->repair.value_or(wire::Repair());
+      if (plans == 0) retries_at_first = repair.retries;
+      if (plans > 0 && (repair.retries != retries_at_first || repair.retried_at >= listed_at))
         return refused(conflict("another request has retried it meanwhile.").error());
       PROBE_IF(plans > 0, "admin.retry_overtaken");
       OrRefused<wire::Retry> retry = plan(*look);

@@ -52,12 +52,12 @@ Result<wire::Signal> signal_in(const nlohmann::json& body) {
 }  // namespace
 
 MaybeReply signal_invocation(Call& call) {
-  const auto id = invocation_id(call);
-  if (const auto* instead = std::get_if<Reply>(&id)) return *instead;
   const auto body = json_body<nlohmann::json>(call);
   if (const auto* instead = std::get_if<Reply>(&body)) return *instead;
   Result<wire::Signal> signal = signal_in(std::get<nlohmann::json>(body));
   if (!signal) return refused(400, "Invalid request body: " + signal.error().detail);
+  const auto id = invocation_id(call);
+  if (const auto* instead = std::get_if<Reply>(&id)) return *instead;
   const wire::InvocationId& invocation = signal->id = std::get<wire::InvocationId>(id);
   const auto* name = std::get_if<std::string>(&signal->signal);
   if (const auto awakeable = wire::awakeable_id_from_client(name != nullptr ? *name : "")) {

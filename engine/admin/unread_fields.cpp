@@ -160,7 +160,9 @@ class FieldCheck {
     const bool clears_flag =
         value == false && (is_typo(letters, "public") || is_typo(letters, "paused"));
     // An unknown word may hold a request back by being false or empty, as in "execute": false.
-    const bool may_restrain = is_strict_ && !value.is_null() && !is_field_of_any_request(letters);
+    // Only a patch of a service has "keep", so no client sends that as a default elsewhere.
+    const bool may_restrain =
+        is_strict_ && !value.is_null() && (letters == "keep" || !is_field_of_any_request(letters));
     if (!asks_for_something(value) && !clears_flag && !may_restrain) return {};
     if (unread_.contains(shown)) return {};
     if (const std::string why = why_refused(given, letters); !why.empty()) {

@@ -19,7 +19,7 @@ void FailureLog::attempt_failed(const wire::InvocationId& id, const wire::Target
                                 std::string_view code, std::string_view why) {
   const io::Level level =
       count({.handler = target.service + "/" + target.handler, .code = std::string(code)}, why);
-  if (!world_.trace.wants(level)) return;
+  // A simulation acts on each of these events, whatever its level.
   world_.trace.event(
       level, "invoker.attempt.failed",
       {{"invocation", id.text()}, {"target", target.text()}, {"code", code}, {"why", why}});

@@ -144,11 +144,23 @@ def loglet_cannot_be_sealed(binary, folder):
         def partitions(mode):
             return metric(worker, f'perdure_partitions{{mode="{mode}"}}')
 
-        members = [site.nodes[member - 1] for member in nodesets(worker)[0] - {1}]
-        for node in members:  # Otherwise the leader could replace the loglet between two deaths.
-            node.process.send_signal(signal.SIGSTOP)
-        for node in members:
-            node.kill()
+        members = []
+
+        def has_lost_two_of_three():
+            """On a busy machine, a loglet may avoid the worker's slow disk, or be replaced just now."""
+            start_all(members)
+            members.clear()
+            nodeset = nodesets(worker)[0]
+            if len(nodeset) != 3 or 1 not in nodeset:
+                return False
+            members.extend(site.nodes[member - 1] for member in nodeset - {1})
+            for node in members:  # Otherwise the leader could replace the loglet between two deaths.
+                node.process.send_signal(signal.SIGSTOP)
+            for node in members:
+                node.kill()
+            return nodesets(worker)[0] == nodeset
+
+        wait_until(has_lost_two_of_three, PATIENT, "a loglet loses two of its three nodes")
         wait_until(lambda: partitions("stalled"), PATIENT, "a metric shows the seal that waits")
         yield "that partition does not count as led", partitions("leader") < 4
         start_all(members)

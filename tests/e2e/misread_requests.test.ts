@@ -192,10 +192,11 @@ test("a change of state says if its version was stale", async (t) => {
 test("a patch names each option that a handler overrides", async (t) => {
   await declare(t, { name: "Own", ty: "WORKFLOW", handlers: [
     { name: "run", ty: "WORKFLOW", workflowCompletionRetention: 5000, journalRetention: 5000, inactivityTimeout: 5000, abortTimeout: 5000 },
-    { name: "get", ty: "SHARED", idempotencyRetention: 5000, ingressPrivate: true, metadata: { "perdure.reads": "stale" } }] });
+    { name: "get", ty: "SHARED", idempotencyRetention: 5000, ingressPrivate: true,
+      metadata: { "perdure.reads": "stale", "perdure.failure_retention": "5s" } }] });
   const { properties } = (await world.adminCall("GET", "/openapi")).body.components.schemas.ModifyServiceRequest;
   const values: Record<string, unknown[]> = { public: [true, false], reads: ["leader", "stale"] };
-  for (const option of Object.keys(properties).filter((name) => name !== "state_ttl")) {
+  for (const option of Object.keys(properties).filter((name) => name !== "state_ttl" && name !== "keep")) {
     const [other, own] = values[option] ?? ["1h", "5s"];
     assert.match(infoOf(await world.adminCall("PATCH", "/services/Own", { [option]: other })), new RegExp(`^'${option}' .* here ${own}.*: (run|get)\\.$`));
     assert.equal(infoOf(await world.adminCall("PATCH", "/services/Own", { [option]: own })), "");

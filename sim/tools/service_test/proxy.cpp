@@ -51,9 +51,9 @@ Result<std::string> Proxy::read_frames(io::Exchange& exchange, std::string& unre
 }
 
 Proxy::Proxy(const Parts& parts, const ProxyOptions& options) : parts_(parts), options_(options) {
-  parts_.universe.recorder.observe([this](const TraceEvent& event) {
-    if (event.name == "invoker.attempt.failed") see_failed_attempt(event);
-  });
+  // Repeats have the level debug.
+  parts_.universe.recorder.observe_debug(
+      "invoker.attempt.failed", [this](const TraceEvent& event) { see_failed_attempt(event); });
 }
 
 std::string Proxy::path_of(std::size_t deployment) {

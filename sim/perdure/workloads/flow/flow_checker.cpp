@@ -131,10 +131,12 @@ void FlowChecker::follow_leader(Partition& partition, const wire::Record& decisi
 }
 
 // A node follows a step of the hosts' clocks only once a majority confirms it, so its time can go
-// back after the step was counted.
+// back after the step was counted. It also follows its own wrong clock, if that is within the
+// tolerated offset, and so goes back when that fault ends.
 void FlowChecker::follow_agreed_time(Partition& partition, WallTime stamp) const {
   const WallTime before = std::exchange(partition.last_stamp, stamp);
-  if (stamp < before && has_any_clock_stepped(universe_))
+  const bool had_wrong_clock = universe_.recorder.counters().contains("fault.wrong_clock");
+  if (stamp < before && (had_wrong_clock || has_any_clock_stepped(universe_)))
     partition.lost_in_corrections += before - stamp;
 }
 
