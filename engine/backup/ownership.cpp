@@ -116,6 +116,7 @@ Result<StoredCatalog> create_catalog(const CatalogOwner& owner, const std::strin
   catalog.id = owner.world.random.draw("backup.catalog") | 1;
   catalog.writer = owner.token;
   catalog.claim = 0;
+  catalog.window.clear();  // A copy does not list the snapshots that later points need.
   catalog.is_behind = generation > 0 || !etag.empty();
   PROBE_IF(catalog.is_behind, "backup.catalog_replaced");
   catalog.generation = std::max({catalog.generation, generation, unlisted.last_noted}) + 1;

@@ -201,7 +201,9 @@ std::string IndexRules::check_history_of(const wire::InvocationId& id) const {
   }
   if (!live) return "";
   times += tables::decode_entry_times(live->journal.times, WallTime()).size();
-  const bool needs_all = history_since_ != Lsn() && live->born > history_since_;
+  // A retry in place is a new generation, but may keep entries from before the history began.
+  const bool may_be_older = live->repair.has_value() && history_since_ > Lsn(1);
+  const bool needs_all = history_since_ != Lsn() && live->born > history_since_ && !may_be_older;
   const std::size_t times_max = history_since_ == Lsn() ? 0 : live->journal.entries;
   if (times == times_max || (times < times_max && !needs_all)) return "";
   return fmt::format("has {} journal entries, but {} times", live->journal.entries, times);

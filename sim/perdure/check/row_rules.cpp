@@ -430,7 +430,8 @@ std::string RowRules::of_open_command(const Id& id, const tables::InvocationRow&
              : "is not registered with the invocation that it awaits: " + what;
 }
 
-// Only a message that this partition has not yet applied counts.
+// Only a message that this partition has not yet applied counts. The retry of a callee leads to a
+// response too.
 bool RowRules::is_response_in_outbox(const Id& waiter, std::uint32_t completion) const {
   const std::string* const mark = row(tables::source_key(owner_.partition));
   const std::uint64_t applied = mark != nullptr ? get_be<std::uint64_t>(*mark) : 0;
@@ -438,10 +439,11 @@ bool RowRules::is_response_in_outbox(const Id& waiter, std::uint32_t completion)
        at != rows_.end() && static_cast<RowKind>(at->first.front()) == RowKind::outbox; ++at) {
     const auto message = decoded<tables::OutboxRow>(&at->second);
     const auto* response = message ? std::get_if<wire::Respond>(&message->command.body) : nullptr;
-    if (response != nullptr && response->to.invocation == waiter &&
-        response->to.completion_id == completion) {
+    const auto* retry = message ? std::get_if<wire::Retry>(&message->command.body) : nullptr;
+    std::optional<wire::Waiter> to = retry != nullptr ? retry->caller : std::nullopt;
+    if (response != nullptr) to = response->to;
+    if (to && to->invocation == waiter && to->completion_id == completion)
       return message->to == owner_.partition;
-    }
   }
   return false;
 }

@@ -64,10 +64,11 @@ std::shared_ptr<RotationProgress> start_disk_rotation(Experiment& experiment, co
     const std::vector<std::string>& nodes = fleet.names();
     const bool trusts_readiness = dice.below(2) == 0;
     for (std::uint32_t turn = 0;; ++turn) {
-      const bool may_take =
-          turn > 0 && trusts_readiness
-              ? wait_for(world, *progress, nodes, "/health/ready")
-              : wait_for(world, *progress, {nodes[dice.below(nodes.size())]}, "/cluster/safe");
+      bool may_take =
+          turn > 0 && trusts_readiness && wait_for(world, *progress, nodes, "/health/ready");
+      // The manual says that readiness does not wait for all copies beside a full disk.
+      if (!may_take || universe.recorder.marks().contains("node.disk.full"))
+        may_take = wait_for(world, *progress, {nodes[dice.below(nodes.size())]}, "/cluster/safe");
       if (!may_take || turn == disks) break;
       replace_disk_soon(universe, *fleet.hosts()[(first + turn) % nodes.size()]);
       ++progress->replaced;

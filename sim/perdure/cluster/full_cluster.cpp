@@ -140,6 +140,8 @@ void start_filling(Experiment& experiment, const Fleet& fleet, SmallDisks& disks
 bool recovers_by_purge(Experiment& experiment, const Fleet& fleet) {
   Universe& universe = experiment.universe();
   universe.recorder.count("check.full_clusters", 1);
+  // A disk's size follows from what it holds, so a replacement must have its replicas first.
+  if (!stops_moving_replicas(experiment, fleet)) return false;
   await_disk_measurements(universe, fleet.hosts());
   std::uint64_t failed_writes = 0;
   for (Host* node : fleet.hosts()) {

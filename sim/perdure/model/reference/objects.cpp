@@ -123,8 +123,8 @@ void Model::use_state(Invocation& invocation, const wire::Entry& entry) {
     }
     case get_eager_state_command: {
       // Only the lock keeps state from changing under a handler. And an SDK takes the writes in an
-      // inherited journal for the state, although they are not applied again.
-      if (!is_exclusive || invocation.request.inherited) return;
+      // inherited or retried journal for the state, although they are not applied again.
+      if (!is_exclusive || invocation.request.inherited || invocation.repair) return;
       const auto command = decoded<wire::GetEagerStateCommand>(entry.payload);
       const auto* read = std::get_if<wire::Value>(&command.result);
       const auto stored = state.find(command.key);

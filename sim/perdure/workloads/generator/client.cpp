@@ -292,6 +292,11 @@ void Client::retry(const Id& id, const Operation& operation) {
       status == 404 || status == 409 || status == 410 || (status == 400 && operation.from() > 0);
   if (status == 200 ? !audit_.repairs().was_retried_since(id, window.from) : !is_refused)
     report("retry", unexpected(request, *response));
+  // An operator follows the advice to retry the caller.
+  const std::size_t advice = response->body.find("Retry inv_");
+  if (advice == std::string::npos) return;
+  const std::size_t at = advice + std::string_view("Retry ").size();
+  retry(Id::from_text(response->body.substr(at, id.text().size())).value(), operation);
 }
 
 bool Client::call_api(ApiCall call, const Id& id) {

@@ -70,8 +70,20 @@ class Generator {
     for (int i = 0; i < application_.service_size(); ++i) {
       for (text::Handler& handler : *application_.mutable_service(i)->mutable_handler()) {
         draw_program(i, handler, kinds);
+        if (has_failing_calls_ && handler.reads().empty() && !one_in(4))
+          add_failing_call(i, handler);
       }
     }
+  }
+
+  // A failure then ends a chain of callers, which a retry must repair as a whole.
+  void add_failing_call(int service, text::Handler& handler) {
+    const bool calls = service + 1 < application_.service_size() && !one_in(4);
+    Step& step = *handler.add_step() = draw_step(calls ? Step::CALL : Step::FAIL_ONCE, service);
+    if (!calls) return;
+    step.set_async(one_in(4));
+    step.set_must_succeed(!step.async());
+    if (step.async()) *handler.add_step() = draw_step(Step::FAIL_ONCE, service);
   }
 
   void add_handler(text::Service& service) {
@@ -188,7 +200,8 @@ class Generator {
              {"produce", &Generator::produce, 50, 3, 0},
              {"act_on_invocation", &Generator::act_on_invocation, 80, 6, 0},
              {"restart", &Generator::restart, 50, 1, 0},
-             {"retry", &Generator::retry, 60, 3, 0},
+             {"retry", &Generator::retry, has_failing_calls_ ? 100U : 60U,
+              has_failing_calls_ ? 8U : 3U, 0},
              {"change_hook", &Generator::change_hook, 50, 1, 2},
              {"pause_or_resume", &Generator::pause_or_resume, 40, 1, 0},
              {"patch_state", &Generator::patch_state, 50, 1, 0},
@@ -417,6 +430,7 @@ class Generator {
   Choices* const choices_;
   const bool has_scopes_ = !choice("scopes").one_in(3);
   const bool has_labels_ = !choice("labels").one_in(3);
+  const bool has_failing_calls_ = choice("failing_calls").one_in(5);
   const std::uint32_t keys_ = choice("keys").scaled(1, 8);
   const std::uint32_t bytes_max_ = choice("small_payloads").one_in(2) ? 100 : 20'000;
   Application application_;
