@@ -319,7 +319,8 @@ class Generator {
     const text::Target callee = draw_target(any_handler());
     const std::string key = callee.key().empty() ? "" : "/" + callee.key();
     const bool is_echo = handler_of(callee).is_workflow_run() || one_in(2);
-    const std::string handler = one_in(3) ? target_.handler() : "*";
+    // A slow target gets only the application's events: a drill's thousands would take hours.
+    const std::string handler = one_in(3) ? target_.handler() : is_echo ? "*" : "h*";
     nlohmann::json body = {
         {"source", (one_in(2) ? target_.service() : "*") + "/" + handler},
         {"target", is_echo ? "Echo/echo" : callee.service() + key + "/" + callee.handler()}};
