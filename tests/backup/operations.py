@@ -169,7 +169,8 @@ def outage_and_cleanup(binary, folder):
     with Site(binary, folder) as site:
         bucket, node, bank = serving(site, "--checkpoint-every", "1s", "--archive-backlog-max", "1MiB",
                                      "--snapshots-retained", "1", "--backups-retained", "1",
-                                     "--backup-interval", "2s", "--backup-cleanup-delay", "1s", "--restore-window", "2s")
+                                     "--backup-interval", "2s", "--backup-cleanup-delay", "1s",
+                                     "--restore-window", "2s")
         site.create(node, "--snapshot")
         early_log = list(bucket.glob("data/*/log/*/[0-9]*"))
         logs = next(bucket.glob("data/*/log"))
