@@ -42,9 +42,13 @@ Log::Log(Parts parts, const Options& options, VersionedChain chain)
       trim_point_(chain_.chain.trim_point),
       grew_(parts.fibers),
       group_(parts.fibers) {
-  const Loglet& first = chain_.chain.loglets.front();
-  if (const auto held = wal_.find(first.id); held && held->trim_point > Offset(0)) {
-    trim_point_ = std::max(trim_point_, lsn_of(first, held->trim_point));
+  // A trim reaches the loglets before the chain, and may have passed several of them.
+  for (std::size_t i = 0; i < chain_.chain.loglets.size(); ++i) {
+    const Loglet& loglet = chain_.chain.loglets[i];
+    const auto held = wal_.find(loglet.id);
+    if (!held || held->trim_point == Offset(0)) continue;
+    const Lsn tail = tail_of(chain_.chain, i), point = lsn_of(loglet, held->trim_point);
+    trim_point_ = std::max(trim_point_, tail == Lsn(0) ? point : std::min(point, tail.prev()));
   }
   trim_point_ = std::min(trim_point_, committed_);
   attach(options);

@@ -130,6 +130,28 @@ TEST(Log, ATrimPointOutlivesARestartBeforeTheChainKnowsIt) {
   EXPECT_EQ(node.logs[0]->trim_point(), Lsn(3));
 }
 
+TEST(Log, ATrimPointInALaterLogletOutlivesARestart) {
+  LogNode node(1);
+  for (int incarnation = 0; incarnation < 2; ++incarnation) {
+    node.start();
+    ASSERT_TRUE(node.run([&] {
+      Log& log = *node.logs[0];
+      for (int i = 0; i < 3; ++i) ASSERT_TRUE(log.append("r" + std::to_string(log.tail().raw())));
+      ASSERT_TRUE(log.wait_committed(log.tail().prev()));
+      if (incarnation == 0) return;
+      node.chains.refuse = 1;  // so the chain keeps its first loglet
+      EXPECT_FALSE(log.trim(Lsn(5)));
+      ASSERT_TRUE(log.append("r7"));
+      ASSERT_TRUE(log.wait_committed(Lsn(7)));
+    }));
+    node.lose_power();
+  }
+  node.start();
+  EXPECT_EQ(node.logs[0]->trim_point(), Lsn(5));
+  ASSERT_TRUE(
+      node.run([&] { EXPECT_EQ(node.logs[0]->read(Lsn(4), 1).error().code, Code::not_found); }));
+}
+
 TEST(Log, ALostAnswerOfTheMetadataStoreIsNoConflict) {
   LogNode node(3);
   node.chains.lose_answers = 1;
