@@ -10,9 +10,9 @@ from run import ROOT, Failure, Run
 SEEDS = 400          # those of CI
 PROBE_SEEDS = 6000
 # The default seeds hardly ever reach these probes. CI does, with the scenarios in scenarios/found that name them.
-REACHED_BY_REGRESSIONS = ("probe.backup.trimmed_records_were_archived", "probe.replica.tables_still_closing",
-                          "probe.replica.trim_point_from_other_node", "probe.rocks.compaction_widened",
-                          "probe.wal.head_repaired")
+REACHED_BY_REGRESSIONS = ("probe.backup.trimmed_records_were_archived", "probe.node.neighbour_of_backlog_admitted",
+                          "probe.replica.tables_still_closing", "probe.replica.trim_point_from_other_node",
+                          "probe.rocks.compaction_widened", "probe.wal.head_repaired")
 # The least percentage of the cluster seeds that must really evaluate each property.
 PROPERTY_PERCENTS = {"true_time": 10, "its_word": 40, "no_harm": 45, "not_silent": 40, "back_to_normal": 70,
                      "resources_returned": 25}

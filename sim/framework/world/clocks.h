@@ -46,6 +46,7 @@ class HostClocks {
   // Unlike a step, this error counts in none of the totals below, by which checks extend their
   // deadlines. A system must withstand it without such an allowance.
   void set_error(Duration error) { error_ = error; }
+  Duration error() const { return error_; }
   bool stepped() const { return stepped_; }            // ever
   Duration most_ahead() const { return most_ahead_; }  // that the wall clock ever was
   // The sum of all steps, forward or back. It includes the corrections by set_right().

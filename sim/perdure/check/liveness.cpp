@@ -339,9 +339,11 @@ class LivenessClient {
     const nlohmann::json cluster = nlohmann::json::parse(status->body);
     std::set<NodeId> named, replaced;
     std::set<std::uint32_t> absent;
+    std::set<std::string> removed(fleet_.names().begin(), fleet_.names().end());
     for (const nlohmann::json& node : cluster.at("nodes")) {
       if (node.at("state") == "gone") continue;
       const auto name = node.at("name").get<std::string>();
+      removed.erase(name);
       const auto id = node.at("id").get<std::uint64_t>();
       const bool is_named = node.at("health") != "alive";
       if (is_named) named.insert(NodeId(id));
@@ -361,7 +363,9 @@ class LivenessClient {
         report("liveness.named", "the log disagrees with the status of " + name);
     }
     if (owed_.is_bucket_impaired) check_backup_status(cluster.at("backup"));
-    if (named.size() > owed_.named_max() || named.size() < owed_.named_min)
+    // An operator's request may still remove a node as its fault begins.
+    std::erase_if(removed, [this](const std::string& name) { return !owed_.concerns(name); });
+    if (named.size() > owed_.named_max() || named.size() + removed.size() < owed_.named_min)
       return report("liveness.named", fmt::format("status names {} nodes", named.size()));
     if (expects_replacement && shape_.count(membership::NodeRole::worker, absent) >= shape_.copies)
       check_copies(cluster, replaced);

@@ -139,7 +139,8 @@ void Journals::began(std::string_view invocation, std::string_view service, std:
                      std::string_view handler, bool exclusive) {
   const std::string place = fmt::format("{}/{}/{}", service, key, handler);
   const auto earliest = earliest_.find(place);
-  if (earliest != earliest_.end() && now_ && now_() < earliest->second) {
+  if (earliest != earliest_.end() && now_ &&
+      now_() + (allowance_ ? allowance_() : 0) < earliest->second) {
     report_({.check = "timer-early",
              .subject = "began",
              .detail = fmt::format("{} started {} ms too early", place,

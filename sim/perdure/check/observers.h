@@ -72,6 +72,8 @@ class Journals final : public HandlerWatch {
   // The same of one name.  An attempt of its first life may reach a handler after its second.
   void will_be_purged(std::string_view invocation) { many_lives_.emplace(invocation); }
   // "Counter/k1/add" may not begin earlier than that.
+  // How much earlier than not_before() says a handler may begin at the moment.
+  void allow_early_starts(std::function<Nanos()> allowance) { allowance_ = std::move(allowance); }
   void not_before(std::string handler, Nanos earliest) {
     earliest_.emplace(std::move(handler), earliest);
   }
@@ -103,7 +105,7 @@ class Journals final : public HandlerWatch {
   std::map<std::string, std::string, std::less<>> awakeables_;
   std::uint64_t attempts_ = 0, runs_ = 0;
   std::string release_;
-  std::function<Nanos()> now_;
+  std::function<Nanos()> now_, allowance_;
   HandlerWatch* other_ = nullptr;
   std::map<std::string, std::string, std::less<>> holders_;  // object -> invocation
   std::set<std::string, std::less<>> over_;                  // invocations

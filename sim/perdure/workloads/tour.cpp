@@ -6,6 +6,7 @@
 
 #include "sim/framework/network/network.h"
 #include "sim/framework/world/guests.h"
+#include "sim/perdure/check/true_time.h"
 #include "sim/perdure/workloads/tourist.h"
 
 namespace perdure::sim {
@@ -32,6 +33,16 @@ Tour::Tour(Experiment& experiment, TourOptions options, const History& history, 
       journals_(journals),
       model_([this](Finding finding) { experiment_.report(std::move(finding)); }) {
   journals_.lives_again("Fleeting");
+  // Timers follow a clock that is within --max-clock-offset of the others. A larger error is
+  // corrected, and gets no allowance.
+  journals_.allow_early_starts([&universe = experiment.universe(), nodes = options_.nodes] {
+    Duration allowance{};
+    for (const std::string& node : nodes) {
+      const Duration error = std::chrono::abs(universe.host(node).clocks().error());
+      if (error <= clock_offset_max) allowance += error;
+    }
+    return nanos(allowance);
+  });
   // Drawn once and written down: of a schedule the kinds that were drawn are not known.
   const faults::Swarm& drawn = experiment_.swarm();
   const bool may_err =

@@ -183,7 +183,7 @@ std::optional<std::pair<WallTime, std::uint64_t>> BucketChecker::draw_time(
     const bool is_first_pass = std::exchange(latest, std::max(latest, time)) < time;
     if (is_first_pass && times.contains(number + 1) && times.at(number + 1) > time &&
         !catalog.window.empty() && number >= catalog.window.front().number &&
-        published_.at(number).at >= earliest)
+        published_.at(number).at >= earliest && published_.at(number).schema_version > 0)
       candidates.emplace_back(time, number);
   }
   if (candidates.empty()) return std::nullopt;
