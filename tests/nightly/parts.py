@@ -285,6 +285,12 @@ def power(run: Run) -> str:
         run.build / "tests/backup_bank", run.directory, "--seed", run.seed).splitlines())
 
 
+def systemd(run: Run) -> str:
+    """Run the Debian package under real systemd in a QEMU guest, once. It needs root."""
+    return "".join(f"\n  {line}" for line in run.require(
+        "guest", sys.executable, ROOT / "tests/guest/systemd.py", run.build, run.directory).splitlines())
+
+
 def restate_server(run: Run, version: str = RESTATE_VERSION) -> Path:
     """Return its program, which may run only WITHOUT_NETWORK."""
     restate = run.directory / f"restate-{version}"
@@ -411,6 +417,7 @@ PARTS = [
     Part("chaos", "30m", "release", ("perdure",), chaos, packages=("golang-go",)),
     Part("power", "10m", "release", ("perdure", "backup_bank"), power,
          packages=("qemu-system-x86", "e2fsprogs", "xfsprogs", "iproute2")),
+    Part("systemd", "5m", "release", ("perdure", "perdure-sim"), systemd, packages=("qemu-system-x86", "e2fsprogs")),
     Part("sql", "2m", "release", ("perdure",), sql, packages=("npm", "iproute2")),
     Part("kafka", "3m", "release", ("perdure", "kafka_service"), kafka, packages=("maven", "default-jdk-headless")),
     Part("clouds", "3m", "release", ("perdure", "backup_bank", "cloud_contract"), clouds,
