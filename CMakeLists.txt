@@ -15,7 +15,7 @@ set(COMPILED_ALONE engine/admin/views.cpp net/verbs/talk.cpp sim/perdure/workloa
 set(COLD_CODE
   compat/query engine/admin engine/backup engine/clouds engine/console engine/jobs engine/metadata engine/ops engine/query/sql
   engine/migration engine/registry engine/s3 engine/schedule engine/scrub engine/serverless faults
-  net net/client net/config net/dev net/migration net/orchestration net/processes net/serverless net/tools net/verbs
+  net net/client net/config net/dev net/jose net/migration net/orchestration net/processes net/serverless net/tools net/verbs
   net/runner sim sim/framework sim/framework/api sim/framework/bucket sim/framework/cli sim/framework/selftest
   sim/framework/shrink sim/framework/sweep sim/framework/trace sim/posix sim/posix/guest sim/posix/kernel
   sim/perdure sim/perdure/cluster sim/perdure/contract sim/perdure/fakes/kafka sim/perdure/fakes/s3 sim/perdure/fakes/serverless
@@ -83,14 +83,15 @@ room(engine/telemetry  ON engine/base engine/io engine/wire USES json)
 room(engine/flow       ON engine/base engine/wire engine/tables)
 room(engine/schedule   ON engine/base engine/io engine/wire USES zones)
 room(engine/kafka      ON engine/base engine/io engine/wire)
+room(engine/authz      ON engine/base engine/wire)
 # floor 3: roles, each ignorant of the others
 room(engine/processor  ON engine/base engine/io engine/wire engine/log engine/tables engine/flow engine/schedule)
 room(engine/invoker    ON engine/base engine/io engine/wire engine/telemetry)
-room(engine/ingress    ON engine/base engine/io engine/wire engine/telemetry USES json)
-room(engine/query      ON engine/base engine/io engine/wire engine/tables engine/flow engine/schedule
+room(engine/ingress    ON engine/base engine/io engine/wire engine/telemetry engine/authz USES json)
+room(engine/query      ON engine/base engine/io engine/wire engine/tables engine/flow engine/schedule engine/authz
                        USES json sqlite flatbuffers)
 room(compat/query      ON engine/base)  # What engine/query had in earlier releases.
-room(engine/admin      ON engine/base engine/io engine/wire engine/schedule engine/kafka USES json)
+room(engine/admin      ON engine/base engine/io engine/wire engine/schedule engine/kafka engine/authz USES json)
 # layer 4: the cluster; each module builds on those listed before it
 room(engine/membership ON engine/base engine/io engine/wire engine/rpc)
 room(engine/reshard    ON engine/base engine/io engine/wire engine/wal engine/log)
@@ -99,7 +100,7 @@ room(engine/registry   ON engine/base engine/io engine/wire engine/metadata USES
 room(engine/cluster    ON engine/base engine/io engine/wire engine/rpc engine/wal engine/log engine/membership
                           engine/metadata)
 room(engine/routing    ON engine/base engine/io engine/wire engine/rpc engine/tables engine/processor engine/invoker
-                          engine/ingress engine/query engine/admin engine/cluster)
+                          engine/ingress engine/query engine/admin engine/cluster engine/authz)
 room(engine/reads      ON engine/base engine/io engine/wire engine/rpc engine/tables engine/processor engine/invoker
                           engine/ingress engine/cluster engine/routing engine/flow)
 room(engine/replica    ON engine/base engine/io engine/wire engine/rpc engine/log engine/tables engine/processor
@@ -109,15 +110,15 @@ room(engine/backup     ON engine/base engine/io engine/wire engine/rpc engine/lo
 room(engine/migration  ON engine/base engine/io engine/wire engine/tables engine/processor engine/kafka engine/s3
                           engine/serverless engine/backup USES json)
 room(engine/scrub      ON engine/base engine/io engine/rpc engine/wal engine/log engine/tables engine/cluster engine/replica)
-room(engine/jobs       ON engine/base engine/io engine/wire engine/admin engine/metadata USES json)
-room(engine/console    ON engine/base engine/io engine/wire)
+room(engine/jobs       ON engine/base engine/io engine/wire engine/admin engine/metadata engine/authz USES json)
+room(engine/console    ON engine/base engine/io engine/wire engine/authz)
 room(engine/ops        ON engine/base engine/io engine/wire engine/rpc engine/raft engine/log engine/membership
                           engine/metadata engine/cluster engine/replica engine/backup engine/telemetry USES json)
 room(engine/node       ON engine/base engine/io engine/wire engine/rpc engine/wal engine/log engine/tables engine/processor
                           engine/invoker engine/ingress engine/admin engine/membership engine/metadata engine/registry
                           engine/cluster engine/routing engine/reads engine/replica engine/backup engine/scrub engine/ops
                           engine/jobs engine/console engine/telemetry engine/reshard engine/query engine/serverless
-                          engine/kafka engine/migration)
+                          engine/kafka engine/migration engine/authz)
 # floor 5: hosts, each ignorant of the other; what both need is in host.  Handlers in C++ know
 # the service protocol, not the engine; sdk/serve makes a program of them
 generate_build_info(build_info_source)
@@ -130,17 +131,21 @@ room(net/migration     ON engine/base engine/io engine/wire engine/tables engine
                           engine/registry engine/migration USES crypto json fmt)
 room(net               ON build_info host net/tools engine/node engine/backup engine/console engine/query engine/http engine/rocks engine/s3 engine/wire engine/io engine/base
                           engine/serverless engine/telemetry engine/schedule engine/migration engine/tables net/migration
-                          engine/clouds net/loop net/disk net/sockets net/random host/input
+                          engine/clouds engine/kafka engine/authz engine/admin engine/ingress net/loop net/disk net/sockets net/random host/input
                        USES fmt spdlog cli11 tomlplusplus json ssl)
 room(net/allocator     ON net)
 room(net/kafka         ON net net/loop engine/s3 engine/serverless engine/io engine/wire engine/base USES rdkafka)
+room(net/jose          ON net USES cjose)
+if(CJOSE)
+  target_compile_definitions(net_jose PRIVATE PERDURE_HAS_CJOSE)
+endif()
 room(sdk/serve         ON sdk net net/loop net/sockets host engine/http engine/io engine/base)
 if(PERDURE_SIMULATOR)
 # The second layer of the simulator: Perdure's simulation.
 room(sim/perdure       ON sim/framework build_info host faults sdk engine/node engine/backup engine/migration engine/processor
                           engine/cluster engine/tables engine/metadata engine/http engine/rocks engine/log engine/s3 engine/serverless
                           engine/wal engine/raft engine/rpc engine/schedule engine/wire engine/io engine/base net/tools
-                          engine/invoker engine/membership engine/replica engine/telemetry
+                          engine/invoker engine/membership engine/replica engine/telemetry engine/authz
                        USES fmt cli11 json rocksdb nghttp2 sqlite zstd lz4)  # modules below node: each without the rest of a node
 texts(${CMAKE_BINARY_DIR}/scenario_texts.cpp scenarios)
 target_sources(sim_perdure PRIVATE ${CMAKE_BINARY_DIR}/scenario_texts.cpp)
@@ -162,7 +167,7 @@ add_library(sim_upgrade_check ALIAS sim_tools_upgrade_check)
 room(sim               ON sim/tools/mutation sim/perdure sim/framework build_info)
 endif()
 
-program(perdure     net/main.cpp ON net net/disk net/kafka)
+program(perdure     net/main.cpp ON net net/disk net/jose net/kafka)
 include(cmake/mimalloc.cmake)
 use_mimalloc(perdure)
 set(HOTTEST_MODULES engine/processor engine/tables engine/wire engine/invoker engine/ingress engine/http engine/log)

@@ -24,6 +24,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL aarch6
   list(APPEND PERDURE_STACK_FLAGS $<$<CXX_COMPILER_ID:GNU>:--param=stack-clash-protection-guard-size=12>)
 endif()
 add_compile_options(${PERDURE_STACK_FLAGS})
+# Stack canaries, and bounds checks in the C library's calls. Those need optimisation, and would hide
+# the calls from a sanitizer.
+add_compile_options(-fstack-protector-strong)
+add_compile_options("$<$<CONFIG:Release,RelWithDebInfo>:-U_FORTIFY_SOURCE;-D_FORTIFY_SOURCE=2>")
 set(CMAKE_CXX_FLAGS_RELEASE "-O2")  # Line tables (-g1) would add a sixth to the compile time.
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 set(CMAKE_CXX_FLAGS_SANITIZE "-Og -g1")  # compiles in two thirds of the time that -O1 takes
@@ -37,7 +41,7 @@ endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
   include(${CMAKE_CURRENT_LIST_DIR}/clang.cmake)
 endif()
-add_link_options(-Wl,-z,now)  # lazy binding would run on fibers' small stacks
+add_link_options(-Wl,-z,relro,-z,now)  # lazy binding would run on fibers' small stacks
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   # g++ would clear and copy a row with a `rep` instruction, which starts more slowly than memset ends.
   add_compile_options(-mstringop-strategy=libcall -fno-plt)
@@ -72,6 +76,11 @@ if(PERDURE_HAS_LIBBACKTRACE)
 endif()
 set(LIB_crypto crypto)
 set(LIB_ssl ssl crypto)
+find_library(CJOSE cjose)
+set(LIB_cjose "")
+if(CJOSE)
+  set(LIB_cjose cjose crypto)
+endif()
 set(LIB_nghttp2 nghttp2)
 set(LIB_pugixml pugixml)
 set(LIB_rocksdb rocksdb)

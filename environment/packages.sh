@@ -5,7 +5,7 @@ native_packages=(
   g++ cmake make ninja-build ccache mold git ca-certificates
   libboost-dev libboost-context-dev libnghttp2-dev librocksdb-dev
   libsqlite3-dev libflatbuffers-dev libssl-dev libfmt-dev libspdlog-dev libxxhash-dev nlohmann-json3-dev libcli11-dev
-  libtomlplusplus-dev libpugixml-dev libmimalloc-dev libabsl-dev tzdata zlib1g-dev liblz4-dev libzstd-dev
+  libtomlplusplus-dev libpugixml-dev libmimalloc-dev libabsl-dev tzdata zlib1g-dev liblz4-dev libzstd-dev libcjose-dev
 )
 node_packages=(nodejs npm) # for the console, the source of librdkafka, and the TypeScript SDK
 protobuf_packages=(protobuf-compiler libprotobuf-dev)
@@ -18,8 +18,8 @@ test_packages=( # what any selection of tests needs
   librdkafka1 # the producer and mock cluster of tests/kafka
 )
 build_packages=("${test_packages[@]}" "${node_packages[@]}")
-# For ./dev package. RocksDB's static library needs those of its compressors.
-release_packages=(python3 dpkg-dev file xz-utils libgflags-dev libsnappy-dev libbz2-dev)
+# For ./dev package. RocksDB's static library needs those of its compressors, and cjose's needs Jansson.
+release_packages=(python3 dpkg-dev file xz-utils libgflags-dev libsnappy-dev libbz2-dev libjansson-dev)
 arm64_packages=(g++-aarch64-linux-gnu)
 image_packages=(buildah netavark)        # buildah wants its network helper even to copy files.
 s3_packages=(radosgw ceph-mon ceph-osd) # the S3 server of tests/s3/radosgw.py

@@ -25,12 +25,15 @@
 #include "engine/node/rooms.h"
 #include "engine/node/shard.h"
 #include "net/access/access.h"
+#include "net/access/issuer.h"
+#include "net/access/node_credentials.h"
 #include "net/config/environment.h"
 #include "net/config/review.h"
 #include "net/crash.h"
 #include "net/dev/session.h"
 #include "net/disk/private_files.h"
 #include "net/host_zones.h"
+#include "net/jose/signature.h"
 #include "net/kafka/kafka.h"
 #include "net/memory/guard.h"
 #include "net/memory/setting.h"
@@ -39,8 +42,6 @@
 #include "net/orchestration/lifecycle.h"
 #include "net/parts.h"
 #include "net/proxy_settings.h"
-#include "net/request_signer.h"
-#include "net/secret.h"
 #include "net/serverless/cloud_environment.h"
 #include "net/trace/line_writer.h"
 #include "net/trace/metric_catalog.h"
@@ -229,32 +230,19 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
   if (::access("/var/tmp", W_OK) != 0 && ::access("/tmp", W_OK) != 0) {
     ::setenv("SQLITE_TMPDIR", settings.process.data_dir.c_str(), 0);
   }
-  if (!settings.secret_file.empty()) {
-    const Result<std::string> secret = read_secret(settings.secret_file);
-    if (!secret) return refuse(secret.error(), exit_code(secret.error().code));
-    settings.process.secret = *secret;
-    settings.node.admits = [secret = *secret](const io::Request& request, std::string_view body,
-                                              WallTime now) {
-      return admit(secret, request, body, now);
-    };
-    settings.node.proves = [secret = *secret](const io::Request& request, std::string_view body,
-                                              WallTime now) {
-      return proof_of(secret, request, body, now);
-    };
-  }
-  Result<std::shared_ptr<const Credentials>> credentials = Credentials::load(settings.tls);
-  if (!credentials) return refuse(credentials.error(), 64);
-  settings.process.credentials = *std::move(credentials);
+  const auto credentials = std::make_shared<CredentialFiles>();
+  if (const Result<void> secret = watch_secret(*credentials, settings); !secret)
+    return refuse(secret.error(), exit_code(secret.error().code));
+  if (const Result<void> certificate = watch_node_certificate(*credentials, settings); !certificate)
+    return refuse(certificate.error(), 64);
   settings.node.version = build_info().version;
   settings.node.commit =
       std::string(build_info().commit.substr(0, 12)) + (build_info().modified ? "-modified" : "");
-  std::shared_ptr<const RequestSigner> signer;
-  if (!settings.signing_key_file.empty()) {
-    auto loaded = RequestSigner::load(settings.signing_key_file);
-    if (!loaded) return refuse(loaded.error(), 64);
-    signer = *std::move(loaded);
-  }
-  const Result<std::unique_ptr<Access>> access = Access::load(settings);
+  const auto signing_key = watch_signing_key(*credentials, settings);
+  if (!signing_key) return refuse(signing_key.error(), 64);
+  const std::shared_ptr<const RequestSigner>& signer = *signing_key;
+  const Result<std::unique_ptr<Access>> access =
+      Access::load(settings, credentials, jose::signature_verifier());
   if (!access) return refuse(access.error(), 64);
   settings.node.open_port = std::bind_front(&Access::open_port, access->get());
   settings.node.advertised_ingress = advertised_ingress(settings);
@@ -281,6 +269,10 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
   (*process)->on_shard(0, [&](io::World& world) { log_starting(world.trace, settings); });
   restrict_old_files(settings.process.data_dir);
   const std::jthread reloading = (*access)->keep_reloading((*process)->log());
+  Issuer* const issuer = (*access)->issuer();
+  if (issuer != nullptr)
+    (*process)->start_on_shard(
+        0, [issuer, &world = (*process)->worlds().front()] { issuer->keep_fetching(world); });
   const std::vector<std::string> warnings = warnings_about(command);
   (*process)->on_shard(0, [&](io::World& world) { log_warnings(world.trace, warnings); });
   (*process)->on_shard(0,
@@ -291,9 +283,11 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
                                                         .node_name = settings.node.node_name});
   (*process)->on_shard(0, [&](io::World& world) { log_warnings(world.trace, otel.warnings); });
   settings.node.tracing = otel.tracing;
-  settings.node.metrics = [&counted = **process, fixed = prometheus_of_versions() +
-                                                         prometheus_of_memory(*settings.memory)] {
-    return documented_prometheus(counted.metrics()) + fixed + prometheus_of_process();
+  settings.node.metrics = [&counted = **process, &ports = **access,
+                           fixed =
+                               prometheus_of_versions() + prometheus_of_memory(*settings.memory)] {
+    return documented_prometheus(counted.metrics()) + fixed + ports.metrics() +
+           prometheus_of_process();
   };
   settings.node.backup.open = [&host = **process](const io::World& world, std::string_view url) {
     return open_bucket(url, host.bucket_parts(world.peers.self().shard));
@@ -325,6 +319,7 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
       log_console_address(world.trace, settings, bound->admin);
     });
     (*process)->log().set_starting(false);
+    if (issuer != nullptr) issuer->allow_saving();
     if (session != nullptr) {
       session->start(bound->ingress, bound->admin, [&host = **process] { host.interrupt(); });
     } else {

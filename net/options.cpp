@@ -183,11 +183,12 @@ std::vector<Option> cluster_options() {
       advertised_node(
           {"advertised-node",
            "Address at which other nodes reach this node. If unset, the value of 'node'."}),
-      text({"secret-file",
-            "File whose first line is the cluster's shared secret (at least 16 bytes). If set, "
-            "other nodes must prove that they know it, and so must requests to the node port that "
-            "change something or read stored data."},
-           "FILE", [](Settings& s) -> std::string& { return s.secret_file; }),
+      text(
+          {"secret-file",
+           "File whose first line is the cluster's shared secret (at least 16 bytes). If set, "
+           "other nodes must prove that they know it, and so must requests to the node port that "
+           "change something or read stored data. A further line 'accept SECRET' serves rotation."},
+          "FILE", [](Settings& s) -> std::string& { return s.secret_file; }),
       text({"tls-cert",
             "PEM file with this node's certificate. Set it together with 'tls-key' and 'tls-ca' to "
             "require mutual TLS 1.3 on the node port."},
@@ -236,10 +237,21 @@ std::vector<Option> security_options() {
   const auto origin = [](std::string_view value) -> Result<std::string> {
     return value == "*" ? "*" : origin_of(value);
   };
+  const auto word = [](std::string_view value) -> Result<std::string> {
+    return std::string(value);
+  };
+  const auto port = [](std::string_view value) -> Result<std::string> {
+    std::string name = wire::keyword_of(value);
+    if (name == "ingress" || name == "admin") return name;
+    return wrong_value(value, "is neither ingress nor admin");
+  };
+  const auto issuer_url = [](std::string_view value) -> Result<std::string> {
+    const std::string_view url = wire::bare_value(value);
+    return std::string(url.substr(0, url.find("/.well-known/openid-configuration")));
+  };
   return {
       text({"ingress-tls-cert",
-            "PEM file with the certificate chain of the ingress, which then accepts only TLS. It "
-            "is reloaded when it changes."},
+            "PEM file with the certificate chain of the ingress, which then accepts only TLS."},
            "FILE", [](Settings& s) -> std::string& { return s.access.ingress.tls_cert; }),
       text({"ingress-tls-key", "PEM file with the private key for 'ingress-tls-cert'."}, "FILE",
            [](Settings& s) -> std::string& { return s.access.ingress.tls_key; }),
@@ -249,12 +261,10 @@ std::vector<Option> security_options() {
            "FILE", [](Settings& s) -> std::string& { return s.access.ingress.tls_client_ca; }),
       text({"ingress-tokens-file",
             "File of bearer tokens for the ingress, with lines like 'NAME ROLE,... TOKEN'. Every "
-            "request but the health check then needs a token with the role invoke or admin. It is "
-            "reloaded when it changes."},
+            "request but the health check then needs a token with the role invoke or admin."},
            "FILE", [](Settings& s) -> std::string& { return s.access.ingress.tokens; }),
       text({"admin-tls-cert",
-            "PEM file with the certificate chain of the admin port, which then accepts only TLS. "
-            "It is reloaded when it changes."},
+            "PEM file with the certificate chain of the admin port, which then accepts only TLS."},
            "FILE", [](Settings& s) -> std::string& { return s.access.admin.tls_cert; }),
       text({"admin-tls-key", "PEM file with the private key for 'admin-tls-cert'."}, "FILE",
            [](Settings& s) -> std::string& { return s.access.admin.tls_key; }),
@@ -264,9 +274,25 @@ std::vector<Option> security_options() {
            "FILE", [](Settings& s) -> std::string& { return s.access.admin.tls_client_ca; }),
       text({"admin-tokens-file",
             "File of bearer tokens for the admin port, with lines like 'NAME ROLE,... TOKEN'. "
-            "Every request but the health check then needs a token: with the role read to read and "
-            "query, and with the role admin to change. It is reloaded when it changes."},
+            "Every request but the health check then needs a token with the route's role."},
            "FILE", [](Settings& s) -> std::string& { return s.access.admin.tokens; }),
+      field<std::string>(
+          {"oidc-issuer",
+           "URL of the OpenID Connect issuer whose JWTs the ports accept. Those ports then need a "
+           "token."},
+          "text", "URL", [](Settings& s) -> std::string& { return s.access.oidc.issuer; },
+          issuer_url, as_is),
+      list({"oidc-audience", "A JWT must have one of these in its claim 'aud'."}, "audiences",
+           "NAME", word, [](Settings& s) -> Strings& { return s.access.oidc.audiences; }),
+      text({"oidc-roles-file",
+            "File that maps the claims of JWTs to roles, with lines like 'CLAIM=VALUE ROLE,...'."},
+           "FILE", [](Settings& s) -> std::string& { return s.access.oidc.roles_file; }),
+      list({"oidc-ports", "The ports that accept JWTs: ingress, admin or both."}, "ports", "PORT",
+           port, [](Settings& s) -> Strings& { return s.access.oidc.ports; }),
+      text({"oidc-client-id", "ID of the public client with which the console signs in."}, "ID",
+           [](Settings& s) -> std::string& { return s.access.oidc.client_id; }),
+      list({"oidc-scopes", "Scopes that the console asks for when it signs in."}, "scopes", "SCOPE",
+           word, [](Settings& s) -> Strings& { return s.access.oidc.scopes; }),
       list({"allowed-hosts",
             "DNS names by which clients may reach the admin and node ports, such as "
             "ops.example.com, *.example.com or *. IP addresses and this machine's own names are "

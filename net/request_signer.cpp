@@ -87,8 +87,15 @@ Result<std::shared_ptr<const RequestSigner>> RequestSigner::load(const std::stri
       new RequestSigner(std::move(key), "publickeyv1_" + base58(bytes)));
 }
 
+std::shared_ptr<const RequestSigner> RequestSigner::following(Current current) {
+  std::shared_ptr<RequestSigner> signer(new RequestSigner(nullptr, current()->public_key()));
+  signer->current_ = std::move(current);
+  return signer;
+}
+
 std::string RequestSigner::token(std::string_view path, const std::string* service_key,
                                  WallTime now) const {
+  if (current_) return current_()->token(path, service_key, now);
   const auto seconds = [](WallTime time) {
     return std::chrono::duration_cast<std::chrono::seconds>(time.time_since_epoch()).count();
   };

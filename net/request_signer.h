@@ -11,6 +11,7 @@
 // the public key, as the server shows it when it starts.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -29,6 +30,9 @@ class RequestSigner {
   // A PEM file with one Ed25519 key, in PKCS #8 as "openssl genpkey -algorithm ed25519" writes
   // it.  Errors: failed (no file), invalid.
   static Result<std::shared_ptr<const RequestSigner>> load(const std::string& file);
+  // Signs each request with what `current` returns then. Its public_key() is that of the first.
+  using Current = std::function<std::shared_ptr<const RequestSigner>()>;
+  static std::shared_ptr<const RequestSigner> following(Current current);
 
   const std::string& public_key() const { return public_key_; }  // "publickeyv1_" + base58
   // service_key: of an object or workflow; nullptr: there is none.
@@ -45,6 +49,7 @@ class RequestSigner {
 
   const Key key_;
   const std::string public_key_;
+  Current current_;  // in place of a key
 };
 
 class SignedHttp final : public io::Http {

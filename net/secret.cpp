@@ -2,7 +2,12 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
+#include "engine/base/check.h"
+#include "engine/base/text_file.h"
+#include "engine/wire/values.h"
+#include "net/access/roles.h"
 #include "net/config/text_file.h"
 #include "net/peers/handshake.h"
 #include "net/peers/secret_forms.h"
@@ -32,9 +37,47 @@ std::int64_t milliseconds_of(WallTime time) {
   return std::chrono::duration_cast<std::chrono::milliseconds>(time.time_since_epoch()).count();
 }
 
+std::string_view trimmed_line(std::string_view line) {
+  line.remove_prefix(std::min(line.find_first_not_of(" \t\r"), line.size()));
+  return line.substr(0, line.find_last_not_of(" \t\r") + 1);
+}
+
+// Other lines are not refused, and are no secrets, because they may be old comments.
+Result<void> add_accepted(std::string_view text, SecretFile& file) {
+  constexpr std::size_t secrets_max = 4;
+  constexpr std::string_view keyword = "accept";
+  bool is_first = true;
+  std::size_t number = 0;
+  return for_each_line(text, [&](std::string_view line) -> Result<void> {
+    ++number;
+    line = trimmed_line(line);
+    if (line.empty() || std::exchange(is_first, false) || line.starts_with('#')) return {};
+    const std::size_t end = std::min(line.find_first_of(" \t:="), line.size());
+    if (wire::keyword_of(line.substr(0, end)) != keyword) {
+      file.warning = "line " + std::to_string(number) +
+                     " is ignored; write 'accept SECRET' to accept a second secret";
+      return {};
+    }
+    const std::string_view secret = trimmed_line(line.substr(std::min(end + 1, line.size())));
+    if (secret.size() < secret_bytes_least)
+      return fail(Code::invalid,
+                  "the secret is shorter than " + std::to_string(secret_bytes_least) + " bytes");
+    if (file.secrets.size() == secrets_max)
+      return fail(Code::invalid,
+                  "a file may have at most " + std::to_string(secrets_max) + " secrets");
+    file.secrets.emplace_back(secret);
+    return {};
+  });
+}
+
 }  // namespace
 
 Result<std::string> read_secret(const std::string& path) {
+  TRY(file, read_secrets(path));
+  return std::move(file.secrets.front());
+}
+
+Result<SecretFile> read_secrets(const std::string& path) {
   const Result<std::string> bytes = read_small_file(path);
   if (!bytes || bytes->empty()) {
     return fail(Code::failed, "cannot read a secret from '" + path +
@@ -49,7 +92,21 @@ Result<std::string> read_secret(const std::string& path) {
     return fail(Code::invalid, "the secret in '" + path + "' is shorter than " +
                                    std::to_string(secret_bytes_least) + " bytes");
   }
-  return line;
+  SecretFile file{.secrets = {std::move(line)}, .warning = {}};
+  const Result<void> added = add_accepted(utf8_of_file(*bytes).value_or(""), file);
+  if (!added) return fail(Code::invalid, "'" + path + "': " + added.error().detail);
+  return file;
+}
+
+Result<void> admit_any(const std::vector<std::string>& secrets, const io::Request& request,
+                       std::string_view body, WallTime now) {
+  CHECK(!secrets.empty());
+  Result<void> admitted;
+  for (const std::string& secret : secrets) {
+    admitted = admit(secret, request, body, now);
+    if (admitted) break;
+  }
+  return admitted;
 }
 
 io::Header proof_of(std::string_view secret, const io::Request& request, std::string_view body,

@@ -12,6 +12,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/base/result.h"
 #include "engine/base/time.h"
@@ -26,10 +27,20 @@ inline constexpr Duration proof_age_max = std::chrono::minutes(1);
 // Errors: failed, invalid (shorter than 16 bytes).
 Result<std::string> read_secret(const std::string& path);
 
+// While the secret is being replaced, further lines of its file read "accept SECRET".
+struct SecretFile {
+  std::vector<std::string> secrets;  // A node proves the first, and accepts all.
+  std::string warning;               // about a line that is ignored
+};
+Result<SecretFile> read_secrets(const std::string& path);
+
 io::Header proof_of(std::string_view secret, const io::Request& request, std::string_view body,
                     WallTime now);
 // Error: fenced, with the reason.
 Result<void> admit(std::string_view secret, const io::Request& request, std::string_view body,
                    WallTime now);
+// The same for a proof of any of the secrets, of which there must be one.
+Result<void> admit_any(const std::vector<std::string>& secrets, const io::Request& request,
+                       std::string_view body, WallTime now);
 
 }  // namespace perdure::net

@@ -71,7 +71,8 @@ struct Process::Shard {
                .mesh = process.mesh_,
                .self = {.node = process.options_.node, .shard = number},
                .secret = process.options_.secret,
-               .credentials = process.options_.credentials}) {}
+               .credentials = process.options_.credentials,
+               .secrets = process.options_.secrets}) {}
 
   const std::uint32_t index;
   Loop loop;
@@ -274,6 +275,8 @@ Sums Process::metrics() const {
   Sums sums;
   for (const auto& shard : shards_) shard->trace.metrics().add_to(sums);
   if (const std::uint64_t dropped = log_.dropped()) sums.counts["log.lines.dropped"] = dropped;
+  if (const std::uint64_t dropped = log_.audit_dropped())
+    sums.counts["audit.lines.dropped"] = dropped;
   return sums;
 }
 

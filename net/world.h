@@ -50,6 +50,7 @@ struct ProcessOptions {
   Log::Options log;
   std::size_t blocking_threads = 4;  // of the "work" pool, at most
   std::size_t read_threads = 8;      // of the pool for short reads of the tables, at most
+  Secrets secrets = {};              // if set, in place of `secret`
 };
 
 // What the parts that are not made here may be made of.  Valid as long as the Process.

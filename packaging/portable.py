@@ -11,7 +11,7 @@ from release import ROOT, PackagingError, Release, run, say
 GLUE = ROOT / "packaging/portable"
 # A static library does not name the libraries that it needs.
 DEPENDENCIES = {"rocksdb": ("gflags", "snappy", "z", "bz2", "lz4", "zstd"), "protobuf": ("z",),
-                "absl_time": ("absl_int128",)}
+                "absl_time": ("absl_int128",), "cjose": ("jansson",)}
 RUNTIME = ("stdc++", "m", "c")
 
 

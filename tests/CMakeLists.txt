@@ -3,6 +3,7 @@ room(tests/support ON engine/base engine/io)
 
 tests(tests/engine/base      ON engine/base)
 tests(tests/engine/wire      ON engine/wire)
+tests(tests/engine/authz     ON engine/authz)
 tests(tests/engine/raft      ON engine/raft)
 tests(tests/engine/http      ON engine/http host)
 tests(tests/engine/wal       ON engine/wal host)
@@ -178,6 +179,9 @@ if(TARGET perdure AND NOT PERDURE_SANITIZE)
   file(GLOB suites CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/e2e e2e/*.test.ts)
   list(TRANSFORM suites REPLACE "\\.test\\.ts$" "")
   foreach(suite ${suites})
+    if(suite MATCHES "^(oidc|teams)$" AND NOT CJOSE)  # The server then accepts no JWTs.
+      continue()
+    endif()
     add_test(NAME e2e/${suite}
              COMMAND ${CMAKE_SOURCE_DIR}/tests/e2e/run $<TARGET_FILE:perdure> ${suite}.test.ts)
     # The last of them: their packages may still be on the way.
@@ -196,7 +200,7 @@ set(arguments_of_cluster --seconds 22 --seed 1)
 set(arguments_of_service_limit --seed 1)
 set(arguments_of_log_servers --seconds 10 --seed 1)
 set(cluster_scripts separate_nodes cluster cluster_verbs moved_server one_list operator_verbs log_verbs log_servers tls
-                    access monitoring schedules scrub leaving service_limit waiters shards saved_files names arguments)
+                    access rotation monitoring schedules scrub leaving service_limit waiters shards saved_files names arguments)
 if(NOT PERDURE_SANITIZE)  # These measure or limit the server's memory, which a sanitizer multiplies.
   list(APPEND cluster_scripts host_limits overload)
   list(APPEND cluster_scripts sick_nodes)  # It preloads a library, which a sanitizer does not allow.

@@ -171,3 +171,29 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "Spans are being dropped ({{ $labels.reason }}). Check the collector, or sample fewer traces."
+
+  - name: perdure-credentials
+    rules:
+      - alert: PerdureCertificateExpiring
+        expr: perdure_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.kind }} of the {{ $labels.port }} port of {{ $labels.instance }} expires within 14 days. Replace its file."
+      - alert: PerdureCredentialReloadFailed
+        expr: perdure_credential_reload_failed > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot load its new {{ $labels.what }}. Search its log for access.reload.failed."
+      - alert: PerdureIssuerUnreachable
+        expr: perdure_oidc_fetch_failing > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot fetch the issuer's keys, so it refuses tokens that have a new key."
+      - alert: PerdureAuditLinesDropped
+        expr: increase(perdure_audit_lines_dropped_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has dropped lines of the audit log. Check what reads its standard error."

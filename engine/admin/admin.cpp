@@ -1,5 +1,6 @@
 #include "engine/admin/admin.h"
 
+#include "engine/admin/authorization.h"
 #include "engine/admin/routes.h"
 #include "engine/admin/text.h"
 #include "engine/admin/unexpanded_variables.h"
@@ -40,6 +41,13 @@ MaybeReply answer(io::Exchange& exchange, const Needs& needs, const Options& opt
   const Result<MaybeReply> instead = read_body(exchange, call);
   if (!instead) return std::nullopt;
   if (*instead) return **instead;
+  if (call.request.permissions != nullptr) {
+    const std::optional<Rule> rule = rule_of(*found.row);
+    if (!rule)
+      return refused(403,
+                     "this route declares no permissions, so only the role 'admin' may use it");
+    if (const auto allowed = authorize(call, *rule); !allowed) return refused(allowed.error());
+  }
   const auto unread = unread_fields(call, *found.row);
   if (!unread) return unread.error();
   std::string warning;

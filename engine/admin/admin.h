@@ -21,6 +21,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/authz/permissions.h"
 #include "engine/base/result.h"
 #include "engine/base/time.h"
 #include "engine/base/usage.h"
@@ -46,6 +47,7 @@ struct Registration {
   bool is_lambda = false;  // `uri` is an ARN
   wire::CloudAccess cloud = {};
   std::optional<std::uint32_t> traffic_share = {};
+  wire::DeploymentGuard guard = {};
 };
 struct Registered {
   wire::Schema schema;  // in which it stands
@@ -58,6 +60,7 @@ struct DeploymentUpdate {
   std::optional<std::vector<wire::KeyValue>> additional_headers;
   bool overwrite = false, dry_run = false;
   std::optional<std::string> arn = {}, assume_role_arn = {};
+  wire::DeploymentGuard guard = {};
 };
 using ServicePatch = wire::ServicePatch;
 
@@ -179,6 +182,12 @@ class Queries {
   // Parks.  JSON, or an Arrow stream.  Errors: invalid, with what is wrong with the statement;
   // full; retry_later; timed_out; cancelled; those of partitions.
   virtual Result<std::string> query(std::string_view sql, bool as_json, Instant deadline) = 0;
+  // The same over the rows that the caller may see. This default refuses a limited caller.
+  virtual Result<std::string> query_as(authz::Caller caller, std::string_view sql, bool as_json,
+                                       Instant deadline) {
+    if (caller.permissions() == nullptr) return query(sql, as_json, deadline);
+    return fail(Code::invalid, "this server runs queries only for the role 'admin'");
+  }
 };
 
 struct Options {

@@ -3,8 +3,10 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "engine/admin/authorization.h"
 #include "engine/admin/routes.h"
 #include "engine/admin/text.h"
+#include "engine/authz/visible.h"
 #include "engine/io/fibers.h"
 #include "engine/wire/id_text.h"
 
@@ -113,7 +115,12 @@ MaybeReply run_batch(Call& call, MaybeReply (*one)(Call&)) {
                   .request = call.request,
                   .parameters = {(*ids)[item].text()},
                   .query = *query};
-      if (MaybeReply reply = one(single)) replies[item] = std::move(*reply);
+      if (const auto allowed = authorize(single, {authz::Right::operate, Subject::invocation});
+          !allowed) {
+        replies[item] = refused(allowed.error());
+      } else if (MaybeReply reply = one(single)) {
+        replies[item] = std::move(*reply);
+      }
     }
   };
   io::Group workers(call.needs.fibers);
@@ -122,6 +129,20 @@ MaybeReply run_batch(Call& call, MaybeReply (*one)(Call&)) {
   }
   workers.join();
   return batch_reply(*ids, replies);
+}
+
+// Leaves out the deployments that the caller cannot see, and refuses one that it may only see.
+OrRefused<std::vector<wire::DeploymentId>> removable_among(const Call& call,
+                                                           std::vector<wire::DeploymentId> ids) {
+  if (call.caller().may_all(authz::Right::deploy)) return ids;
+  TRY(schema, call.needs.registry.current());
+  std::erase_if(ids, [&](wire::DeploymentId id) {
+    const wire::Deployment* const deployment = schema.find_deployment(id);
+    return deployment == nullptr || !authz::is_visible(call.caller(), *deployment);
+  });
+  for (const wire::DeploymentId id : ids)
+    TRY_VOID(require(call.caller(), authz::Right::deploy, *schema.find_deployment(id)));
+  return ids;
 }
 
 }  // namespace
@@ -163,7 +184,9 @@ MaybeReply delete_deployments(Call& call) {
   std::set<wire::DeploymentId> seen;
   std::erase_if(*ids, [&seen](wire::DeploymentId id) { return !seen.insert(id).second; });
 
-  const auto removed = call.needs.registry.remove_all(*ids);
+  const auto removable = removable_among(call, *ids);
+  if (!removable) return refused(removable.error());
+  const auto removed = call.needs.registry.remove_all(*removable);
   if (!removed) return refused(removed.error());
   ordered_json out{{"succeeded", ordered_json::array()}, {"failed", ordered_json::array()}};
   for (const wire::DeploymentId id : *ids) {

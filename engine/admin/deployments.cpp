@@ -3,6 +3,8 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "engine/admin/authorization.h"
+#include "engine/admin/deployment_guard.h"
 #include "engine/admin/option_notices.h"
 #include "engine/admin/removed_handlers.h"
 #include "engine/admin/routes.h"
@@ -10,6 +12,7 @@
 #include "engine/admin/traffic.h"
 #include "engine/admin/unread_fields.h"
 #include "engine/admin/views.h"
+#include "engine/authz/visible.h"
 #include "engine/wire/field_names.h"
 #include "engine/wire/id_text.h"
 #include "engine/wire/packed_revisions.h"
@@ -257,11 +260,13 @@ Reply described(const wire::Schema& schema, wire::DeploymentId id, const Options
 }
 
 Reply updated(const Call& call, wire::DeploymentId id, DeploymentUpdate wanted, Update update) {
+  if (const auto allowed = guard_update(call, id, wanted); !allowed)
+    return refused(allowed.error());
   const RevisionNotices notices(call);
   const auto schema = call.needs.registry.update(id, std::move(wanted));
   if (!schema) return refused(schema.error());
   return described(
-      *schema, id, call.options, update,
+      authz::visible_schema(call.caller(), *schema), id, call.options, update,
       update == Update::services ? notices.after(*schema, id) : std::vector<std::string>());
 }
 
@@ -292,7 +297,7 @@ DeploymentUpdate update_in(Members& members) {
 }  // namespace
 
 MaybeReply list_deployments(Call& call) {
-  const auto schema = call.needs.registry.current();
+  const auto schema = visible_schema(call);
   if (!schema) return refused(schema.error());
   ordered_json body;
   body["deployments"] = ordered_json::array();
@@ -344,6 +349,8 @@ MaybeReply create_deployment(Call& call) {
     wanted.traffic_share = *share;
   }
 
+  if (const auto allowed = guard_registration(call, wanted); !allowed)
+    return refused(allowed.error());
   const RevisionNotices notices(call);
   const auto registered = call.needs.registry.add(wanted);
   if (!registered) return refused(registered.error());
@@ -371,7 +378,7 @@ MaybeReply create_deployment(Call& call) {
 MaybeReply get_deployment(Call& call) {
   const auto id = deployment_id(call);
   if (const auto* instead = std::get_if<Reply>(&id)) return *instead;
-  const auto schema = call.needs.registry.current();
+  const auto schema = visible_schema(call);
   if (!schema) return refused(schema.error());
   return described(*schema, std::get<wire::DeploymentId>(id), call.options);
 }

@@ -4,8 +4,10 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "engine/admin/authorization.h"
 #include "engine/admin/schema_edit.h"
 #include "engine/admin/text.h"
+#include "engine/authz/visible.h"
 #include "engine/schedule/callee.h"
 #include "engine/wire/json.h"
 #include "engine/wire/time_text.h"
@@ -147,12 +149,21 @@ Refused unknown_hook(const std::string& name) {
   return {.status = 404, .message = "The requested hook '" + name + "' does not exist"};
 }
 
+// A hook shows the failures of its source to its target, so it needs the right for both.
+OrRefused<void> may_change_hook(const Call& call, std::string_view source,
+                                std::string_view target) {
+  TRY_VOID(require(call.caller(), authz::Right::deploy, source));
+  return require(call.caller(), authz::Right::deploy, target);
+}
+
 }  // namespace
 
 MaybeReply list_hooks(Call& call) {
   auto hooks = nlohmann::ordered_json::array();
-  const auto read = call.needs.registry.read([&hooks](const wire::Schema& schema) {
-    for (const wire::Hook& hook : schema.hooks) hooks.push_back(hook_json(hook, schema));
+  const auto read = call.needs.registry.read([&](const wire::Schema& schema) {
+    for (const wire::Hook& hook : schema.hooks) {
+      if (authz::is_visible(call.caller(), hook)) hooks.push_back(hook_json(hook, schema));
+    }
   });
   return read ? json_reply(200, nlohmann::ordered_json{{"hooks", hooks}}) : refused(read.error());
 }
@@ -161,7 +172,8 @@ MaybeReply get_hook(Call& call) {
   Reply reply = refused(unknown_hook(call.parameter()));
   const auto read = call.needs.registry.read([&](const wire::Schema& schema) {
     const auto hook = std::ranges::find(schema.hooks, call.parameter(), &wire::Hook::name);
-    if (hook != schema.hooks.end()) reply = json_reply(200, hook_json(*hook, schema));
+    if (hook != schema.hooks.end() && authz::is_visible(call.caller(), *hook))
+      reply = json_reply(200, hook_json(*hook, schema));
   });
   return read ? reply : refused(read.error());
 }
@@ -174,6 +186,9 @@ MaybeReply put_hook(Call& call) {
   const Result<std::string> target =
       hook ? hook_text(body, "target") : std::unexpected(hook.error());
   if (!target) return refused(400, "Invalid hook: " + target.error().detail);
+  if (const auto allowed = may_change_hook(call, hook->service, authz::service_of_target(*target));
+      !allowed)
+    return refused(allowed.error());
   if (!call.needs.uses(wire::invocation_hooks)) return needs_upgrade("A hook");
   bool is_new = false;
   const auto stored = edit_schema(call, "a hook", [&](wire::Schema& schema) -> OrRefused<void> {
@@ -181,6 +196,8 @@ MaybeReply put_hook(Call& call) {
     hook->target = std::move(resolved);
     auto place = std::ranges::lower_bound(schema.hooks, hook->name, {}, &wire::Hook::name);
     is_new = place == schema.hooks.end() || place->name != hook->name;
+    if (!is_new && !may_change_hook(call, place->service, place->target.service))
+      return std::unexpected(name_is_taken("hook", hook->name));
     if (is_new && schema.hooks.size() >= wire::hooks_max) {
       return std::unexpected(Refused{.status = 409,
                                      .message = "There are " + std::to_string(wire::hooks_max) +
@@ -196,9 +213,11 @@ MaybeReply put_hook(Call& call) {
 
 MaybeReply delete_hook(Call& call) {
   const auto stored = edit_schema(call, "a hook", [&call](wire::Schema& schema) -> OrRefused<void> {
-    const auto is_named = [&call](const wire::Hook& hook) { return hook.name == call.parameter(); };
-    if (std::erase_if(schema.hooks, is_named) == 0)
+    const auto hook = std::ranges::find(schema.hooks, call.parameter(), &wire::Hook::name);
+    if (hook == schema.hooks.end() || !authz::is_visible(call.caller(), *hook))
       return std::unexpected(unknown_hook(call.parameter()));
+    TRY_VOID(may_change_hook(call, hook->service, hook->target.service));
+    schema.hooks.erase(hook);
     return {};
   });
   return stored ? empty(204) : refused(stored.error());

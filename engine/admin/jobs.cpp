@@ -6,6 +6,7 @@
 #include <cmath>
 #include <nlohmann/json.hpp>
 
+#include "engine/admin/authorization.h"
 #include "engine/admin/retry.h"
 #include "engine/admin/routes.h"
 #include "engine/admin/text.h"
@@ -65,6 +66,9 @@ nlohmann::ordered_json job_json(const Job& job) {
   if (!options.deployment.empty()) view["deployment"] = options.deployment;
   if (!options.from.empty()) view["from"] = options.from;
   if (options.force) view["force"] = true;
+  if (!job.permissions.empty())
+    view["services"] =
+        authz::Permissions::from_text(job.permissions).patterns(authz::Right::observe);
   if (options.interval_us != 0)
     view["rate"] = std::round(1e8 / static_cast<double>(options.interval_us)) / 100;
   return view;
@@ -129,10 +133,8 @@ Result<JobOptions> job_options(const nlohmann::json& body, Action action) {
 OrRefused<void> check_job_deployment(const Call& call, const std::string& deployment) {
   const Result<wire::DeploymentId> id = wire::DeploymentId::from_text(deployment);
   if (!id) return {};
-  bool exists = false;
-  TRY_VOID(call.needs.registry.read(
-      [&](const wire::Schema& schema) { exists = schema.find_deployment(*id) != nullptr; }));
-  if (exists) return {};
+  TRY(schema, visible_schema(call));
+  if (schema.find_deployment(*id) != nullptr) return {};
   return std::unexpected(
       Refused{.status = 400, .message = "The deployment '" + deployment + "' does not exist"});
 }
@@ -175,11 +177,34 @@ OrRefused<Jobs*> jobs_of(const Call& call) {
   return std::unexpected(Refused{.status = 501, .message = "This server does not have jobs."});
 }
 
+// The job sees only what its creator may operate, and reads no more than its creator may.
+std::string permissions_of_job(authz::Caller creator) {
+  const authz::Permissions* const own = creator.permissions();
+  if (own == nullptr) return "";
+  authz::Permissions job;
+  for (const std::string& pattern : own->patterns(authz::Right::operate))
+    job.grant(authz::Right::observe, pattern);
+  for (const authz::Right right : {authz::Right::read, authz::Right::admin}) {
+    for (const std::string& pattern : own->patterns(right)) job.grant(right, pattern);
+  }
+  CHECK(authz::Caller(&job).may_any(authz::Right::observe));
+  return job.text();
+}
+
+// Whether the caller has the right for all services that the job may act on.
+bool covers_job(authz::Caller caller, authz::Right right, const Job& job) {
+  if (job.permissions.empty()) return caller.may_all(right);
+  const auto permissions = authz::Permissions::from_text(job.permissions);
+  return std::ranges::all_of(
+      permissions.patterns(authz::Right::observe),
+      [&](const std::string& pattern) { return caller.may(right, pattern); });
+}
+
 OrRefused<Job> named_job(const Call& call) {
   TRY(jobs, jobs_of(call));
   TRY(all, jobs->list());
   const auto found = std::ranges::find(all, call.parameter(), job_name);
-  if (found != all.end()) return *found;
+  if (found != all.end() && covers_job(call.caller(), authz::Right::observe, *found)) return *found;
   return std::unexpected(Refused{
       .status = 404, .message = "The requested job '" + call.parameter() + "' does not exist"});
 }
@@ -207,6 +232,9 @@ MaybeReply create_job(Call& call) {
   if ((request->action == retry_action || request->options != JobOptions()) &&
       !call.needs.uses(wire::repairs))
     return needs_upgrade("A job that retries, or that has options,");
+  request->permissions = permissions_of_job(call.caller());
+  if (!request->permissions.empty() && !call.needs.uses(wire::limited_jobs))
+    return needs_upgrade("A job of a role other than admin");
   if (const auto known = check_job_deployment(call, request->options.deployment); !known)
     return refused(known.error());
 
@@ -240,7 +268,10 @@ MaybeReply list_jobs(Call& call) {
   const auto all = (*jobs)->list();
   if (!all) return refused(all.error());
   auto newest_first = nlohmann::ordered_json::array();
-  for (auto job = all->rbegin(); job != all->rend(); ++job) newest_first.push_back(job_json(*job));
+  for (auto job = all->rbegin(); job != all->rend(); ++job) {
+    if (covers_job(call.caller(), authz::Right::observe, *job))
+      newest_first.push_back(job_json(*job));
+  }
   return json_reply(200, nlohmann::ordered_json{{"jobs", newest_first}});
 }
 
@@ -251,6 +282,8 @@ MaybeReply get_job(Call& call) {
 
 MaybeReply cancel_job(Call& call) {
   auto job = named_job(call);
+  if (job && !covers_job(call.caller(), authz::Right::operate, *job))
+    return refused(403, "this request needs the role 'operate' for every service of the job");
   if (job) job = call.needs.jobs->cancel(job->id);
   return job ? json_reply(200, job_json(*job)) : refused(job.error());
 }

@@ -74,6 +74,9 @@ struct Job {
   std::string error;             // why the job has failed
   JobOptions options = {};
   std::vector<JobReason> reasons = {};  // the first few
+  // The text of the authz::Permissions under which it selects invocations. Empty: unlimited. Any
+  // other value needs `wire::limited_jobs`.
+  std::string permissions = {};
   static constexpr auto fields = wire::list(
       wire::field(1, "id", &Job::id), wire::field(2, "action", &Job::action),
       wire::field(3, "filter", &Job::filter), wire::field(4, "state", &Job::state),
@@ -82,7 +85,7 @@ struct Job {
       wire::field(8, "succeeded", &Job::succeeded), wire::field(9, "skipped", &Job::skipped),
       wire::field(10, "failed", &Job::failed), wire::field(11, "errors", &Job::errors),
       wire::field(12, "error", &Job::error), wire::field(13, "options", &Job::options),
-      wire::field(14, "reasons", &Job::reasons));
+      wire::field(14, "reasons", &Job::reasons), wire::field(15, "permissions", &Job::permissions));
 };
 
 struct JobRequest {
@@ -90,6 +93,7 @@ struct JobRequest {
   std::string filter;
   std::string idempotency_key;  // empty: none
   JobOptions options = {};
+  std::string permissions = {};  // as in Job
 };
 
 struct JobPreview {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "engine/admin/authorization.h"
 #include "engine/admin/limit_json.h"
 #include "engine/admin/schema_edit.h"
 #include "engine/admin/text.h"
@@ -202,7 +203,7 @@ Reply set_queue_paused(const Call& call, bool is_paused) {
 }  // namespace
 
 MaybeReply list_limits(Call& call) {
-  const auto schema = call.needs.registry.current();
+  const auto schema = visible_schema(call);
   if (!schema) return refused(schema.error());
   auto rules = nlohmann::ordered_json::array();
   for (const wire::LimitRule& rule : schema->flow.rules) rules.push_back(rule_json(rule));

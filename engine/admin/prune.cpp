@@ -10,9 +10,11 @@
 #include <string>
 #include <vector>
 
+#include "engine/admin/authorization.h"
 #include "engine/admin/removed_handlers.h"
 #include "engine/admin/schema_edit.h"
 #include "engine/admin/text.h"
+#include "engine/base/query_string.h"
 #include "engine/io/fibers.h"
 #include "engine/wire/json.h"
 #include "engine/wire/traffic_split.h"
@@ -77,9 +79,12 @@ Result<InvocationCounts> count_unfinished(const Call& call, const wire::Schema& 
   return counts;
 }
 
-nlohmann::ordered_json replaced_view(const wire::Deployment& deployment,
+nlohmann::ordered_json replaced_view(const Call& call, const wire::Deployment& deployment,
                                      std::uint64_t invocations) {
-  return {{"id", deployment.id.text()}, {"endpoint", deployment.uri}, {"invocations", invocations}};
+  const bool is_masked = !require(call.caller(), authz::Right::admin, deployment);
+  return {{"id", deployment.id.text()},
+          {"endpoint", is_masked ? with_masked_query(deployment.uri) : deployment.uri},
+          {"invocations", invocations}};
 }
 
 }  // namespace
@@ -100,9 +105,11 @@ MaybeReply prune_deployments(Call& call) {
   nlohmann::ordered_json draining = nlohmann::ordered_json::array();
   std::vector<wire::DeploymentId> drained;
   for (const wire::Deployment& deployment : seen->deployments) {
-    if (receives_new_invocations(*seen, deployment)) continue;
+    if (receives_new_invocations(*seen, deployment) ||
+        !require(call.caller(), authz::Right::deploy, deployment))
+      continue;
     const std::uint64_t invocations = (*counts)[deployment.id];
-    if (invocations > 0) draining.push_back(replaced_view(deployment, invocations));
+    if (invocations > 0) draining.push_back(replaced_view(call, deployment, invocations));
     if (invocations == 0) drained.push_back(deployment.id);
   }
 
@@ -113,7 +120,7 @@ MaybeReply prune_deployments(Call& call) {
     for (const wire::DeploymentId id : drained) {
       const wire::Deployment* const deployment = schema.find_deployment(id);
       if (deployment == nullptr || receives_new_invocations(schema, *deployment)) continue;
-      removed.push_back(replaced_view(*deployment, 0));
+      removed.push_back(replaced_view(call, *deployment, 0));
       ids.push_back(id);
     }
     if (!*dry_run) wire::erase_deployments(schema, ids);

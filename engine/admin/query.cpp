@@ -43,8 +43,8 @@ MaybeReply run_query(Call& call) {
   const bool as_json =
       accepts && !accepts->contains(',') && io::media_type_of(*accepts) == "application/json";
   const Instant deadline = call.needs.fibers.now() + call.options.query_within;
-  Result<std::string> found =
-      call.needs.queries.query(sql->get_ref<const std::string&>(), as_json, deadline);
+  Result<std::string> found = call.needs.queries.query_as(
+      call.caller(), sql->get_ref<const std::string&>(), as_json, deadline);
   if (!found && found.error().code == Code::cancelled) return std::nullopt;
   if (!found) return why_not(found.error());
   Reply reply{.response = {.status = 200}, .body = std::move(*found)};

@@ -35,6 +35,7 @@ struct Call {
   bool is_dry_run = false;        // Its command is not submitted.
 
   const std::string& parameter() const { return parameters[0]; }
+  authz::Caller caller() const { return authz::Caller(request.permissions); }
   Instant deadline() const;
 };
 

@@ -4,10 +4,13 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
+#include "engine/admin/authorization.h"
 #include "engine/admin/requests.h"
 #include "engine/admin/schedule_request.h"
 #include "engine/admin/text.h"
+#include "engine/authz/visible.h"
 #include "engine/base/number.h"
+#include "engine/base/query_string.h"
 #include "engine/io/clock.h"
 #include "engine/schedule/callee.h"
 #include "engine/schedule/decision.h"
@@ -70,10 +73,19 @@ nlohmann::ordered_json schedule_json(const wire::ScheduleRow& row, std::uint64_t
   return json;
 }
 
-Reply schedule_reply(int status, const Schedules::Stored& stored, std::uint64_t next_runs) {
+std::string_view service_of(const wire::ScheduleRow& row) {
+  return authz::service_of_target(row.definition.target);
+}
+
+Reply schedule_reply(const Call& call, int status, const Schedules::Stored& stored,
+                     std::uint64_t next_runs) {
   nlohmann::ordered_json json = schedule_json(stored.row, next_runs);
   const wire::SchedulePayload& payload = stored.payload;
-  for (const auto& [name, value] : payload.headers) json["headers"][name] = value;
+  const bool shows_headers = call.caller().may(authz::Right::admin, service_of(stored.row));
+  for (const auto& [name, value] : payload.headers)
+    json["headers"][name] = shows_headers ? std::string_view(value) : masked_value;
+  if (!call.caller().may(authz::Right::read, service_of(stored.row)))
+    return json_reply(status, json);
   const bool is_json = has_json_input(payload);
   if (!is_json && !payload.input.empty()) json["input"] = payload.input;
   Reply reply = json_reply(status, json);
@@ -99,9 +111,12 @@ OrRefused<std::optional<Schedules::Stored>> find_schedule(const Call& call) {
   return std::move(*found);
 }
 
-OrRefused<Schedules::Stored> named_schedule(const Call& call) {
+OrRefused<Schedules::Stored> named_schedule(const Call& call, authz::Right right) {
   TRY(found, find_schedule(call));
-  if (found) return std::move(*found);
+  if (found && call.caller().may(authz::Right::observe, service_of(found->row))) {
+    TRY_VOID(require(call.caller(), right, service_of(found->row)));
+    return std::move(*found);
+  }
   return std::unexpected(
       Refused{.status = 404,
               .message = "The requested schedule '" + call.parameter() + "' does not exist"});
@@ -160,33 +175,47 @@ OrRefused<Reply> store_schedule(const Call& call) {
   TRY(dry_run, is_dry_run(call));
   Result<wire::PutSchedule> put;
   TRY_VOID(call.needs.registry.read([&](const wire::Schema& schema) {
-    put = schedule_request(call.parameter(), call.body, schema);
+    put = call.caller().may_all(authz::Right::observe)
+              ? schedule_request(call.parameter(), call.body, schema)
+              : schedule_request(call.parameter(), call.body,
+                                 authz::visible_schema(call.caller(), schema));
   }));
   if (!put) {
     return std::unexpected(Refused{.status = put.error().code == Code::not_found ? 404 : 400,
                                    .message = "Invalid schedule: " + put.error().detail});
   }
+  TRY_VOID(require(call.caller(), authz::Right::deploy,
+                   authz::service_of_target(put->definition.target)));
+  if (std::ranges::count(put->payload.headers, masked_value, &wire::KeyValue::value) > 0) {
+    return std::unexpected(
+        Refused{.status = 400,
+                .message = "Invalid schedule: headers: *** is a masked value; send the real one"});
+  }
   TRY(before, find_schedule(call));
+  if (before && !call.caller().may(authz::Right::deploy, service_of(before->row)))
+    return std::unexpected(name_is_taken("schedule", call.parameter()));
   if (!before) {
     TRY_VOID(check_may_create(call));
   }
   const Schedules::Stored expected = after_put(before, *put, call.needs.clock.wall());
-  if (dry_run) return schedule_reply(200, expected, next_runs);
+  if (dry_run) return schedule_reply(call, 200, expected, next_runs);
   TRY_VOID(submit_to_schedule(call, {.body = *put}));
   // The change is durable, so the request succeeds even if the row cannot be read back.
-  return schedule_reply(before ? 200 : 201, named_schedule(call).value_or(expected), next_runs);
+  return schedule_reply(call, before ? 200 : 201,
+                        named_schedule(call, authz::Right::observe).value_or(expected), next_runs);
 }
 
 OrRefused<Reply> change_pause(const Call& call, bool is_paused) {
-  TRY(expected, named_schedule(call));
+  TRY(expected, named_schedule(call, authz::Right::operate));
   TRY_VOID(submit_to_schedule(
       call, {.body = wire::PauseSchedule{.name = call.parameter(), .is_paused = is_paused}}));
   schedule::set_paused(expected.row, is_paused, call.needs.clock.wall());
-  return schedule_reply(200, named_schedule(call).value_or(expected), next_runs_default);
+  return schedule_reply(call, 200, named_schedule(call, authz::Right::observe).value_or(expected),
+                        next_runs_default);
 }
 
 OrRefused<Reply> start_by_hand(const Call& call) {
-  TRY(stored, named_schedule(call));
+  TRY(stored, named_schedule(call, authz::Right::operate));
   if (stored.row.running.size() >= tracked_runs_max) {
     return std::unexpected(Refused{
         .status = 429,
@@ -220,6 +249,9 @@ MaybeReply list_schedules(Call& call) {
   if (!schedules) return refused(schedules.error());
   auto all = (*schedules)->list(call.deadline());
   if (!all) return unavailable(all.error());
+  std::erase_if(*all, [&call](const wire::ScheduleRow& row) {
+    return !call.caller().may(authz::Right::observe, service_of(row));
+  });
   std::ranges::sort(*all, {}, [](const wire::ScheduleRow& row) -> const std::string& {
     return row.definition.name;
   });
@@ -231,8 +263,8 @@ MaybeReply list_schedules(Call& call) {
 MaybeReply get_schedule(Call& call) {
   const auto next_runs = next_runs_wanted(call);
   if (!next_runs) return refused(next_runs.error());
-  const auto stored = named_schedule(call);
-  return stored ? schedule_reply(200, *stored, *next_runs) : refused(stored.error());
+  const auto stored = named_schedule(call, authz::Right::observe);
+  return stored ? schedule_reply(call, 200, *stored, *next_runs) : refused(stored.error());
 }
 
 MaybeReply put_schedule(Call& call) {
@@ -242,7 +274,7 @@ MaybeReply put_schedule(Call& call) {
 }
 
 MaybeReply delete_schedule(Call& call) {
-  const auto stored = named_schedule(call);
+  const auto stored = named_schedule(call, authz::Right::deploy);
   if (!stored) return refused(stored.error());
   const auto done =
       submit_to_schedule(call, {.body = wire::DeleteSchedule{.name = call.parameter()}});

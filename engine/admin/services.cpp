@@ -1,6 +1,7 @@
 // Services and their handlers: seen, tuned, and the state of an object replaced.
 #include <nlohmann/json.hpp>
 
+#include "engine/admin/authorization.h"
 #include "engine/admin/option_notices.h"
 #include "engine/admin/requests.h"
 #include "engine/admin/routes.h"
@@ -145,7 +146,7 @@ MaybeReply take_scope(const Call& call, const json& body, wire::Target& target) 
 }  // namespace
 
 MaybeReply list_services(Call& call) {
-  const auto schema = call.needs.registry.current();
+  const auto schema = visible_schema(call);
   if (!schema) return refused(schema.error());
   ordered_json body;
   body["services"] = ordered_json::array();

@@ -61,7 +61,8 @@ constexpr Shape all_shapes[] = {
     {"Job",
      "id! text, action! JobAction, filter! text, state! JobState, created_at! text, finished_at? "
      "text, "
-     "deployment? text, from? text, force? bool, rate? number, reasons! [JobReason], matched! "
+     "deployment? text, from? text, force? bool, rate? number, services? [text], reasons! "
+     "[JobReason], matched! "
      "number, succeeded! number, skipped! number, failed! number, errors! [JobError], "
      "error? text"},
     {"JobAction",

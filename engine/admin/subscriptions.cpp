@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "engine/admin/authorization.h"
 #include "engine/admin/schema_edit.h"
 #include "engine/admin/text.h"
 #include "engine/base/number.h"
@@ -185,6 +186,18 @@ OrRefused<void> set_options(const Call& call, wire::Schema& schema, wire::Subscr
   return validate(call, kafka::combined((*cluster)->properties, added.options));
 }
 
+// Another option could send the cluster's password to a broker of the caller's choice.
+OrRefused<void> check_options_allowed(const Call& call, const io::KafkaProperties& options) {
+  if (call.caller().may_all(authz::Right::admin)) return {};
+  for (const auto& [name, value] : options) {
+    if (name == "group.id" || name == "client.id" || name == "auto.offset.reset" ||
+        name == "isolation.level")
+      continue;
+    return refuse(403, "the option '" + name + "' needs the role 'admin' for all services");
+  }
+  return {};
+}
+
 OrRefused<void> add_subscription(const Call& call, wire::Schema& schema, wire::Subscription added,
                                  const io::KafkaProperties& options) {
   // An earlier try of the same request may have been stored although it seemed to fail.
@@ -198,8 +211,10 @@ OrRefused<void> add_subscription(const Call& call, wire::Schema& schema, wire::S
   TRY_VOID(set_options(call, schema, added, options));
   for (const wire::Subscription& other : schema.subscriptions) {
     if (other.source() != added.source() || group_of(other) != group_of(added)) continue;
-    return refuse(409, "the subscription " + other.id + " already reads " + added.source() +
-                           " in the group '" + group_of(added) + "'; set another 'group.id'");
+    const bool is_visible = call.caller().may(authz::Right::observe, other.service);
+    return refuse(409, (is_visible ? "the subscription " + other.id : "another subscription") +
+                           " already reads " + added.source() + " in the group '" +
+                           group_of(added) + "'; set another 'group.id'");
   }
   schema.subscriptions.push_back(std::move(added));
   return check_size(schema);
@@ -289,7 +304,7 @@ OrRefused<Reply> create_cluster(Call& call, const nlohmann::json& body) {
 
 OrRefused<Reply> get_cluster(Call& call) {
   TRY(includes, flag(call, "include_subscriptions"));
-  TRY(schema, call.needs.registry.current());
+  TRY(schema, visible_schema(call));
   TRY(cluster, cluster_in(schema, call.parameter()));
   Json body = cluster_json(*cluster);
   body["subscriptions"] = Json::array();
@@ -332,7 +347,7 @@ OrRefused<Reply> delete_cluster(Call& call) {
 }
 
 OrRefused<Reply> list(Call& call) {
-  TRY(schema, call.needs.registry.current());
+  TRY(schema, visible_schema(call));
   const auto source = query_parameter(call.query, "source");
   const auto sink = query_parameter(call.query, "sink");
   Json all = Json::array();
@@ -349,6 +364,8 @@ OrRefused<Reply> create(Call& call, const nlohmann::json& body) {
   TRY(options, properties_member(body, "options", /*is_required=*/false));
   TRY(source, parse_address(source_uri, "source", "kafka"));
   TRY(sink, parse_address(sink_uri, "sink", "service"));
+  TRY_VOID(require(call.caller(), authz::Right::deploy, sink.authority));
+  TRY_VOID(check_options_allowed(call, options));
   if (!is_name(source.path, "-._")) {
     return invalid_subscription("invalid source URI '" + source_uri +
                                 "': a topic's name has 1 to 249 letters, digits and -._");

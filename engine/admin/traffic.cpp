@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
+#include "engine/admin/authorization.h"
 #include "engine/admin/schema_edit.h"
 #include "engine/admin/text.h"
 #include "engine/wire/id_text.h"
@@ -74,7 +75,7 @@ template OrRefused<std::uint32_t> share_in(const json& value);
 MaybeReply get_traffic(Call& call) {
   const auto id = deployment_to_split(call);
   if (!id) return refused(id.error());
-  return traffic_reply(call.needs.registry.current(), *id);
+  return traffic_reply(visible_schema(call), *id);
 }
 
 MaybeReply set_traffic(Call& call) {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "engine/authz/permissions.h"
 #include "engine/wire/json.h"
 
 namespace perdure::console {
@@ -14,6 +15,12 @@ class ForwardedCall final : public io::Exchange {
  public:
   explicit ForwardedCall(io::Exchange& client) : client_(client), request_(client.request()) {
     request_.target.erase(0, call_prefix.size());
+    // On the admin port, only the role admin may call a service.
+    if (request_.permissions != nullptr) {
+      for (const std::string& pattern : request_.permissions->patterns(authz::Right::admin))
+        permissions_.grant(authz::Right::invoke, pattern);
+      request_.permissions = &permissions_;
+    }
     // The ingress stores headers and passes them to the handler, which must not get the operator's
     // token or cookies.
     std::erase_if(request_.headers, [](const io::Header& header) {
@@ -47,6 +54,7 @@ class ForwardedCall final : public io::Exchange {
 
   io::Exchange& client_;
   io::Request request_;
+  authz::Permissions permissions_;
 };
 
 void respond_json(io::Exchange& exchange, int status, std::string json) {

@@ -135,6 +135,11 @@ class Partitions {
     if (answer.error().code == Code::conflict) return Stage::started;
     return std::unexpected(answer.error());
   }
+  // Errors: those of stage(). With this default, a caller who is limited to some services finds no
+  // invocation.
+  virtual Result<std::string> service_of(const wire::InvocationId& /*id*/, Instant /*deadline*/) {
+    return fail(Code::not_found, "the invocation's service is unknown");
+  }
 };
 
 // What may be called.  The reference is good until the caller parks.

@@ -139,9 +139,12 @@ Reply looked_up(const wire::InvocationId& id) {
   return reply;
 }
 
-Reply health(const wire::Schema& schema) {
+Reply health(const wire::Schema& schema) { return health(schema, authz::Caller(nullptr)); }
+
+Reply health(const wire::Schema& schema, authz::Caller caller) {
   Reply reply{.body = "{\"services\":["};
   for (const wire::Service& service : schema.services) {
+    if (!caller.may(authz::Right::invoke, service.name)) continue;
     if (reply.body.back() != '[') reply.body += ',';
     wire::append_json(reply.body, service.name);
   }

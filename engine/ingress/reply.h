@@ -47,7 +47,8 @@ Reply sent(const Sent&);
 Reply status_reply(const wire::InvocationId&, Stage, const wire::Failure* failure);
 Reply looked_up(const wire::InvocationId&);
 Reply health(const wire::Schema&);
-Reply accepted();  // of an awakeable: 202 and nothing
+Reply health(const wire::Schema& schema, authz::Caller caller);  // lists what the caller may invoke
+Reply accepted();                                                // of an awakeable: 202 and nothing
 Reply preflight(const io::Request&);
 
 // What every answer of ours carries so that pages of other origins may read it.

@@ -102,6 +102,11 @@ void Ingress::serve(io::Exchange& exchange) {
   const Instant begun = needs_.clock.steady();
   if (io::announces_more_than(options_.body_bytes_max, exchange.request())) {
     Reply reply = too_large();
+    // Restate adds no CORS headers here. A page needs them, and its preflight requests have no
+    // body.
+    const io::Request& refused = exchange.request();
+    if (refused.method != "OPTIONS" && io::find_header(refused.headers, "origin") != nullptr)
+      add_cors(refused, reply.response);
     return exchange.respond(std::move(reply.response), std::move(reply.body));
   }
   std::optional<CountedForService> for_service;
@@ -133,11 +138,13 @@ Request::Request(const Needs& needs, const Options& options, io::Exchange& excha
 
 std::optional<Reply> Request::run() {
   if (request_.method == "OPTIONS") return preflight(request_);
-  const Route route = route_of(request_.method, target_.path, needs_.schemas.current());
+  const Route route = route_of(request_.method, target_.path, needs_.schemas.current(), caller());
   if (!std::holds_alternative<route::Health>(route)) span_.begin(operation_of(route));
   MaybeReply reply = match(
       route, [&](const Refusal& refusal) -> MaybeReply { return refused(refusal); },
-      [&](const route::Health&) -> MaybeReply { return health(needs_.schemas.current()); },
+      [&](const route::Health&) -> MaybeReply {
+        return health(needs_.schemas.current(), caller());
+      },
       [&](const route::Call& found) -> MaybeReply { return call(found); },
       [&](const route::Retrieve& found) -> MaybeReply { return retrieve(found.id, found.ask); },
       [&](const route::RetrieveByBody& found) -> MaybeReply { return retrieve_by_body(found.ask); },
@@ -156,7 +163,7 @@ std::optional<Reply> Request::call(const route::Call& found) {
   std::string& body = std::get<Body>(read).bytes;
 
   // We may have parked: look again.
-  const Route again = route_of(request_.method, target_.path, needs_.schemas.current());
+  const Route again = route_of(request_.method, target_.path, needs_.schemas.current(), caller());
   if (const auto* refusal = std::get_if<Refusal>(&again)) return refused(*refusal);
   const auto* still = std::get_if<route::Call>(&again);
   CHECK(still);
@@ -331,6 +338,7 @@ std::optional<Reply> Request::awakeable(const route::Awakeable& found) {
   // Numbers below are signals of the system's own, and prom_1… counts entries of a journal
   // format that never was in our log: nobody waits for either here, as for any unknown id.
   if (id->signal < wire::first_awakeable_signal || found.id.starts_with("prom_")) return accepted();
+  if (auto instead = unless_permitted(id->invocation, unknown_invocation())) return *instead;
 
   wire::Signal signal{.id = id->invocation, .signal = id->signal};
   if (found.resolve) {

@@ -69,6 +69,10 @@ class Request {
   MaybeReply result(const Invocation&, Admitted);
 
   MaybeReply retrieve(const wire::InvocationId&, Ask);
+  // What to respond instead, unless the caller may invoke the invocation's service. One of another
+  // service looks like one that does not exist, and both get the response `absent`.
+  std::optional<MaybeReply> unless_permitted(const wire::InvocationId& id, Reply absent);
+  authz::Caller caller() const { return authz::Caller(request_.permissions); }
   MaybeReply attach(const wire::InvocationId&);
   MaybeReply output(const wire::InvocationId&);
   MaybeReply status(const wire::InvocationId&);

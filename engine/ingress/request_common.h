@@ -18,6 +18,10 @@ inline Reply unavailable(const Error& error) {
   return refused({.status = 503, .message = error.detail});
 }
 
+inline Reply unknown_invocation() {
+  return refused({.status = 404, .message = "invocation not found"});
+}
+
 inline bool is_worth_retrying(Code code) {
   return code == Code::retry_later || code == Code::retry_elsewhere || code == Code::fenced ||
          code == Code::full || code == Code::timed_out || code == Code::failed;

@@ -15,6 +15,10 @@ constexpr std::size_t target_bytes_max = 1 << 20;  // JSON that we read takes ma
 
 std::optional<Reply> Request::retrieve(const wire::InvocationId& id, Ask ask) {
   if (is_memory_short()) return shed_for_memory();
+  if (ask != Ask::lookup && !caller().may_all(authz::Right::invoke)) {
+    Reply absent = ask == Ask::attach ? failed(id, 404, "not found") : unknown_invocation();
+    if (auto instead = unless_permitted(id, std::move(absent))) return *instead;
+  }
   switch (ask) {
     case Ask::attach: return attach(id);
     case Ask::output: return output(id);
@@ -43,7 +47,7 @@ std::optional<Reply> Request::look_up(AskPartition ask) {
     if (answer) return std::move(*answer);
     switch (answer.error().code) {
       case Code::cancelled: return std::nullopt;
-      case Code::not_found: return refused({.status = 404, .message = "invocation not found"});
+      case Code::not_found: return unknown_invocation();
       case Code::conflict:
         return refused(
             {.status = 470, .message = "the invocation exists but has not completed yet"});
@@ -54,6 +58,21 @@ std::optional<Reply> Request::look_up(AskPartition ask) {
     }
     if (!pause(span)) return std::nullopt;
   }
+}
+
+std::optional<Request::MaybeReply> Request::unless_permitted(const wire::InvocationId& id,
+                                                             Reply absent) {
+  if (caller().may_all(authz::Right::invoke)) return std::nullopt;
+  bool is_permitted = false;
+  MaybeReply refusal = look_up([&](Instant deadline) -> Result<Reply> {
+    const Result<std::string> service = needs_.partitions.service_of(id, deadline);
+    if (!service && service.error().code != Code::not_found)
+      return std::unexpected(service.error());
+    is_permitted = service && caller().may(authz::Right::invoke, *service);
+    return std::move(absent);
+  });
+  if (is_permitted) return std::nullopt;
+  return std::make_optional(std::move(refusal));
 }
 
 std::optional<Reply> Request::output(const wire::InvocationId& id) {

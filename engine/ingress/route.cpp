@@ -44,6 +44,20 @@ Refusal no_such_service(std::string_view name) {
                      "' not found, make sure to register the service before calling it."};
 }
 
+// The services as one caller may name them.
+struct Catalog {
+  const wire::Schema& schema;
+  authz::Caller caller;
+
+  bool forbids(std::string_view service) const {
+    return !caller.may(authz::Right::invoke, service);
+  }
+};
+
+Refusal forbidden(std::string_view service) {
+  return {.status = 403, .message = authz::missing_right(authz::Right::invoke, service)};
+}
+
 // The segments of a path, one after the other.
 class Segments {
  public:
@@ -78,10 +92,12 @@ bool decode_key(std::string_view segment, std::string& key) {
 Refusal bad_key() { return bad_request("bad path, cannot decode key: it is not valid UTF-8"); }
 
 // From the service on: key, handler, and in the old style "send".
-Route call(Segments segments, const wire::Schema& schema, route::Call found, bool old_style) {
+Route call(Segments segments, const Catalog& catalog, route::Call found, bool old_style) {
+  const wire::Schema& schema = catalog.schema;
   const std::string_view shape = old_style ? service_shape : restate_shape;
   const auto service_name = segments.next();
   if (!service_name) return bad_request(shape);
+  if (catalog.forbids(*service_name)) return forbidden(*service_name);
   const wire::Service* service = schema.find_service(*service_name);
   if (!service) return no_such_service(*service_name);
   found.service = service;
@@ -137,7 +153,8 @@ Route by_id(std::string_view method, std::string_view text, Ask ask) {
 }
 
 // /restate/invocation/...
-Route invocation(std::string_view method, Segments segments, const wire::Schema& schema) {
+Route invocation(std::string_view method, Segments segments, const Catalog& catalog) {
+  const wire::Schema& schema = catalog.schema;
   const auto first = segments.next();
   if (!first) return bad_request(invocation_shape);
   if (segments.left() == 0) return bad_request(invocation_shape);
@@ -146,6 +163,7 @@ Route invocation(std::string_view method, Segments segments, const wire::Schema&
     if (!ask) return not_found();
     return by_id(method, *first, *ask);
   }
+  if (catalog.forbids(*first)) return forbidden(*first);
   const wire::Service* service = schema.find_service(*first);
   if (!service) return no_such_service(*first);
   std::string key;
@@ -172,11 +190,12 @@ Route invocation(std::string_view method, Segments segments, const wire::Schema&
 }
 
 // /restate/workflow/{name}/{key}/attach|output
-Route workflow(std::string_view method, Segments segments) {
+Route workflow(std::string_view method, Segments segments, const Catalog& catalog) {
   const auto name = segments.next();
   const auto segment = segments.next();
   const auto verb = segments.next();
   if (!name || !segment || !verb) return bad_request(workflow_shape);
+  if (catalog.forbids(*name)) return forbidden(*name);
   std::string key;
   if (!decode_key(*segment, key)) return bad_key();
   const auto ask = attach_or_output(*verb);
@@ -207,21 +226,21 @@ Route retrieve(std::string_view method, Segments segments, Ask ask) {
 }
 
 // /restate/scope/{scope}/call|send/...
-Route scoped(Segments segments, const wire::Schema& schema) {
+Route scoped(Segments segments, const Catalog& catalog) {
   const auto scope = segments.next();
   const auto verb = segments.next();
   if (!scope || !verb || (*verb != "call" && *verb != "send")) return bad_request(restate_shape);
-  return call(segments, schema, {.send = *verb == "send", .scope = percent_decode(*scope)}, false);
+  return call(segments, catalog, {.send = *verb == "send", .scope = percent_decode(*scope)}, false);
 }
 
-Route restate(std::string_view method, Segments segments, const wire::Schema& schema) {
+Route restate(std::string_view method, Segments segments, const Catalog& catalog) {
   const std::string_view verb = segments.next().value_or("");
   if (verb == "health") return method == "GET" ? Route(route::Health{}) : Route(wrong_method());
-  if (verb == "call") return call(segments, schema, {.send = false}, false);
-  if (verb == "send") return call(segments, schema, {.send = true}, false);
-  if (verb == "scope") return scoped(segments, schema);
-  if (verb == "invocation") return invocation(method, segments, schema);
-  if (verb == "workflow") return workflow(method, segments);
+  if (verb == "call") return call(segments, catalog, {.send = false}, false);
+  if (verb == "send") return call(segments, catalog, {.send = true}, false);
+  if (verb == "scope") return scoped(segments, catalog);
+  if (verb == "invocation") return invocation(method, segments, catalog);
+  if (verb == "workflow") return workflow(method, segments, catalog);
   if (verb == "awakeables" || verb == "a") return awakeable(method, segments);
   if (verb == "attach") return retrieve(method, segments, Ask::attach);
   if (verb == "output") return retrieve(method, segments, Ask::output);
@@ -251,6 +270,12 @@ RequestTarget split_target(std::string_view target) {
 }
 
 Route route_of(std::string_view method, std::string_view path, const wire::Schema& schema) {
+  return route_of(method, path, schema, authz::Caller(nullptr));
+}
+
+Route route_of(std::string_view method, std::string_view path, const wire::Schema& schema,
+               authz::Caller caller) {
+  const Catalog catalog{.schema = schema, .caller = caller};
   const auto slashes = std::ranges::count(path, '/');
   if (!path.starts_with('/') || slashes < slashes_min || slashes > slashes_max) {
     return bad_request("bad path: " + std::string(path));
@@ -258,9 +283,9 @@ Route route_of(std::string_view method, std::string_view path, const wire::Schem
   Segments segments(path);
   Segments after_first = segments;
   const std::string_view first = *after_first.next();
-  if (first == "restate") return restate(method, after_first, schema);
+  if (first == "restate") return restate(method, after_first, catalog);
   if (first == "openapi") return not_found();
-  return call(segments, schema, {}, true);
+  return call(segments, catalog, {}, true);
 }
 
 std::optional<std::string> query_parameter(std::string_view query, std::string_view name) {

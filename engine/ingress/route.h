@@ -25,6 +25,7 @@
 #include <string_view>
 #include <variant>
 
+#include "engine/authz/permissions.h"
 #include "engine/wire/ids.h"
 #include "engine/wire/schema.h"
 #include "engine/wire/scope.h"
@@ -72,6 +73,9 @@ struct RequestTarget {
 RequestTarget split_target(std::string_view target);
 
 Route route_of(std::string_view method, std::string_view path, const wire::Schema&);
+// A service that the caller may not invoke gets 403, whether or not it exists.
+Route route_of(std::string_view method, std::string_view path, const wire::Schema& schema,
+               authz::Caller caller);
 
 // The first value of a parameter, decoded; its name's case does not matter.
 std::optional<std::string> query_parameter(std::string_view query, std::string_view name);

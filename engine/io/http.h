@@ -33,6 +33,10 @@
 #include "engine/io/cloud_target.h"
 #include "engine/io/fibers.h"
 
+namespace perdure::authz {
+class Permissions;
+}
+
 namespace perdure::io {
 
 struct Header {
@@ -60,6 +64,9 @@ struct Request {
   // Only for outgoing calls: the caller will write exactly this many bytes. The request then has a
   // content-length and is never chunked, which some servers require.
   std::optional<std::uint64_t> body_size = std::nullopt;
+  // Only for requests that come in: what their sender may do, for as long as the exchange lasts.
+  // Null allows everything.
+  const authz::Permissions* permissions = nullptr;
 };
 
 struct Response {

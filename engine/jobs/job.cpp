@@ -58,7 +58,8 @@ Result<admin::Job> add(JobList& list, StoredJob added) {
   if (added.key_hash != 0 && earlier != list.jobs.end()) {
     PROBE("jobs.job_requested_again");
     if (earlier->job.action == added.job.action && earlier->job.filter == added.job.filter &&
-        earlier->job.options == added.job.options) {
+        earlier->job.options == added.job.options &&
+        earlier->job.permissions == added.job.permissions) {
       return earlier->job;
     }
     return fail(Code::conflict, "this idempotency key belongs to a job with another request");

@@ -107,7 +107,8 @@ Result<void> Runner::run_until_interrupted(StoredJob stored) {
     world.trace.event(io::Level::info, "jobs.resumed", {{"job", stored.job.id.text()}});
     TRY_VOID(run_stored_page(stored));
   }
-  Selection selection(world, parts_.admin.queries, stored.job.action, stored.job.filter);
+  Selection selection(world, parts_.admin.queries, stored.job.action, stored.job.filter,
+                      stored.job.permissions);
   for (std::size_t listing_size = listing_size_max;;) {
     const std::size_t size = world.trace.rarely("jobs.short_listing") ? 3 : listing_size;
     const Result<std::vector<Match>> matches = selection.list(stored.newest, stored.cursor, size);

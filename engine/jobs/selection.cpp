@@ -79,13 +79,15 @@ bool is_final(const Error& error) {
 
 // A line break follows the condition everywhere, because the condition may end in a comment.
 Selection::Selection(io::World& world, admin::Queries& queries, admin::Action action,
-                     std::string condition)
+                     std::string condition, std::string_view permissions)
     : world_(world),
       queries_(queries),
       condition_(std::move(condition)),
       from_where_(" FROM sys_invocation WHERE (" + condition_ + "\n) AND " +
                   status_condition(action)),
-      ends_invocations_(action == admin::Action::kill || action == admin::Action::cancel) {}
+      ends_invocations_(action == admin::Action::kill || action == admin::Action::cancel),
+      permissions_(authz::Permissions::from_text(permissions)),
+      is_limited_(!permissions.empty()) {}
 
 Result<Census> Selection::count() {
   // "a) OR (b" parses between parentheses, where it would escape the other conditions.
@@ -123,7 +125,8 @@ Result<std::vector<Match>> Selection::list(WallTime newest, const std::optional<
 }
 
 Result<std::string> Selection::run(const std::string& sql) {
-  return queries_.query(sql, true, world_.clock.steady() + query_timeout);
+  return queries_.query_as(authz::Caller(is_limited_ ? &permissions_ : nullptr), sql, true,
+                           world_.clock.steady() + query_timeout);
 }
 
 }  // namespace perdure::jobs

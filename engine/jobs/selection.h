@@ -38,7 +38,9 @@ struct Match {
 // Errors: those of admin::Queries.
 class Selection {
  public:
-  Selection(io::World& world, admin::Queries& queries, admin::Action action, std::string condition);
+  // `permissions` are those of admin::Job.
+  Selection(io::World& world, admin::Queries& queries, admin::Action action, std::string condition,
+            std::string_view permissions = {});
 
   // Also rejects text that is not one condition.
   Result<Census> count();
@@ -54,6 +56,8 @@ class Selection {
   const std::string condition_;
   const std::string from_where_;
   const bool ends_invocations_;
+  const authz::Permissions permissions_;
+  const bool is_limited_;
 };
 
 }  // namespace perdure::jobs

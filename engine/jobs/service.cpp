@@ -53,7 +53,8 @@ void try_actions(const Service::Parts& parts, const admin::JobRequest& request,
 admin::OrRefused<admin::JobPreview> Service::preview(const admin::JobRequest& request) {
   const Result<std::string> condition = condition_in(request.filter);
   if (!condition) return filter_refusal(condition.error());
-  Selection selection(parts_.world, parts_.queries, request.action, *condition);
+  Selection selection(parts_.world, parts_.queries, request.action, *condition,
+                      request.permissions);
   const Result<Census> census = selection.count();
   if (!census) return filter_refusal(census.error());
   admin::JobPreview preview{.matched = census->matched};
@@ -73,22 +74,25 @@ admin::OrRefused<admin::Job> Service::create(const admin::JobRequest& request) {
   const Result<std::string> condition = condition_in(request.filter);
   if (!condition) return filter_refusal(condition.error());
   const Result<Census> census =
-      Selection(parts_.world, parts_.queries, request.action, *condition).count();
+      Selection(parts_.world, parts_.queries, request.action, *condition, request.permissions)
+          .count();
   if (!census) return filter_refusal(census.error());
 
   io::Random& random = parts_.world.random;
   const WallTime now = parts_.world.clock.wall();
   const std::uint64_t low = random.draw("jobs.id");
   const wire::Uuid ulid = wire::ulid(now, random.draw("jobs.id"), low);
-  const StoredJob added{
-      .job = {.id = {.high = ulid.high, .low = ulid.low},
-              .action = request.action,
-              .filter = *condition,
-              .created_at = now,
-              .matched = census->matched,
-              .options = request.options},
-      .key_hash = request.idempotency_key.empty() ? 0 : hash64(request.idempotency_key) | 1,
-      .newest = census->newest};
+  const StoredJob added{.job = {.id = {.high = ulid.high, .low = ulid.low},
+                                .action = request.action,
+                                .filter = *condition,
+                                .created_at = now,
+                                .matched = census->matched,
+                                .options = request.options,
+                                .permissions = request.permissions},
+                        .key_hash = request.idempotency_key.empty()
+                                        ? 0
+                                        : hash64(request.permissions + request.idempotency_key) | 1,
+                        .newest = census->newest};
   Result<admin::Job> job;
   const Result<void> stored = store_.update([&](JobList& list) -> Result<void> {
     job = add(list, added);

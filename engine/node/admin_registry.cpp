@@ -41,7 +41,8 @@ admin::OrRefused<admin::Registered> AdminRegistry::add(admin::Registration asked
                    .breaking = asked.breaking,
                    .traffic_share = asked.traffic_share},
        .dry_run = dry_run,
-       .is_lambda = asked.is_lambda});
+       .is_lambda = asked.is_lambda,
+       .guard = std::move(asked.guard)});
   if (!changed) return std::unexpected(std::move(changed.error()));
   if (!dry_run) spread(changed->schema.version);
   return admin::Registered{.schema = std::move(changed->schema),
@@ -59,7 +60,8 @@ admin::OrRefused<wire::Schema> AdminRegistry::update(wire::DeploymentId id,
                             .overwrite = asked.overwrite,
                             .dry_run = dry_run,
                             .arn = std::move(asked.arn),
-                            .assume_role_arn = std::move(asked.assume_role_arn)});
+                            .assume_role_arn = std::move(asked.assume_role_arn),
+                            .guard = std::move(asked.guard)});
   if (!changed) return std::unexpected(std::move(changed.error()));
   if (!dry_run) spread(changed->version);
   return std::move(*changed);

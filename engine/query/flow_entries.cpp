@@ -17,11 +17,10 @@ class QueueEntries {
       return;
     }
     queue_ = wanted.id;
-    ScanPlan plan{.table = &sys_invocation};
-    plan.tested.push_back({.index = sys_invocation.columns.size(), .role = Role::partition_key});
-    plan.condition.operands.push_back({.form = Condition::Form::one_of,
-                                       .values = {sql::encode_cell(key_value(*key), Type::key)}});
-    all_.emplace(reading, Wanted{.plan = &plan}, With::rows);
+    plan_.tested.push_back({.index = sys_invocation.columns.size(), .role = Role::partition_key});
+    plan_.condition.operands.push_back({.form = Condition::Form::one_of,
+                                        .values = {sql::encode_cell(key_value(*key), Type::key)}});
+    all_.emplace(reading, Wanted{.plan = &plan_}, With::rows);
   }
 
   Result<bool> next() {
@@ -36,6 +35,7 @@ class QueueEntries {
  private:
   const Reading reading_;
   std::optional<std::string> queue_;
+  ScanPlan plan_{.table = &sys_invocation};
   std::optional<Invocations> all_;
   ScanPace pace_;
 };

@@ -39,7 +39,7 @@ Result<IndexReader::Found> IndexReader::open(const SeeRow& see) {
   Found found;
   TRY(scoped, find_invocations(reading_, reads_.ids, with_));
   for (std::optional<Invocation>& invocation : scoped) {
-    if (invocation && filter_.can_match(*invocation)) see(*invocation);
+    if (invocation && is_wanted(*invocation)) see(*invocation);
   }
   if (!reads_.has_range) return found;
   TRY_VOID(in_parallel(reading_, last - first + 1, [&](std::size_t i) {
@@ -84,7 +84,7 @@ Result<void> IndexReader::read_live(Partition& partition, const SeeRow& see) {
   for (std::size_t count = 1;; ++count) {
     TRY(has_more, partition.live.next(invocation));
     if (!has_more) return {};
-    if (filter_.can_match(invocation)) see(invocation);
+    if (is_wanted(invocation)) see(invocation);
     if (count % rows_between_yields == 0) TRY_VOID(yield_query(reading_));
   }
 }
@@ -96,7 +96,7 @@ Result<bool> IndexReader::read_few_completed(PartitionId id, const SeeRow& see) 
   std::erase_if(places, [&](const CompletedPlace& place) { return live.has_returned(place.id); });
   TRY(invocations, read_completed(reading_, places));
   for (std::optional<Invocation>& invocation : invocations) {
-    if (invocation && filter_.can_match(*invocation)) see(*invocation);
+    if (invocation && is_wanted(*invocation)) see(*invocation);
   }
   return true;
 }
@@ -224,15 +224,16 @@ IndexReader::Group* IndexReader::wanted_group(std::string_view encoded, const No
     Group group{.number = groups_.size() + dormant_groups_.size(),
                 .example = {.row = tables::row_of_group(encoded), .completed_at = WallTime()}};
     group.values = filter_.group_values(group.example);
-    group.can_match = evaluate(plan_.condition, group.values).can_be_true;
+    group.can_match =
+        admit(reading_, group.example) && evaluate(plan_.condition, group.values).can_be_true;
     known = groups_.emplace(encoded, std::move(group)).first;
   }
   Group* group = &known->second;
   if (!group->can_match) return nullptr;
-  const bool is_wanted =
+  const bool is_in_parent =
       parent == nullptr ||
       std::ranges::find(parent->parts, group, &Part::group) != parent->parts.end();
-  return is_wanted ? group : nullptr;
+  return is_in_parent ? group : nullptr;
 }
 
 }  // namespace perdure::query

@@ -86,6 +86,9 @@ class IndexReader {
     std::set<wire::InvocationId> holders = {};  // passed to `see`, and no longer counted by spans
   };
 
+  bool is_wanted(Invocation& invocation) const {
+    return admit(reading_, invocation) && filter_.can_match(invocation);
+  }
   Result<void> open_partition(PartitionId, const SeeRow& see, Found&);
   Result<void> read_live(Partition&, const SeeRow& see);
   Result<void> read_running(Partition&, const SeeRow& see);

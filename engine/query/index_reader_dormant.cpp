@@ -25,7 +25,8 @@ IndexReader::Group& IndexReader::dormant_group(std::string_view encoded) {
   Group group{.number = groups_.size() + dormant_groups_.size(),
               .example = example_of_dormant(encoded)};
   group.values = filter_.group_values(group.example);
-  group.can_match = evaluate(plan_.condition, group.values).can_be_true;
+  group.can_match =
+      admit(reading_, group.example) && evaluate(plan_.condition, group.values).can_be_true;
   return dormant_groups_.emplace(encoded, std::move(group)).first->second;
 }
 
@@ -57,7 +58,7 @@ Result<void> IndexReader::read_running(Partition& partition, const SeeRow& see) 
     TRY(has_more, partition.live.next(invocation));
     if (!has_more) break;
     if (summary.running.at(invocation.id) && !take_from_spans(partition, invocation)) continue;
-    if (filter_.can_match(invocation)) see(invocation);
+    if (is_wanted(invocation)) see(invocation);
   }
   std::vector<wire::InvocationId> gone;
   for (const auto& [id, is_dormant] : summary.running) {
@@ -65,7 +66,7 @@ Result<void> IndexReader::read_running(Partition& partition, const SeeRow& see) 
   }
   TRY(completed, find_invocations(reading_, gone, with_));
   for (std::optional<Invocation>& invocation : completed) {
-    if (invocation && filter_.can_match(*invocation)) see(*invocation);
+    if (invocation && is_wanted(*invocation)) see(*invocation);
   }
   return {};
 }

@@ -39,7 +39,7 @@ Result<bool> decode_completed(const Reading& reading, const wire::InvocationId& 
   found.queued = false;
   found.completed_at = row.completed_at;
   found.attempt.reset();
-  return true;
+  return admit(reading, found);
 }
 
 // Calls `task` for each partition that has some of `ids`, with their positions.
@@ -173,11 +173,17 @@ Result<std::vector<std::optional<Invocation>>> find_invocations(
   TRY(completed, read_completed(reading, places));
   std::vector<std::optional<Invocation>> found(ids.size());
   for (std::size_t i = 0; i < ids.size(); ++i) {
-    if (is_live[i]) found[i] = std::move(rows[i]);
+    if (is_live[i] && admit(reading, rows[i])) found[i] = std::move(rows[i]);
   }
   for (std::size_t i = 0; i < places.size(); ++i)
     found[positions_of_places[i]] = std::move(completed[i]);
   return found;
+}
+
+bool admit(const Reading& reading, Invocation& invocation) {
+  const std::string& service = invocation.row.target.service;
+  invocation.hides_payloads = !reading.caller.may(authz::Right::read, service);
+  return reading.caller.may(authz::Right::observe, service);
 }
 
 Invocation example_of_dormant(std::string_view group) {
@@ -385,6 +391,14 @@ Invocations::Invocations(const Reading& reading, const Wanted& wanted, With with
 Result<bool> Invocations::next() {
   if (rows_left_ == 0) return false;
   --rows_left_;
+  for (std::size_t skipped = 1;; ++skipped) {
+    TRY(found, next_of_any_service());
+    if (!found || admit(reading_, row_)) return found;
+    if (skipped % invocations_of_a_fetch == 0) TRY_VOID(yield_query(reading_));
+  }
+}
+
+Result<bool> Invocations::next_of_any_service() {
   if (ids_) {
     TRY(found, next_by_id());
     if (found || !has_range_) return found;

@@ -23,9 +23,13 @@ struct Invocation {
   bool queued = false;  // behind others, for its object
   std::optional<WallTime> completed_at;
   std::optional<Attempt> attempt;  // should run, and the invoker has it
+  bool hides_payloads = false;     // from the caller of the query
 };
 
 enum class With { rows, attempts };
+
+// Whether the query's caller may see the invocation. If so, it sets `hides_payloads`.
+bool admit(const Reading& reading, Invocation& invocation);
 
 // The value of a column of sys_invocation or sys_invocation_status; see PlannedColumn::index.
 Value invocation_cell(const Table&, std::size_t column, const Invocation&);
@@ -65,7 +69,8 @@ class LiveInvocations {
   std::vector<wire::InvocationId> returned_;  // sorted
 };
 
-// Parks. The invocations in the order of their ids, and nothing for one that is gone.
+// Parks. The invocations in the order of their ids, and nothing for one that is gone or that the
+// caller may not see.
 Result<std::vector<std::optional<Invocation>>> find_invocations(const Reading&,
                                                                 std::span<const wire::InvocationId>,
                                                                 With);
@@ -107,6 +112,7 @@ class Invocations {
   void skip_completed() { wants_completed_ = false; }
 
  private:
+  Result<bool> next_of_any_service();
   Result<bool> next_by_id();
   Result<bool> next_in_partition();
   Result<bool> next_completed_in_range();

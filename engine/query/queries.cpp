@@ -145,14 +145,15 @@ Result<Answer> execute(std::string_view sql, Planning planning, const Reading& r
 }  // namespace
 
 Result<std::string> Queries::answer(std::string_view sql, Format format, Instant deadline,
-                                    const io::Group& running) {
+                                    const io::Group& running, authz::Caller caller) {
   Known known;
   const Reading reading{.source = source_,
                         .now = clock_.wall(),
                         .deadline = deadline,
                         .known = known,
                         .fibers = &fibers_,
-                        .running = &running};
+                        .running = &running,
+                        .caller = caller};
   Result<Answer> found =
       execute(sql, options_.plans_scans ? Planning::with_index : Planning::none, reading, options_);
   if (!found && known.has_summarized_live && std::exchange(known.needs_scan, false)) {
@@ -169,6 +170,11 @@ Result<std::string> Queries::answer(std::string_view sql, Format format, Instant
 }
 
 Result<std::string> Queries::run(std::string_view sql, Format format, Instant deadline) {
+  return run(sql, format, deadline, authz::Caller(nullptr));
+}
+
+Result<std::string> Queries::run(std::string_view sql, Format format, Instant deadline,
+                                 authz::Caller caller) {
   if (sql.size() > options_.text_bytes_max)
     return fail(Code::invalid, "the statement is longer than " +
                                    std::to_string(options_.text_bytes_max) + " bytes");
@@ -181,7 +187,7 @@ Result<std::string> Queries::run(std::string_view sql, Format format, Instant de
   fiber.start(
       "query",
       [&] {
-        done = answer(sql, format, deadline, fiber);
+        done = answer(sql, format, deadline, fiber, caller);
         ended.notify_all();
       },
       io::Stack::large);

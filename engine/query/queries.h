@@ -16,6 +16,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/authz/permissions.h"
 #include "engine/base/usage.h"
 #include "engine/io/clock.h"
 #include "engine/io/fibers.h"
@@ -42,10 +43,13 @@ class Queries {
   // be too large, or take too much memory; retry_later, when too many run; timed_out; cancelled;
   // those of the Source.
   Result<std::string> run(std::string_view sql, Format format, Instant deadline);
+  // The same over the rows that the caller may see (permitted_rows.h).
+  Result<std::string> run(std::string_view sql, Format format, Instant deadline,
+                          authz::Caller caller);
 
  private:
   Result<std::string> answer(std::string_view sql, Format format, Instant deadline,
-                             const io::Group& running);
+                             const io::Group& running, authz::Caller caller);
 
   io::Clock& clock_;
   io::Fibers& fibers_;

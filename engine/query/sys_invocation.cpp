@@ -404,7 +404,9 @@ constexpr std::array of_status = {
     invoked_by_schedule,
     Cell{{"random_seed", Type::text,
           "Seed of the handler's random numbers, in decimal. Not in Restate."},
-         [](const I& i) -> Value { return std::to_string(i.row.random_seed); }},
+         [](const I& i) -> Value {
+           return i.hides_payloads ? Value() : Value(std::to_string(i.row.random_seed));
+         }},
     labels,
     invoked_by_hook,
     restarted_as,

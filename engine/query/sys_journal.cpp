@@ -1,6 +1,7 @@
 // sys_journal: the entries of invocations, in their order.
 #include <algorithm>
 
+#include "engine/authz/visible.h"
 #include "engine/query/invocations.h"
 #include "engine/query/journal_json.h"
 #include "engine/tables/history.h"
@@ -47,7 +48,8 @@ Result<std::string> frames_of(const Reading& reading, const Invocation& of) {
   TRY(frames, stored_frames_of(reading, of));
   TRY(is_whole, tables::resolve_references(frames, read));
   if (!is_whole) return std::string();
-  return std::move(frames);
+  if (reading.caller.may(authz::Right::admin, of.row.target.service)) return std::move(frames);
+  return authz::with_masked_headers(frames);
 }
 
 // By entry index, up to the last entry that the invocation's row knows. Empty if none has a time.
@@ -200,13 +202,19 @@ constexpr std::array cells = {
                [](const wire::PromiseCommand& get) -> Value { return get.key; });
          }},
     Cell{{"raw", Type::bytes, "The entry in the service protocol's encoding."},
-         [](const E& e) -> Value { return Blob{std::string(e.frame.payload)}; }},
+         [](const E& e) -> Value {
+           if (e.invocation->hides_payloads) return {};
+           return Blob{std::string(e.frame.payload)};
+         }},
     Cell{{"raw_length", Type::uint64, "Size of `raw` in bytes."},
          [](const E& e) -> Value { return static_cast<std::int64_t>(e.frame.payload.size()); }},
     Cell{{"version", Type::uint32, "Version of the journal format; always 2."},
          [](const E&) -> Value { return std::int64_t{2}; }},
     Cell{{"entry_json", Type::text, "The entry as JSON, with each payload truncated to 64 KiB."},
-         [](const E& e) -> Value { return entry_as_json(e.frame, *e.context, Detail::all); }},
+         [](const E& e) -> Value {
+           if (e.invocation->hides_payloads) return {};
+           return entry_as_json(e.frame, *e.context, Detail::all);
+         }},
     Cell{{"entry_lite_json", Type::text, "The entry as JSON, without payloads."},
          [](const E& e) -> Value { return entry_as_json(e.frame, *e.context, Detail::lite); }},
     Cell{{"appended_at", Type::time,

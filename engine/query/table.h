@@ -21,6 +21,7 @@
 #include <variant>
 #include <vector>
 
+#include "engine/authz/permissions.h"
 #include "engine/base/result.h"
 #include "engine/base/time.h"
 #include "engine/io/fibers.h"
@@ -82,6 +83,7 @@ struct Reading {
   Known& known;
   io::Fibers* fibers = nullptr;        // null: partitions are read one after the other
   const io::Group* running = nullptr;  // has the query's fiber
+  authz::Caller caller = authz::Caller(nullptr);
 
   // See Source for these.
   Result<Source::Rows> rows(PartitionId partition, const tables::KeyRange& range) const {
@@ -102,10 +104,7 @@ struct Reading {
     known.confirmed.insert(partition);
     return {};
   }
-  const wire::Schema& schema() const {
-    if (!known.schema) known.schema = source.schema();
-    return *known.schema;
-  }
+  const wire::Schema& schema() const;  // as far as the caller may see it
 };
 
 struct ScanPlan;

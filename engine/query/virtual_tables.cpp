@@ -7,6 +7,7 @@
 
 #include "engine/query/flow_tables.h"
 #include "engine/query/labels.h"
+#include "engine/query/permitted_rows.h"
 #include "engine/query/routines.h"
 #include "engine/query/scopes.h"
 
@@ -186,7 +187,12 @@ int filter(sqlite3_vtab_cursor* of, int plan, const char*, int count, sqlite3_va
     module.session.error = learned.error();
     return SQLITE_ABORT;
   }
-  cursor.rows = module.table.open(module.session.reading, wanted);
+  auto opened = open_permitted(module.table, module.session.reading, wanted);
+  if (!opened) {
+    module.session.error = opened.error();
+    return SQLITE_ABORT;
+  }
+  cursor.rows = *std::move(opened);
   return next(of);
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "engine/base/query_string.h"
 #include "engine/io/media_type.h"
 #include "engine/wire/response_text.h"
 #include "engine/wire/time_text.h"
@@ -112,7 +113,8 @@ OrSchemaError<Declared> Discovery::discover(Address address) {
       return refuse(500, "META0003", why_unreachable(address, answer.error()));
     }
     if (!fibers_.sleep_until(fibers_.now() + pause)) {
-      return refuse(500, "META0003", "discovery of '" + address.uri + "' was cancelled");
+      return refuse(500, "META0003",
+                    "discovery of '" + with_masked_query(address.uri) + "' was cancelled");
     }
     pause = std::min(pause * 2, options_.pause_max);
   }
@@ -130,7 +132,7 @@ bool Discovery::worth_another_try(const Result<Answer>& answer, int tried, Durat
 }
 
 std::string Discovery::why_unreachable(const Address& address, const Error& error) const {
-  const std::string start = "error when calling '" + address.uri + "': ";
+  const std::string start = "error when calling '" + with_masked_query(address.uri) + "': ";
   if (error.code == Code::timed_out) {
     const auto limit =
         std::chrono::duration_cast<std::chrono::milliseconds>(options_.answer_within);
@@ -191,7 +193,8 @@ OrSchemaError<Declared> Discovery::understand(const Address& address, const Answ
   const int status = answer.head.status;
   if (status < 200 || status > 299) {
     if (const std::string* reason = io::find_header(answer.head.headers, io::cloud_error_header)) {
-      return refuse(500, "META0003", "error when calling '" + address.uri + "': " + *reason);
+      return refuse(500, "META0003",
+                    "error when calling '" + with_masked_query(address.uri) + "': " + *reason);
     }
     return refuse(500, "META0003", why_status(answer.head) + quoted_body(answer.body));
   }

@@ -73,6 +73,18 @@ OrSchemaError<Address> address_after(const wire::Deployment& known,
   return address;
 }
 
+OrSchemaError<void> ask_guard(const wire::DeploymentGuard& guard, const wire::Schema& schema,
+                              wire::DeploymentId id) {
+  const wire::Deployment* const deployment = schema.find_deployment(id);
+  return guard && deployment != nullptr ? guard(*deployment) : OrSchemaError<void>();
+}
+
+// This comes first, because the rules' own refusals would describe the services of others.
+OrSchemaError<void> ask_guard(const wire::DeploymentGuard& guard, const Declared& declared) {
+  if (!guard) return {};
+  return guard({.services = declared.manifest.services});
+}
+
 }  // namespace
 
 class Registry::Turns {
@@ -235,7 +247,10 @@ OrSchemaError<Changed> Registry::add(Registration wanted) {
     if (known != nullptr) existing = {.schema = schema, .deployment = known->id, .created = false};
   });
   if (!looked) return std::unexpected(looked.error());
-  if (existing) return *std::move(existing);
+  if (existing) {
+    TRY_VOID(ask_guard(wanted.guard, existing->schema, existing->deployment));
+    return *std::move(existing);
+  }
   if (wanted.options.traffic_share && !wait_for_features(wire::release_6)) {
     return refuse(
         409, "",
@@ -243,6 +258,7 @@ OrSchemaError<Changed> Registry::add(Registration wanted) {
   }
   auto declared = discover(wanted.address);
   if (!declared) return std::unexpected(declared.error());
+  TRY_VOID(ask_guard(wanted.guard, *declared));
   declared->metadata = wanted.metadata;
 
   const WallTime now = needs_.clock.wall();
@@ -252,6 +268,7 @@ OrSchemaError<Changed> Registry::add(Registration wanted) {
   auto written = change([&](const wire::Schema& schema) -> OrSchemaError<wire::Schema> {
     auto decided = register_deployment(schema, *declared, wanted.options, fresh, now);
     if (!decided) return std::unexpected(decided.error());
+    TRY_VOID(ask_guard(wanted.guard, schema, decided->deployment));
     changed = std::move(*decided);
     if (wanted.dry_run) return wire::Schema{.version = schema.version};
     return std::move(changed.schema);
@@ -278,9 +295,11 @@ OrSchemaError<wire::Schema> Registry::update(wire::DeploymentId id, DeploymentUp
   if (!address) return std::unexpected(address.error());
   auto declared = discover(*address);
   if (!declared) return std::unexpected(declared.error());
+  TRY_VOID(ask_guard(wanted.guard, *declared));
   const DeploymentPatch patch{.declared = std::move(*declared), .overwrite = wanted.overwrite};
   wire::Schema after;
   const auto written = change([&](const wire::Schema& schema) -> OrSchemaError<wire::Schema> {
+    TRY_VOID(ask_guard(wanted.guard, schema, id));
     auto decided = update_deployment(schema, id, patch);
     if (!decided) return decided;
     after = std::move(*decided);

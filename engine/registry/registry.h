@@ -32,6 +32,7 @@ struct Registration {
   RegisterOptions options;
   bool dry_run = false;
   bool is_lambda = false;  // `address.uri` was given as an ARN
+  wire::DeploymentGuard guard = {};
 };
 
 struct DeploymentUpdate {  // absent: as it is; it is discovered anew in any case
@@ -42,6 +43,7 @@ struct DeploymentUpdate {  // absent: as it is; it is discovered anew in any cas
   bool dry_run = false;
   std::optional<std::string> arn = {};              // in place of `uri`
   std::optional<std::string> assume_role_arn = {};  // absent with a new `arn`, or empty: none
+  wire::DeploymentGuard guard = {};
 };
 
 class Registry {

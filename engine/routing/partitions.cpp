@@ -119,6 +119,11 @@ Result<ingress::Stage> Partitions::stage(const wire::InvocationId& id, Instant d
   return waits ? ingress::Stage::created : ingress::Stage::started;
 }
 
+Result<std::string> Partitions::service_of(const wire::InvocationId& id, Instant deadline) {
+  TRY(found, look(id, deadline));
+  return std::move(found.service);
+}
+
 // A partition that is to be led here, and is not yet, counts as far away: a request would wait.
 ingress::Distance Partitions::distance(std::uint64_t partition_key) const {
   const PartitionId partition = partition_of(partition_key);

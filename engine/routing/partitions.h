@@ -61,6 +61,7 @@ class Partitions final : public ingress::Partitions,
   ingress::Distance distance(std::uint64_t partition_key) const override;
   bool are_others_as_busy() const override;
   Result<ingress::Stage> stage(const wire::InvocationId&, Instant deadline) override;
+  Result<std::string> service_of(const wire::InvocationId& id, Instant deadline) override;
   // --- admin ---
   Result<admin::Look> look(const wire::InvocationId&, Instant deadline) override;
   Result<admin::Past> past(const wire::InvocationId&, std::uint64_t from,

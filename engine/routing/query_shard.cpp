@@ -18,10 +18,12 @@ struct QueryRequest {
   std::string sql;
   bool is_json = false;
   std::chrono::milliseconds within{0};
-  static constexpr auto fields = wire::list(wire::field(1, "number", &QueryRequest::number),
-                                            wire::field(2, "sql", &QueryRequest::sql),
-                                            wire::field(3, "is_json", &QueryRequest::is_json),
-                                            wire::field(4, "within", &QueryRequest::within));
+  std::optional<std::string> permissions = {};  // absent: unlimited
+  static constexpr auto fields = wire::list(
+      wire::field(1, "number", &QueryRequest::number), wire::field(2, "sql", &QueryRequest::sql),
+      wire::field(3, "is_json", &QueryRequest::is_json),
+      wire::field(4, "within", &QueryRequest::within),
+      wire::field(5, "permissions", &QueryRequest::permissions));
 };
 
 }  // namespace
@@ -34,19 +36,21 @@ void QueryShard::serve() {
              [this](std::string_view request) { return receive_piece(request); });
 }
 
-Result<std::string> QueryShard::run(std::string_view sql, query::Format format, Instant deadline) {
+Result<std::string> QueryShard::run(std::string_view sql, query::Format format, Instant deadline,
+                                    authz::Caller caller) {
   const io::ShardAddress self = world_.peers.self();
   const io::ShardAddress last{.node = self.node, .shard = world_.peers.shards() - 1};
   // A statement that is too long is refused here, before it has to fit a frame.
   if (self == last || sql.size() > query::Options().text_bytes_max) {
-    return queries_.run(sql, format, deadline);
+    return queries_.run(sql, format, deadline, caller);
   }
   const Instant now = world_.fibers.now();
   const Duration within = std::clamp(deadline - now, Duration::zero(), query_time_max);
-  const QueryRequest request{.number = ++queries_sent_,
-                             .sql = std::string(sql),
-                             .is_json = format == query::Format::json,
-                             .within = std::chrono::ceil<std::chrono::milliseconds>(within)};
+  QueryRequest request{.number = ++queries_sent_,
+                       .sql = std::string(sql),
+                       .is_json = format == query::Format::json,
+                       .within = std::chrono::ceil<std::chrono::milliseconds>(within)};
+  if (caller.permissions() != nullptr) request.permissions = caller.permissions()->text();
   const auto arrived = results_.try_emplace(request.number).first;
   Result<std::string> result =
       rpc_.ask(last, rpc::Verb::query, wire::encode(request), now + within + query_grace);
@@ -61,8 +65,9 @@ Result<std::string> QueryShard::run_for(const rpc::Asker& asker, std::string_vie
     return fail(Code::retry_later, "too many requests are waiting; retry later");
   const rpc::Rpc::Waiting waiting(rpc_, asker);
   const Instant deadline = world_.fibers.now() + wanted.within;
+  const auto permissions = authz::Permissions::from_text(wanted.permissions.value_or(""));
   TRY(result, queries_.run(wanted.sql, wanted.is_json ? query::Format::json : query::Format::arrow,
-                           deadline));
+                           deadline, authz::Caller(wanted.permissions ? &permissions : nullptr)));
   std::string_view rest = result;
   const std::size_t piece_bytes = knob("query.result_piece_bytes", result_piece_bytes, 256);
   for (; rest.size() > piece_bytes; rest.remove_prefix(piece_bytes)) {

@@ -26,7 +26,8 @@ class QueryShard {
 
   void serve();  // answers other shards
   // Parks. The errors are those of query::Queries::run().
-  Result<std::string> run(std::string_view sql, query::Format, Instant deadline);
+  Result<std::string> run(std::string_view sql, query::Format, Instant deadline,
+                          authz::Caller caller = authz::Caller(nullptr));
 
  private:
   Result<std::string> run_for(const rpc::Asker&, std::string_view request);

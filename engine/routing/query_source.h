@@ -59,6 +59,11 @@ class QuerySource final : public query::Source, public admin::Queries {
   Result<std::string> query(std::string_view sql, bool as_json, Instant deadline) override {
     return query_shard_.run(sql, as_json ? query::Format::json : query::Format::arrow, deadline);
   }
+  Result<std::string> query_as(authz::Caller caller, std::string_view sql, bool as_json,
+                               Instant deadline) override {
+    return query_shard_.run(sql, as_json ? query::Format::json : query::Format::arrow, deadline,
+                            caller);
+  }
 
  private:
   Result<std::string> ask(PartitionId, rpc::Verb, const std::string& question, Instant deadline);

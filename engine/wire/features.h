@@ -65,5 +65,6 @@ inline constexpr std::uint32_t repairs = 12;  // Retry, Repair, Retention::failu
 inline constexpr std::uint32_t prompt_cancel = 12;   // A cancel ends a retry delay in a lane.
 inline constexpr std::uint32_t kept_patches = 12;    // service_patch.h
 inline constexpr std::uint32_t restore_window = 12;  // backup/window.h
+inline constexpr std::uint32_t limited_jobs = 12;    // admin::Job::permissions
 
 }  // namespace perdure::wire

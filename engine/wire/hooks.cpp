@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "engine/base/bytes.h"
+#include "engine/base/pattern.h"
 #include "engine/wire/command.h"
 #include "engine/wire/json.h"
 #include "engine/wire/labels.h"
@@ -13,21 +14,6 @@ namespace perdure::wire {
 namespace {
 
 constexpr std::size_t reported_text_bytes_max = 4 << 10;
-
-bool matches_pattern(std::string_view pattern, std::string_view text) {
-  std::size_t star = pattern.find('*');
-  if (star == std::string_view::npos) return pattern == text;
-  if (!text.starts_with(pattern.substr(0, star))) return false;
-  text.remove_prefix(star);
-  pattern.remove_prefix(star + 1);
-  while ((star = pattern.find('*')) != std::string_view::npos) {
-    const std::size_t found = text.find(pattern.substr(0, star));
-    if (found == std::string_view::npos) return false;
-    text.remove_prefix(found + star);
-    pattern.remove_prefix(star + 1);
-  }
-  return text.ends_with(pattern);
-}
 
 // Every replica writes these bytes into its outbox, so they can change only with a feature level.
 std::string report_json(const Hook& hook, const HookReport& report) {

@@ -4,6 +4,8 @@
 #pragma once
 
 #include <chrono>
+#include <expected>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -31,5 +33,11 @@ struct ServicePatch {  // absent: as it is
   std::optional<bool> keep = {};
   bool is_recorded = false;  // The cluster uses `kept_patches`.
 };
+
+struct Deployment;  // schema.h
+
+// Sees the services that a registration or an update declares, and the deployment that it would
+// overwrite. It may refuse the change. An empty guard allows everything.
+using DeploymentGuard = std::function<std::expected<void, Refused>(const Deployment&)>;
 
 }  // namespace perdure::wire

@@ -1,18 +1,17 @@
 #include "net/access/access.h"
 
 #include <algorithm>
-#include <condition_variable>
 
 #include "engine/http/http_over_streams.h"
 #include "engine/io/peers.h"
+#include "net/access/credential_files.h"
 #include "net/access/gate.h"
+#include "net/access/jwt_reader.h"
 #include "net/config/addresses.h"
 #include "net/sockets/descriptors.h"
 
 namespace perdure::net {
 namespace {
-
-constexpr Duration reload_interval = std::chrono::milliseconds(500);
 
 // Owns what the HTTP server of a port borrows.
 struct PortServer final : io::HttpServer {
@@ -28,13 +27,14 @@ struct PortServer final : io::HttpServer {
   std::unique_ptr<io::HttpServer> server;
 };
 
-Result<std::shared_ptr<const Tokens>> load_tokens(const std::string& path,
-                                                  const std::string& port) {
+// `Parsed` is Tokens or ClaimRules.
+template <class Parsed>
+Result<std::shared_ptr<const Parsed>> parse_file(const std::string& path,
+                                                 const std::string& setting) {
   const Result<std::string> text = read_text_file(path);
-  Result<Tokens> tokens = text ? Tokens::parse(*text) : std::unexpected(text.error());
-  if (tokens) return std::make_shared<const Tokens>(*std::move(tokens));
-  return fail(Code::invalid,
-              "--" + port + "-tokens-file: cannot load '" + path + "': " + tokens.error().detail);
+  Result<Parsed> parsed = text ? Parsed::parse(*text) : std::unexpected(text.error());
+  if (parsed) return std::make_shared<const Parsed>(*std::move(parsed));
+  return fail(Code::invalid, setting + ": cannot load '" + path + "': " + parsed.error().detail);
 }
 
 std::vector<std::string> own_hosts(const node::Options& node) {
@@ -46,29 +46,39 @@ std::vector<std::string> own_hosts(const node::Options& node) {
   return names;
 }
 
-template <class T>
-void poll_and_log(Reloadable<T>* value, node::Port port, std::string_view what, Log& log) {
-  const std::optional<Result<void>> reloaded = value != nullptr ? value->poll() : std::nullopt;
-  if (!reloaded) return;
-  const auto now = std::chrono::floor<WallTime::duration>(std::chrono::system_clock::now());
-  const WallTime at(now.time_since_epoch());
-  if (!*reloaded) {
-    log.write(io::Level::error, at, 0, "access.reload.failed",
-              {{"port", port_name(port)}, {"kept", what}, {"why", reloaded->error().detail}});
-  } else if (log.wants(io::Level::info)) {
-    log.write(io::Level::info, at, 0, "access.reloaded",
-              {{"port", port_name(port)}, {"what", what}});
-  }
+// The console's token is an ID token, whose audience is the client.
+std::vector<std::string> audiences_of(const OidcOptions& oidc, node::Port port) {
+  std::vector<std::string> audiences = oidc.audiences;
+  if (port == node::Port::admin && !oidc.client_id.empty()) audiences.push_back(oidc.client_id);
+  return audiences;
 }
 
 }  // namespace
 
 Result<std::unique_ptr<Access>> Access::load(const Settings& settings) {
+  return load(settings, std::make_shared<CredentialFiles>(), nullptr);
+}
+
+Result<std::unique_ptr<Access>> Access::load(const Settings& settings,
+                                             std::shared_ptr<CredentialFiles> files,
+                                             VerifySignature verify_signature) {
   auto access = std::make_unique<Access>();
-  TRY(ingress, load_files(settings.access.ingress, "ingress"));
-  TRY(admin, load_files(settings.access.admin, "admin"));
-  access->files_[node::Port::ingress] = std::move(ingress);
-  access->files_[node::Port::admin] = std::move(admin);
+  access->watched_ = std::move(files);
+  TRY(ingress, access->load_files(settings.access.ingress, "ingress"));
+  TRY(admin, access->load_files(settings.access.admin, "admin"));
+  TRY_VOID(access->load_claim_rules(settings.access.oidc));
+  if (access->claim_rules_ != nullptr) {
+    access->issuer_ = std::make_shared<Issuer>(
+        settings.access.oidc, settings.process.data_dir + "/oidc-keys.json", verify_signature);
+    access->watched_->also_run([issuer = access->issuer_](Log& log) {
+      if (const Result<void> saved = issuer->save(); !saved)
+        log.write(io::Level::error, system_time(), 0, "oidc.save.failed",
+                  {{"why", saved.error().detail}});
+    });
+  }
+  access->secrets_ = settings.process.secrets;
+  access->files_[node::Port::ingress] = ingress;
+  access->files_[node::Port::admin] = admin;
   access->files_[node::Port::node] = {};
   access->browsers_ = {.own_hosts = own_hosts(settings.node),
                        .allowed_hosts = settings.access.allowed_hosts,
@@ -91,18 +101,44 @@ Result<Access::Files> Access::load_files(const PortFiles& paths, const std::stri
       return fail(Code::invalid, "TLS on the " + port + " port needs both --" + port +
                                      "-tls-cert and --" + port + "-tls-key");
     }
-    TRY(certificate, Reloadable<ServerCertificate>::make({tls.cert, tls.key, tls.ca}, [tls, port] {
-          return ServerCertificate::load(tls, port);
-        }));
-    files.certificate = std::move(certificate);
+    TRY(certificate, watched_->watch<ServerCertificate>(
+                         {port, "certificate"}, {tls.cert, tls.key, tls.ca},
+                         [tls, port] { return ServerCertificate::load(tls, port); }));
+    files.certificate = certificate;
   }
   if (!paths.tokens.empty()) {
-    TRY(tokens, Reloadable<Tokens>::make({paths.tokens}, [path = paths.tokens, port] {
-          return load_tokens(path, port);
+    TRY(tokens,
+        watched_->watch<Tokens>({port, "tokens"}, {paths.tokens}, [path = paths.tokens, port] {
+          return parse_file<Tokens>(path, "--" + port + "-tokens-file");
         }));
-    files.tokens = std::move(tokens);
+    files.tokens = tokens;
   }
   return files;
+}
+
+Result<void> Access::load_claim_rules(const OidcOptions& oidc) {
+  if (oidc.issuer.empty()) {
+    if (oidc.audiences.empty() && oidc.roles_file.empty() && oidc.client_id.empty()) return {};
+    return fail(Code::invalid, "the settings that start with --oidc need --oidc-issuer");
+  }
+  TRY_VOID(check_issuer_url(oidc.issuer, "--oidc-issuer"));
+  if (oidc.ports.empty())
+    return fail(Code::invalid, "--oidc-ports must name ingress, admin or both");
+  if (audiences_of(oidc, oidc.protects("ingress") ? node::Port::ingress : node::Port::admin)
+          .empty())
+    return fail(Code::invalid,
+                "--oidc-issuer needs --oidc-audience, or any of its tokens would do");
+  if (oidc.roles_file.empty())
+    return fail(Code::invalid, "--oidc-issuer needs --oidc-roles-file, which maps claims to roles");
+  if (!oidc.client_id.empty() && !oidc.protects("admin"))
+    return fail(Code::invalid,
+                "--oidc-client-id is for the console, so --oidc-ports must have admin");
+  TRY(rules,
+      watched_->watch<ClaimRules>({"oidc", "roles"}, {oidc.roles_file}, [path = oidc.roles_file] {
+        return parse_file<ClaimRules>(path, "--oidc-roles-file");
+      }));
+  claim_rules_ = rules;
+  return {};
 }
 
 io::HttpLimits Access::limits_of(node::Port port) const {
@@ -131,15 +167,25 @@ Result<std::unique_ptr<io::HttpServer>> Access::open_port(io::World& world, node
                                                           io::Http::Serve routes) {
   const Files& files = files_.at(port);
   auto opened = std::make_unique<PortServer>();
-  if (port != node::Port::ingress || files.tokens != nullptr) {
+  const bool takes_jwts = issuer_ != nullptr && issuer_->options().protects(port_name(port));
+  if (port != node::Port::ingress || files.tokens != nullptr || takes_jwts) {
     Gate::Parts parts{.port = port,
                       .clock = world.clock,
                       .trace = world.trace,
                       .browsers = port != node::Port::ingress ? &browsers_ : nullptr,
                       .is_local = is_local_address(address) && !address.starts_with(unix_scheme),
                       .secret = port == node::Port::node ? secret_ : "",
-                      .routes = std::move(routes)};
+                      .routes = std::move(routes),
+                      .secrets = port == node::Port::node ? secrets_ : Secrets()};
     if (files.tokens != nullptr) parts.tokens.emplace(*files.tokens);
+    if (takes_jwts) {
+      if (issuer_->verify_signature() == nullptr)
+        return fail(Code::invalid,
+                    "--oidc-issuer: this program was built without the library cjose");
+      parts.jwts = std::make_shared<JwtReader>(*issuer_, *claim_rules_,
+                                               audiences_of(issuer_->options(), port), world.clock,
+                                               world.fibers);
+    }
     opened->gate = std::make_unique<Gate>(std::move(parts));
     routes = [&gate = *opened->gate](io::Exchange& exchange) { gate.serve(exchange); };
   }
@@ -165,23 +211,10 @@ Result<std::unique_ptr<io::HttpServer>> Access::open_port(io::World& world, node
   return opened;
 }
 
-std::jthread Access::keep_reloading(Log& log) {
-  const auto has_files = [](const auto& port) {
-    return port.second.certificate != nullptr || port.second.tokens != nullptr;
-  };
-  if (std::ranges::none_of(files_, has_files)) return {};
-  return std::jthread([this, &log](const std::stop_token& stop) {
-    std::mutex mutex;
-    std::unique_lock lock(mutex);
-    std::condition_variable_any timer;
-    while (
-        !timer.wait_for(lock, stop, reload_interval, [&stop] { return stop.stop_requested(); })) {
-      for (const auto& [port, files] : files_) {
-        poll_and_log(files.certificate.get(), port, "certificate", log);
-        poll_and_log(files.tokens.get(), port, "tokens", log);
-      }
-    }
-  });
+std::jthread Access::keep_reloading(Log& log) { return watched_->keep_reloading(log); }
+
+std::string Access::metrics() const {
+  return watched_->metrics() + (issuer_ != nullptr ? issuer_->metrics() : "");
 }
 
 std::string advertised_ingress(const Settings& settings) {

@@ -21,11 +21,21 @@
 
 namespace perdure::net {
 
+class ClaimRules;
+class CredentialFiles;
+class Issuer;
+
 class Access {
  public:
   // Reads certificates and tokens. `settings.process.secret` must be set already. The result must
   // outlive the servers that it opens. Error: invalid.
   static Result<std::unique_ptr<Access>> load(const Settings& settings);
+  // The same for a server that has further credentials in `files`, and that may accept JWTs.
+  // `verify_signature` is a VerifySignature (jwt.h).
+  static Result<std::unique_ptr<Access>> load(const Settings& settings,
+                                              std::shared_ptr<CredentialFiles> files,
+                                              bool (*verify_signature)(std::string_view,
+                                                                       std::string_view));
 
   // For node::Options::open_port. Each shard calls it on its own loop.
   Result<std::unique_ptr<io::HttpServer>> open_port(io::World& world, node::Port port,
@@ -34,18 +44,26 @@ class Access {
 
   // Reloads changed files until the returned thread is destroyed.
   std::jthread keep_reloading(Log& log);
+  // Null without one. Some fiber must run its keep_fetching().
+  Issuer* issuer() const { return issuer_.get(); }
+  std::string metrics() const;  // for Prometheus; any thread may call it
 
  private:
   struct Files {
-    std::unique_ptr<Reloadable<ServerCertificate>> certificate;
-    std::unique_ptr<Reloadable<Tokens>> tokens;
+    const Reloadable<ServerCertificate>* certificate = nullptr;
+    const Reloadable<Tokens>* tokens = nullptr;
   };
 
-  static Result<Files> load_files(const PortFiles& paths, const std::string& port);
+  Result<Files> load_files(const PortFiles& paths, const std::string& port);
+  Result<void> load_claim_rules(const OidcOptions& oidc);
   io::HttpLimits limits_of(node::Port port) const;
   Result<void> claim(node::Port port, const std::string& address);
 
+  std::shared_ptr<CredentialFiles> watched_;
   std::map<node::Port, Files> files_;
+  std::shared_ptr<Issuer> issuer_;
+  const Reloadable<ClaimRules>* claim_rules_ = nullptr;
+  Secrets secrets_;
   BrowserRules browsers_;
   std::string secret_;
   Duration idle_{};

@@ -1,14 +1,15 @@
 // Decides whether a request may reach the routes of its port, and logs the changes.
 //
 //     port      browser guard   credential            open to all
-//     ingress   no              token: invoke         GET /restate/health
-//     admin     yes             token: read, admin    GET /health
+//     ingress   no              token                 GET /restate/health
+//     admin     yes             token                 GET /health, the console's files
 //     node      yes             proof of the secret   GET /health, /metrics, cluster status
 //
-// The gate knows no other routes, so a new route is protected without a change here: on the admin
-// port, all but GET, HEAD and POST /query need the role admin.
+// A token is one of the port's file, or a JWT. The gate checks that it has the route's role for
+// some service, and attaches its permissions to the request. The engine checks the services.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -20,8 +21,11 @@
 #include "net/access/browser_guard.h"
 #include "net/access/reloadable.h"
 #include "net/access/tokens.h"
+#include "net/peers/handshake.h"
 
 namespace perdure::net {
+
+class JwtReader;
 
 std::string_view port_name(node::Port port);
 
@@ -37,6 +41,8 @@ class Gate {
     std::optional<Reloadable<Tokens>::Reader> tokens = std::nullopt;
     std::string secret = "";  // of the cluster
     io::Http::Serve routes;
+    Secrets secrets = {};  // if set, in place of `secret`
+    std::shared_ptr<JwtReader> jwts = nullptr;
   };
   explicit Gate(Parts parts) : parts_(std::move(parts)) {}
 
@@ -50,10 +56,15 @@ class Gate {
   };
 
   void answer(Admitted& admitted);
+  bool takes_tokens() const { return parts_.tokens || parts_.jwts != nullptr; }
+  bool answer_for_browser(Admitted& admitted);
+  bool answer_for_console(Admitted& admitted);
+  std::optional<Refusal> authenticate(Admitted& exchange);
   std::optional<Refusal> check_token(Admitted& exchange);
+  void limit_health(Admitted& exchange);
   std::optional<Refusal> check_proof(Admitted& exchange) const;
   void refuse(Admitted& exchange, const Refusal& refusal);
-  void audit(const Admitted& exchange) const;
+  void serve_audited(Admitted& exchange);
 
   Parts parts_;
   http::Allowance refusals_logged_{20, 1};  // at once, and per second

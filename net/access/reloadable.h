@@ -52,6 +52,11 @@ class Reloadable {
     return made;
   }
 
+  Value current() const {
+    const std::scoped_lock lock(mutex_);
+    return value_;
+  }
+
   // Reloads when two calls in a row see the same new contents, so that a file is not used while it
   // is being written. Returns nullopt if there was no reload. After an error the old value stays.
   // Blocks; only one thread may call it.

@@ -4,29 +4,27 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 
 #include "engine/wire/values.h"
+#include "net/access/roles.h"
 
 namespace perdure::net {
 namespace {
 
-constexpr std::array all_token_roles = {Role::invoke, Role::read, Role::admin};
-
 // `words` are a name, roles and a token. No error quotes a word, as any may be a misplaced token.
 Result<TokenHolder> holder_of(const std::vector<std::string>& words) {
   if (words.size() < 3) return fail(Code::invalid, "expected a name, roles and a token");
-  TokenHolder holder{.name = words.front(), .roles = {}};
-  for (std::size_t i = 1; i + 1 < words.size(); ++i) {
-    const auto* const role =
-        std::ranges::find(all_token_roles, wire::keyword_of(words[i]), role_name);
-    if (role == all_token_roles.end()) {
-      return fail(Code::invalid, "word " + std::to_string(i + 1) +
-                                     " is not a role: use invoke, read or admin between the name "
-                                     "and the token");
-    }
-    holder.roles.push_back(*role);
+  TRY(permissions, permissions_of_roles(std::span(words).subspan(1, words.size() - 2)));
+  TokenHolder holder{.name = words.front(), .roles = {}, .permissions = std::move(permissions)};
+  for (const auto& [role, right] : {std::pair(Role::invoke, authz::Right::invoke),
+                                    {Role::read, authz::Right::read},
+                                    {Role::admin, authz::Right::admin}}) {
+    if (authz::Caller(&holder.permissions).may_all(right)) holder.roles.push_back(role);
   }
   const std::string& token = words.back();
+  if (token.contains('*') && permissions_of_roles({&token, 1}))
+    return fail(Code::invalid, "the token is missing after the roles");
   if (token.size() < Tokens::token_bytes_min || token.size() > Tokens::token_bytes_max) {
     return fail(Code::invalid, "the token must have " + std::to_string(Tokens::token_bytes_min) +
                                    " to " + std::to_string(Tokens::token_bytes_max) +
@@ -59,28 +57,21 @@ bool TokenHolder::has(Role role) const {
 
 Result<Tokens> Tokens::parse(std::string_view text) {
   Tokens tokens;
-  const char line_end = text.contains('\n') ? '\n' : '\r';
-  for (std::size_t number = 1; !text.empty(); ++number) {
-    const std::string_view line = text.substr(0, text.find(line_end));
-    text.remove_prefix(std::min(line.size() + 1, text.size()));
+  TRY_VOID(for_each_line(text, [&tokens](std::string_view line) -> Result<void> {
     const std::vector<std::string> words = words_before_comment(line);
-    if (words.empty()) continue;
-    const auto refuse = [number](const std::string& why) {
-      return fail(Code::invalid, "line " + std::to_string(number) + ": " + why);
-    };
-    Result<TokenHolder> holder = holder_of(words);
-    if (!holder) return refuse(holder.error().detail);
+    if (words.empty()) return {};
+    TRY(holder, holder_of(words));
     const std::string& token = words.back();
-    if (std::ranges::find(tokens.entries_, token, &Entry::padded) != tokens.entries_.end()) {
-      return refuse("an earlier line has the same token");
-    }
-    if (tokens.entries_.size() == count_max) {
-      return refuse("a file may have at most " + std::to_string(count_max) + " tokens");
-    }
-    tokens.entries_.push_back(
-        {.holder = *std::move(holder), .size = token.size(), .padded = token});
+    if (std::ranges::find(tokens.entries_, token, &Entry::padded) != tokens.entries_.end())
+      return fail(Code::invalid, "an earlier line has the same token");
+    if (tokens.entries_.size() == count_max)
+      return fail(Code::invalid,
+                  "a file may have at most " + std::to_string(count_max) + " tokens");
+    if (net::limits_calls(holder.permissions)) tokens.limits_calls_ = true;
+    tokens.entries_.push_back({.holder = std::move(holder), .size = token.size(), .padded = token});
     tokens.width_ = std::max(tokens.width_, token.size());
-  }
+    return {};
+  }));
   for (Entry& entry : tokens.entries_) entry.padded.resize(tokens.width_, '\0');
   return tokens;
 }

@@ -3,6 +3,7 @@
 //     # name    roles         token
 //     checkout  invoke        3f9c0d...
 //     grafana   read,invoke   b07a41...
+//     ci        deploy:Cart*  5d12e8...
 #pragma once
 
 #include <cstddef>
@@ -10,17 +11,20 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/authz/permissions.h"
 #include "engine/base/result.h"
 
 namespace perdure::net {
 
-// `admin` includes the other two, which are independent of each other.
+// The first three roles. authz::Right has all.
 enum class Role { invoke, read, admin };
 std::string_view role_name(Role role);
 
 struct TokenHolder {
   std::string name;
-  std::vector<Role> roles;
+  std::vector<Role> roles;  // those that it has for all services
+  authz::Permissions permissions = {};
+  std::string subject = {};  // of a JWT
 
   bool has(Role role) const;
 };
@@ -38,6 +42,7 @@ class Tokens {
   // and on the longest one, but not on how much of `presented` is right.
   const TokenHolder* find(std::string_view presented) const;
   bool empty() const { return entries_.empty(); }
+  bool limits_calls() const { return limits_calls_; }  // for some token
 
  private:
   struct Entry {
@@ -48,6 +53,7 @@ class Tokens {
 
   std::vector<Entry> entries_;
   std::size_t width_ = 0;
+  bool limits_calls_ = false;
 };
 
 }  // namespace perdure::net

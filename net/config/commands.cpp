@@ -56,10 +56,13 @@ Result<std::string> config_check(const Serve& serve, std::span<const std::string
   }
   if (!settings.secret_file.empty()) TRY_VOID(read_secret(settings.secret_file));
   TRY_VOID(Credentials::load(settings.tls));
-  if (!settings.signing_key_file.empty()) TRY_VOID(RequestSigner::load(settings.signing_key_file));
+  std::string text;
+  if (!settings.signing_key_file.empty()) {
+    TRY(signer, RequestSigner::load(settings.signing_key_file));
+    text = "the public key of signed calls is " + signer->public_key() + "\n";
+  }
   TRY_VOID(Access::load(settings));
   TRY_VOID(proxy_rules(settings, environment));
-  std::string text;
   for (const std::string& warning : warnings_about(serve)) text += "warning: " + warning + "\n";
   return text + "the settings are valid\n";
 }

@@ -9,6 +9,7 @@
 #include "host/input/variables.h"
 #include "net/config/addresses.h"
 #include "net/config/text_file.h"
+#include "net/secret.h"
 #include "net/sockets/address.h"
 
 namespace perdure::net {
@@ -47,7 +48,8 @@ std::string exposure_of(const Listening& port, const Settings& settings) {
   }
   const bool is_ingress = port.setting == "ingress";
   const PortFiles& files = is_ingress ? settings.access.ingress : settings.access.admin;
-  if (files.tokens.empty() && files.tls_client_ca.empty()) {
+  if (files.tokens.empty() && files.tls_client_ca.empty() &&
+      !settings.access.oidc.protects(port.setting)) {
     return unprotected + (is_ingress ? "invoke every public handler" : "read and change all data") +
            "; set --" + port.setting + "-tokens-file";
   }
@@ -88,6 +90,13 @@ void warn_of_unexpanded_secrets(const Settings& settings, std::vector<std::strin
   }
 }
 
+void warn_of_ignored_secret(const std::string& path, std::vector<std::string>& warnings) {
+  struct stat facts = {};  // A pipe can be read only once.
+  if (::stat(path.c_str(), &facts) != 0 || !S_ISREG(facts.st_mode)) return;
+  const Result<SecretFile> file = read_secrets(path);
+  if (file && !file->warning.empty()) warnings.push_back("'" + path + "': " + file->warning);
+}
+
 // Returns why a setting that was given changes nothing, or "".
 std::string why_without_effect(const Option& option, const Settings& settings) {
   const node::Options& node = settings.node;
@@ -97,6 +106,9 @@ std::string why_without_effect(const Option& option, const Settings& settings) {
       return std::string("'roles' does not include ") + word;
     }
   }
+  const OidcOptions& oidc = settings.access.oidc;
+  if (option.name == "oidc-ports" && oidc.issuer.empty()) return "'oidc-issuer' is not set";
+  if (option.name == "oidc-scopes" && oidc.client_id.empty()) return "'oidc-client-id' is not set";
   const bool tunes_backups = option.section == "Backup" && option.name != "snapshot-destination" &&
                              option.name != "start-paused" && option.name != "repartition" &&
                              option.name != "import-from" && !option.name.starts_with("restore-");
@@ -175,6 +187,7 @@ std::vector<std::string> warnings_about(const Serve& serve) {
   }
   warn_of_readable_secrets(serve.settings, warnings);
   warn_of_unexpanded_secrets(serve.settings, warnings);
+  warn_of_ignored_secret(serve.settings.secret_file, warnings);
   return warnings;
 }
 

@@ -17,8 +17,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/base/result.h"
 #include "engine/io/peers.h"
@@ -74,6 +76,10 @@ struct Refusal {
   static constexpr auto fields = wire::list(wire::field(1, "why", &Refusal::why),
                                             wire::field(2, "crossed", &Refusal::crossed));
 };
+
+// Returns the cluster's secrets as they are now: the one to prove, then the others to accept. Any
+// thread may call it.
+using Secrets = std::function<std::vector<std::string>()>;
 
 struct Nonce {
   std::uint64_t high = 0, low = 0;

@@ -59,6 +59,7 @@ class Links : public std::enable_shared_from_this<Links> {
     std::function<void(std::uint32_t shard, Arrival)> hand_over;  // from this loop, to any
     std::function<void(const io::Origin&, std::string frame)> deliver;
     std::function<void(const io::Link&)> tell;
+    Secrets secrets = {};  // if set, in place of `secret`
   };
   explicit Links(Parts parts) : parts_(std::move(parts)) {}
 
@@ -129,6 +130,9 @@ class Links : public std::enable_shared_from_this<Links> {
   Link* current(io::ShardAddress peer, std::uint64_t attempt);
   Result<Dialed> dial(io::ShardAddress peer, std::uint64_t attempt);
   void attempt_failed(io::ShardAddress peer, Link& link, const Error& why);
+  std::vector<std::string> secrets() const {
+    return parts_.secrets ? parts_.secrets() : std::vector{parts_.secret};
+  }
   Result<Hello> shake_hands(MovableStream& stream);
   void refuse(std::unique_ptr<MovableStream> stream, Refusal refusal);
   void fence_older(NodeId node, std::uint64_t incarnation);

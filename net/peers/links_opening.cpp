@@ -74,7 +74,11 @@ Result<Links::Dialed> Links::dial(io::ShardAddress peer, std::uint64_t attempt) 
   FrameDecoder decoder(handshake_bytes_max);
   TRY(challenged, expect(*stream, decoder, FrameKind::challenge, deadline));
   TRY(theirs, wire::decode<Challenge>(challenged));
-  const Result<Proof> proof = prove(mine, hello, theirs, parts_.secret);
+  Result<Proof> proof;
+  for (const std::string& secret : secrets()) {  // The acceptor has chosen one.
+    proof = prove(mine, hello, theirs, secret);
+    if (proof) break;
+  }
   if (!proof) {
     (void)say(*stream, FrameKind::refusal, Refusal{.why = proof.error().detail}, deadline);
     stream->finish();
@@ -144,13 +148,13 @@ Result<Hello> Links::shake_hands(MovableStream& stream) {
   TRY(said, expect(stream, decoder, FrameKind::hello, deadline));
   TRY(hello, wire::decode<Hello>(said));
   if (!identity_) return say_no({Code::invalid, "this node is still starting"});
-  const Result<Challenge> challenged =
-      challenge(*identity_, shards_, hello, draw_nonce(), parts_.secret);
+  const std::string secret = secrets().front();
+  const Result<Challenge> challenged = challenge(*identity_, shards_, hello, draw_nonce(), secret);
   if (!challenged) return say_no(challenged.error());
   TRY_VOID(say(stream, FrameKind::challenge, *challenged, deadline));
   TRY(proved, expect(stream, decoder, FrameKind::proof, deadline));
   TRY(proof, wire::decode<Proof>(proved));
-  if (const auto known = verify(hello, *challenged, proof, parts_.secret); !known) {
+  if (const auto known = verify(hello, *challenged, proof, secret); !known) {
     return say_no(known.error());
   }
   return std::move(hello);

@@ -31,7 +31,8 @@ ShardPeers::ShardPeers(Parts parts)
           .tell =
               [this](const io::Link& link) {
                 if (hear_) hear_(link);
-              }})),
+              },
+          .secrets = std::move(parts.secrets)})),
       port_({.loop = parts.loop,
              .streams = NodeStreams(parts.loop, parts.streams, parts.credentials),
              .trace = parts.trace,

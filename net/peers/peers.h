@@ -42,6 +42,7 @@ class ShardPeers : public io::Peers {
     io::ShardAddress self;
     std::string secret;                                        // of the cluster; "" for none
     std::shared_ptr<const Credentials> credentials = nullptr;  // none: no TLS
+    Secrets secrets = {};                                      // if set, in place of `secret`
   };
   explicit ShardPeers(Parts parts);
   ~ShardPeers() override;

@@ -4,6 +4,9 @@
 #include <openssl/ssl.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <ctime>
+
 #include "engine/base/check.h"
 #include "net/tls/pem.h"
 
@@ -21,7 +24,27 @@ Result<void> loaded(const char* option, const std::string& file, const Result<vo
               std::string(option) + ": cannot load '" + file + "': " + result.error().detail);
 }
 
+WallTime not_after(const X509* certificate) {
+  std::tm parts = {};
+  ::ASN1_TIME_to_tm(::X509_get0_notAfter(certificate), &parts);
+  return WallTime(std::chrono::seconds(::timegm(&parts)));
+}
+
 }  // namespace
+
+CertificateExpiry expiry_of(ssl_ctx_st* context) {
+  CertificateExpiry expiry{.chain = not_after(::SSL_CTX_get0_certificate(context))};
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(context, static_cast<void*>(&chain));
+  for (int i = 0; i < sk_X509_num(chain); ++i)
+    expiry.chain = std::min(expiry.chain, not_after(sk_X509_value(chain, i)));
+  STACK_OF(X509)* const trusted = ::X509_STORE_get1_all_certs(::SSL_CTX_get_cert_store(context));
+  for (int i = 0; i < sk_X509_num(trusted); ++i)
+    expiry.authorities.push_back(not_after(sk_X509_value(trusted, i)));
+  sk_X509_pop_free(trusted, ::X509_free);
+  std::ranges::sort(expiry.authorities);
+  return expiry;
+}
 
 std::string tls_error() {
   const unsigned long error = ::ERR_peek_last_error();
@@ -62,7 +85,12 @@ Result<std::shared_ptr<const Credentials>> Credentials::load(const TlsFiles& fil
   return std::shared_ptr<const Credentials>(new Credentials(std::move(context)));
 }
 
+std::shared_ptr<const Credentials> Credentials::following(Current current) {
+  return std::shared_ptr<const Credentials>(new Credentials(std::move(current)));
+}
+
 TlsSession Credentials::session(TlsSide side) const {
+  if (current_) return current_()->session(side);
   TlsSession session(::SSL_new(context_.get()));
   CHECK(session != nullptr);
   if (side == TlsSide::dials) {

@@ -7,14 +7,16 @@
 // Names in certificates are not looked at: whoever has a certificate of the CA belongs to
 // the cluster.  So the CA is to be the cluster's own, and none that signs for others.
 //
-// Files are read once; what they say later counts from the next start.  Any thread may
-// use the same Credentials.
+// Any thread may use the same Credentials.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "engine/base/result.h"
+#include "engine/base/time.h"
 
 struct ssl_ctx_st;
 struct ssl_st;
@@ -36,22 +38,37 @@ struct EndSession {
 };
 using TlsSession = std::unique_ptr<ssl_st, EndSession>;
 
+struct CertificateExpiry {
+  WallTime chain;                     // of the first to expire
+  std::vector<WallTime> authorities;  // sorted
+};
+// Precondition: the context has its certificate.
+CertificateExpiry expiry_of(ssl_ctx_st* context);
+
 class Credentials {
  public:
   // nullptr where no file is named.  Errors: invalid (some named, some not; a file is
   // unfit, or does not go with the others), failed (cannot be read).
   static Result<std::shared_ptr<const Credentials>> load(const TlsFiles& files);
+  // Makes each session with what `current` returns then.
+  using Current = std::function<std::shared_ptr<const Credentials>()>;
+  static std::shared_ptr<const Credentials> following(Current current);
 
   TlsSession session(TlsSide side) const;
+  const CertificateExpiry& expiry() const { return expiry_; }  // of those that load() returns
 
  private:
   struct Free {
     void operator()(ssl_ctx_st* context) const;
   };
   using Context = std::unique_ptr<ssl_ctx_st, Free>;
-  explicit Credentials(Context context) : context_(std::move(context)) {}
+  explicit Credentials(Context context)
+      : context_(std::move(context)), expiry_(expiry_of(context_.get())) {}
+  explicit Credentials(Current current) : current_(std::move(current)) {}
 
   const Context context_;
+  const CertificateExpiry expiry_ = {};
+  const Current current_;  // in place of a context
 };
 
 // Why OpenSSL's last call of this thread failed, for people; forgets it.

@@ -92,6 +92,7 @@ Result<std::shared_ptr<const ServerCertificate>> ServerCertificate::load(const T
     ::X509_VERIFY_PARAM_set_flags(::SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     ::SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   }
+  loaded->expiry_ = expiry_of(context);
   return loaded;
 }
 

@@ -20,12 +20,14 @@ class ServerCertificate {
   static Result<std::shared_ptr<const ServerCertificate>> load(const TlsFiles& files,
                                                                const std::string& port);
   TlsSession session() const;
+  const CertificateExpiry& expiry() const { return expiry_; }
 
  private:
   struct Free {
     void operator()(ssl_ctx_st* context) const;
   };
   std::unique_ptr<ssl_ctx_st, Free> context_;
+  CertificateExpiry expiry_;
 };
 
 // Streams whose listeners speak TLS. The handshake happens in a connection's first read, so it

@@ -51,12 +51,12 @@ bool LineWriter::write_some(std::string_view& bytes) const {
   return true;
 }
 
-bool LineWriter::write(std::string_view line) {
+bool LineWriter::write(std::string_view line, std::size_t backlog_bytes) {
   const std::scoped_lock lock(mutex_);
   if (backlog_.empty()) {
     if (!write_some(line)) return false;
     if (line.empty()) return true;
-  } else if (backlog_.size() + line.size() > backlog_bytes_max) {
+  } else if (backlog_.size() + line.size() > backlog_bytes) {
     return false;
   }
   backlog_.append(line);

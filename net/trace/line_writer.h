@@ -27,7 +27,9 @@ class LineWriter {
   LineWriter& operator=(const LineWriter&) = delete;
 
   // `line` includes its line feed. Returns false if it was dropped. Any thread may call it.
-  bool write(std::string_view line);
+  bool write(std::string_view line) { return write(line, backlog_bytes_max); }
+  // The same with a larger backlog, for a line that matters more than others.
+  bool write(std::string_view line, std::size_t backlog_bytes);
   // Waits until the backlog is empty, at most flush_timeout.
   void flush();
 

@@ -8,6 +8,7 @@ namespace {
 constexpr MetricInfo known_counters[] = {
     {"access.denied", "Requests that lacked a credential or came from a web page."},
     {"admin.requests.shed", "Admin requests refused with 429 because too many were in progress."},
+    {"audit.lines.dropped", "Lines of the audit log dropped because nothing read them."},
     {"backup.cuts_moved_back", "Times that a restore point left out a log's newest records."},
     {"backup.damaged_objects", "Damaged or missing objects found in the newest restore point."},
     {"backup.errors", "Steps of backups that failed."},

@@ -10,6 +10,7 @@
 #include <iterator>
 
 #include "engine/base/match.h"
+#include "engine/wire/json.h"
 #include "net/trace/line_writer.h"
 #include "net/trace/start_up.h"
 
@@ -17,6 +18,10 @@ namespace perdure::net {
 namespace {
 
 using Line = fmt::memory_buffer;
+
+constexpr std::size_t audit_backlog_bytes_max = 8 << 20;
+
+bool is_audit(std::string_view event) { return event == "audit" || event == "audit.begun"; }
 
 void add(Line& line, std::string_view text) { line.append(text.data(), text.data() + text.size()); }
 
@@ -61,6 +66,8 @@ void add_time(Line& line, WallTime at) {
 }
 
 void add_quoted(Line& line, std::string_view text) {
+  if (wire::utf8_prefix(text) != text.size())
+    return add_quoted(line, wire::utf8_text(std::string(text)));
   line.push_back('"');
   for (const char c : text) {
     if (c == '"' || c == '\\') {
@@ -76,7 +83,8 @@ void add_quoted(Line& line, std::string_view text) {
 }
 
 bool needs_quotes(std::string_view text) {
-  return text.empty() || std::ranges::any_of(text, [](char c) {
+  return text.empty() || wire::utf8_prefix(text) != text.size() ||
+         std::ranges::any_of(text, [](char c) {
            return c == '"' || c == '=' || c == '\\' || static_cast<unsigned char>(c) <= 0x20;
          });
 }
@@ -132,6 +140,14 @@ void Log::write(io::Level level, WallTime at, std::uint32_t shard, std::string_v
       write_line(io::Level::warn, at, shard, "log.lines.dropped", {{"count", missing}})) {
     missing = 0;
   }
+  if (is_audit(event)) {
+    unreported_ += missing;
+    if (write_line(level, at, shard, event, fields)) return;
+    ++audit_dropped_;
+    ++dropped_;
+    ++unreported_;
+    return;
+  }
   // While the backlog is too full for that notice, no line may come before it.
   if (missing > 0 || !write_line(level, at, shard, event, fields)) {
     ++dropped_;
@@ -161,7 +177,9 @@ bool Log::write_line(io::Level level, WallTime at, std::uint32_t shard, std::str
   }
   if (standard_error_) {
     line.push_back('\n');
-    return standard_error_->write({line.data(), line.size()});
+    return standard_error_->write({line.data(), line.size()}, is_audit(event)
+                                                                  ? audit_backlog_bytes_max
+                                                                  : LineWriter::backlog_bytes_max);
   }
   logger_->log(of_spdlog(level), spdlog::string_view_t(line.data(), line.size()));
   return true;
@@ -169,7 +187,8 @@ bool Log::write_line(io::Level level, WallTime at, std::uint32_t shard, std::str
 
 void ShardTrace::event(io::Level level, std::string_view name,
                        std::initializer_list<io::Field> fields) {
-  if (wants(level)) log_.write(level, clock_.wall(), shard_, name, fields);
+  if (wants(level) || (level == io::Level::info && is_audit(name)))
+    log_.write(level, clock_.wall(), shard_, name, fields);
 }
 
 }  // namespace perdure::net

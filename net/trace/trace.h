@@ -7,7 +7,8 @@
 //
 // Lines are written by the thread that tells them, one write each: an event that is told
 // often belongs to Level::debug, or in a counter.  If standard error is not read, lines are
-// dropped and counted (line_writer.h).
+// dropped and counted (line_writer.h). The lines of the audit log are written at every level, and
+// may wait in a larger backlog.
 #pragma once
 
 #include <atomic>
@@ -52,7 +53,8 @@ class Log {
   void write(io::Level level, WallTime at, std::uint32_t shard, std::string_view event,
              std::initializer_list<io::Field> fields);
   std::uint64_t dropped() const { return dropped_; }  // lines
-  void flush();                                       // before an exit without destructors
+  std::uint64_t audit_dropped() const { return audit_dropped_; }
+  void flush();  // before an exit without destructors
 
  private:
   // Returns false if the line was dropped.
@@ -62,7 +64,7 @@ class Log {
   const Options options_;
   const std::unique_ptr<LineWriter> standard_error_;  // one of these two is null
   const std::unique_ptr<spdlog::logger> logger_;
-  std::atomic<std::uint64_t> dropped_ = 0, unreported_ = 0;
+  std::atomic<std::uint64_t> dropped_ = 0, unreported_ = 0, audit_dropped_ = 0;
   std::atomic<bool> is_starting_ = false;
 };
 

@@ -3,12 +3,14 @@
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <map>
 
+#include "engine/kafka/properties.h"
 #include "engine/migration/item_json.h"
 #include "engine/migration/parts.h"
 #include "engine/wire/json.h"
@@ -39,6 +41,7 @@ class ExportReport {
     const std::string kind(migration::kind_of_line(line));
     ++counts_[kind];
     bytes_ += line.size();
+    if (kind == "cluster") return note_secrets(line);
     if (kind != "omission") return {};
     TRY(item, migration::item_of_line(line));
     const auto& [id, why] = std::get<migration::Omission>(item);
@@ -55,7 +58,29 @@ class ExportReport {
         counts_["omission"], size_text(bytes_));
   }
 
+  // Empty if the schema has no credentials. Journals may have more, in the headers of requests.
+  const std::string& secrets() const { return secrets_; }
+
  private:
+  Result<void> note_secrets(std::string_view line) {
+    TRY(item, migration::item_of_line(line));
+    const wire::Schema& schema = std::get<migration::Cluster>(item).schema;
+    const auto has_secret = [](const std::vector<wire::KeyValue>& properties) {
+      return std::ranges::any_of(
+          properties, [](const auto& each) { return perdure::kafka::is_secret(each.key); });
+    };
+    if (std::ranges::any_of(schema.kafka_clusters, has_secret, &wire::KafkaCluster::properties) ||
+        std::ranges::any_of(schema.subscriptions, has_secret, &wire::Subscription::options))
+      secrets_ = "Kafka passwords or keys";
+    if (std::ranges::any_of(schema.deployments, [](const wire::Deployment& each) {
+          return !each.additional_headers.empty() || each.uri.contains('?');
+        }))
+      secrets_ +=
+          std::string(secrets_.empty() ? "" : ", and ") + "the headers and URIs of deployments";
+    return {};
+  }
+
+  std::string secrets_;
   std::map<std::string, std::uint64_t> counts_;
   std::uint64_t bytes_ = 0;
 };
@@ -123,6 +148,11 @@ int export_and_report(Process& process, const ExportArguments& arguments) {
                     refused);
   } else if (!done) {
     return complain(done.error().detail + still_paused, exit_code_of(done.error()));
+  }
+  if (!report.secrets().empty()) {
+    std::fprintf(stderr, "warning: the export %s %s in plain text; protect it like a secret\n",
+                 arguments.source.is_dry_run ? "would contain" : "contains",
+                 report.secrets().c_str());
   }
   const std::string outcome =
       arguments.source.is_dry_run ? "nothing was written" : "exported to " + arguments.to;

@@ -4,6 +4,7 @@
 """
 import hashlib
 import hmac
+import json
 import os
 import pathlib
 import re
@@ -24,6 +25,7 @@ from tls import Authority
 
 METHODS = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS")
 TOKENS = {role: f"token-for-{role}-0123456789" for role in ("invoke", "read", "admin")}
+RIGHTS = ("invoke", "observe", "read", "operate", "deploy", "admin")
 FIREFOX = {"user-agent": "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0"}
 DATA, HEADERS, RST_STREAM, SETTINGS, PING = 0, 1, 3, 4, 6  # HTTP/2 frame types
 END_STREAM, END_HEADERS = 1, 4
@@ -72,7 +74,7 @@ def verdict(role, needed):
 def at_admin(method, path, role):
     path = path.removeprefix("/v3")
     if method in ("GET", "HEAD"):
-        return verdict(role, None if path in ("/health", "/", "/ui/", "/ui/x") else "read")
+        return verdict(role, None if path in ("/health", "/", "/ui/", "/ui/x", "/console/sign-in") else "read")
     return verdict(role, "read" if (method, path) == ("POST", "/query") else "admin")
 
 
@@ -125,12 +127,15 @@ def every_route(binary, folder):
         paths = paths_of(request(admin, "GET", "/openapi", token=TOKENS["read"]))
         yield "the admin API lists its routes", {"/deployments", "/query"} <= set(paths)
         paths += ["/v3/deployments", "/v3/query", "/v3/health", "/health/../services", "/new", "/", "/ui/", "/ui/x",
-                  "/uix", "/console/session", "/console/cluster", "/console/series", "/console/call/Counter/x/add"]
+                  "/uix", "/console/session", "/console/cluster", "/console/series", "/console/call/Counter/x/add",
+                  "/console/sign-in"]
         wrong = walk(admin, paths, at_admin)
         yield f"every admin route needs its role, but not {wrong[:5]}", not wrong
         yield "the console learns what a token may do", \
             [request(admin, "GET", "/console/session", token=TOKENS[role]).json() for role in ("read", "admin")] == \
-            [{"tokens": True, "can_change": role == "admin", "name": f"the-{role}"} for role in ("read", "admin")]
+            [{"tokens": True, "can_change": role == "admin", "name": f"the-{role}",
+              "roles": {right: ["*"] if role == "admin" or right in ("observe", "read") else [] for right in RIGHTS}}
+             for role in ("read", "admin")]
         link = {**FIREFOX, "sec-fetch-site": "cross-site", "referer": "https://chat.example/"}
         yield "a link on another site opens the console, but reads no data", \
             request(admin, "GET", "/ui/invocations", headers=link).status == 200 and \
@@ -192,6 +197,37 @@ def every_route(binary, folder):
             and request(admin, "GET", "/services", token=TOKENS["admin"]).status == 200
         code, _, err = perdure(binary, "config", "check", "--admin-tokens-file", tokens)
         yield "config check refuses it", code == 64 and "--admin-tokens-file" in err
+    finally:
+        node.kill()
+        service.close()
+
+
+def readable_refusals(binary, folder):
+    node = Node(binary, folder, 1, ["--ingress-tokens-file", tokens_file(folder), "--request-bytes-max", "1MiB",
+                                    "--log-format", "json", "--log-level", "warn"])
+    ingress, admin = node.ports["ingress"], node.ports["admin"]
+    service = Service()
+    try:
+        node.start()
+        request(admin, "POST", "/deployments", registration(service))
+        for status, token, length in ((401, None, 0), (403, TOKENS["read"], 0), (413, TOKENS["invoke"], 2 << 20)):
+            headers = {"origin": "https://shop.example", "content-length": str(length)}
+            response = request(ingress, "POST", "/Counter/k/add", headers=headers, token=token)
+            yield f"a page can read the ingress's {status}", \
+                (response.status, response.headers["access-control-allow-origin"]) == (status, headers["origin"])
+        for port in (ingress, admin):
+            with socket.create_connection(("127.0.0.1", port), 30) as client:
+                client.sendall(b"DELETE /caf\xe9 HTTP/1.1\r\nhost: localhost\r\n\r\n")
+                client.recv(1)
+        properties = {"bootstrap.servers": "127.0.0.1:1", "sasl.password": CREDENTIAL}
+        request(admin, "POST", "/kafka-clusters", {"name": "k", "properties": properties})
+        node.stop()
+        events = [json.loads(line) for line in pathlib.Path(node.log_path).read_text("utf-8").splitlines()]
+        yield "a Latin-1 path leaves the log valid, and the audit log ignores the level", \
+            [event["event"] for event in events if "/caf\ufffd" in event.values()] == ["access.denied", "audit"]
+        code, _, err = perdure(binary, "export", "--from", node.folder, "--to", f"{folder}/export")
+        yield f"an export names its secrets, but says {err}", \
+            code == 0 and "Kafka passwords" in err and "headers and URIs of deployments" in err
     finally:
         node.kill()
         service.close()
@@ -377,4 +413,4 @@ def with_unix_sockets(binary, folder):
 
 
 if __name__ == "__main__":
-    sys.exit(run(every_route, without_new_settings, with_tls, with_unix_sockets))
+    sys.exit(run(every_route, readable_refusals, without_new_settings, with_tls, with_unix_sockets))

@@ -72,11 +72,19 @@ tests:
       - {series: 'perdure_data_loss_reports{job="sick",instance="a"}', values: 1x70}
       - {series: 'perdure_backup_damaged_objects_total{job="well",instance="a"}', values: 1x70}
       - {series: 'perdure_backup_damaged_objects_total{job="sick",instance="a"}', values: 0x50 1x19}
+      - {series: 'perdure_certificate_expiry_timestamp_seconds{job="well",instance="a",port="node",kind="chain"}', values: 2592000x70}
+      - {series: 'perdure_certificate_expiry_timestamp_seconds{job="sick",instance="a",port="node",kind="chain"}', values: 864000x70}
+      - {series: 'perdure_credential_reload_failed{job="well",instance="a",port="node",what="secret"}', values: 0x63 1 1 0x4}
+      - {series: 'perdure_credential_reload_failed{job="sick",instance="a",port="node",what="secret"}', values: 1x70}
+      - {series: 'perdure_oidc_fetch_failing{job="well",instance="a"}', values: 0x60 1x9}
+      - {series: 'perdure_oidc_fetch_failing{job="sick",instance="a"}', values: 1x70}
+      - {series: 'perdure_audit_lines_dropped_total{job="well",instance="a"}', values: 1x70}
+      - {series: 'perdure_audit_lines_dropped_total{job="sick",instance="a"}', values: 0x50 1x19}
     promql_expr_test:
       - expr: count by (job) (count by (job, alertname) (ALERTS{alertstate="firing"}))
         eval_time: 65m
         exp_samples:
-          - {labels: '{job="sick"}', value: 25}
+          - {labels: '{job="sick"}', value: 29}
   - name: releases of one name in several namespaces, and targets that go
     interval: 1m
     input_series:

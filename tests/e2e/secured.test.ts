@@ -68,6 +68,6 @@ test("the command line reads with the role read, and changes with the role admin
   assert.match(await restate("read", "sql", "select name from sys_service"), /Counter/);
   await assert.rejects(restate("unknown", "services", "list"), /401|not valid/);
   const register = ["deployments", "register", "--force", `http://127.0.0.1:${world.servicesPort}`];
-  await assert.rejects(restate("read", ...register), /needs the role 'admin'/);
+  await assert.rejects(restate("read", ...register), /needs the role 'deploy'/);
   assert.match(await restate("admin", ...register), /Greeter/);
 });

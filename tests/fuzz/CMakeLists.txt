@@ -38,3 +38,9 @@ fuzz(peers    ON engine/wire host SOURCES net/peers/framing.cpp net/peers/handsh
 fuzz(export   ON engine/migration host)
 fuzz(backup   ON engine/backup host)
 fuzz(sql      ON engine/query compat/query)
+fuzz(token    ON engine/authz SOURCES net/access/jwt.cpp net/access/claim_rules.cpp net/access/roles.cpp
+                                      net/access/tokens.cpp net/jose/signature.cpp)
+target_link_libraries(token_fuzz PRIVATE ${LIB_cjose} ${LIB_crypto})
+if(CJOSE)
+  target_compile_definitions(token_fuzz PRIVATE PERDURE_HAS_CJOSE)
+endif()

@@ -49,5 +49,21 @@ TEST(Secret, ComesFromAFileThatIsLongEnough) {
   EXPECT_EQ(read_secret(path).error().code, Code::invalid);
 }
 
+TEST(Secret, FurtherSecretsNeedTheWordAccept) {
+  const TemporaryFolder folder;
+  const std::string path = folder.path() + "/secret";
+  std::ofstream(path)
+      << "0123456789abcdef\r\nACCEPT  the secret of us\r\nan old comment of some length\n";
+  const SecretFile file = read_secrets(path).value();
+  EXPECT_EQ(file.secrets, (std::vector<std::string>{"0123456789abcdef", "the secret of us"}));
+  EXPECT_TRUE(file.warning.starts_with("line 3 is ignored"));
+  io::Request proven = request;
+  proven.headers.push_back(proof_of("the secret of us", request, "", today));
+  EXPECT_TRUE(admit_any(file.secrets, proven, "", today));
+  EXPECT_FALSE(admit_any({file.secrets.front()}, proven, "", today));
+  std::ofstream(path) << "0123456789abcdef\naccept short\n";
+  EXPECT_EQ(read_secrets(path).error().code, Code::invalid);
+}
+
 }  // namespace
 }  // namespace perdure::net

@@ -27,20 +27,26 @@ export class Console {
   readonly origin: string;
   problems: string[] = [];
   private readonly expected = new Set<string>();
+  private readonly origins = new Set<string>();
 
   constructor(page: Page, origin: string) {
     this.page = page;
     this.origin = origin;
+    this.allowOrigin(origin);
     page.on("pageerror", (error) => this.problems.push(`exception: ${error.stack}`));
     page.on("dialog", (dialog) => this.problems.push(`dialog: ${dialog.message()}`));
     page.on("request", (request) => {
-      if (new URL(request.url()).origin !== origin) this.problems.push(`outside request: ${request.url()}`);
+      if (!this.origins.has(new URL(request.url()).origin)) this.problems.push(`outside request: ${request.url()}`);
     });
     page.on("console", (message) => {
       const failure = /^Failed to load resource: .*?(?:status of (\d+)|(net)::)/.exec(message.text());
       if (message.type() !== "error" || (failure && this.expected.has(failure[1] ?? failure[2]))) return;
       this.problems.push(`console: ${message.text()} (${message.location().url})`);
     });
+  }
+
+  allowOrigin(origin: string) {
+    this.origins.add(origin);
   }
 
   /** Chromium logs every response with an error status. `net` stands for no response. */

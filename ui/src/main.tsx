@@ -10,6 +10,7 @@ import { QueryClientProvider } from "@tanstack/react-query";
 import { createRoot } from "react-dom/client";
 import { BrowserRouter } from "react-router";
 import { queryClient } from "./api/http.ts";
+import { returnFromIssuer } from "./api/oidc.ts";
 import { ROOT } from "./api/root.ts";
 import { App } from "./App.tsx";
 
@@ -29,6 +30,8 @@ const theme = createTheme({
 
 // The browser would resolve the icon's relative path again at each navigation.
 for (const icon of document.querySelectorAll<HTMLLinkElement>("link[rel=icon]")) icon.setAttribute("href", icon.href);
+
+await returnFromIssuer();
 
 createRoot(document.getElementById("root")!).render(
   <MantineProvider theme={theme} withCssVariables={false} withGlobalClasses={false} defaultColorScheme="auto">

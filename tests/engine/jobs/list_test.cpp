@@ -41,6 +41,13 @@ TEST(JobList, AKnownIdempotencyKeyNamesTheEarlierJob) {
   EXPECT_EQ(list.jobs.size(), 1U);
 }
 
+// A job that lost its permissions would act on the invocations of all services.
+TEST(JobList, StoresPermissionsInField15) {
+  using namespace std::string_view_literals;
+  EXPECT_EQ(wire::decode<admin::Job>("\x7a\x09operate:A"sv)->permissions, "operate:A");
+  EXPECT_TRUE(wire::encode(admin::Job{.permissions = "operate:A"}).ends_with("\x7a\x09operate:A"));
+}
+
 TEST(JobFilter, MayBeTypedAsAClause) {
   for (const char* typed : {"a = 1", " WHERE a = 1;\n", "where\na = 1 ; "})
     EXPECT_EQ(condition_in(typed), "a = 1");

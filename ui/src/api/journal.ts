@@ -66,11 +66,12 @@ export async function loadPreviews(
 
 /** Returns an entry with its whole payload, or null if the journal has been deleted. */
 export async function loadEntry(id: string, index: number, signal?: AbortSignal): Promise<EntryContent | null> {
-  const [row] = await select<{ entry_type: string; entry_json: string; raw: Uint8Array }>(
+  const [row] = await select<{ entry_type: string; entry_json: string | null; raw: Uint8Array }>(
     `SELECT entry_type, entry_json, raw FROM sys_journal WHERE id = ${sqlText(id)} AND index = ${index}`,
     signal,
   );
   if (!row) return null;
+  if (row.entry_json === null) throw new Error("Payloads need the role read.");
   const content = contentOf(row.entry_json);
   return content.bytes?.length === SHOWN_BYTES_MAX
     ? { ...content, bytes: wholePayload(row.entry_type, row.raw) }

@@ -29,5 +29,5 @@ export const useSeries = (window: string) =>
     { every: 5000, keepPrevious: true },
   );
 
-export const useCluster = () =>
-  useLive(["cluster"], (signal) => requestJson<Cluster>("GET", "/console/cluster", { signal }));
+export const useCluster = (enabled = true) =>
+  useLive(["cluster"], (signal) => requestJson<Cluster>("GET", "/console/cluster", { signal }), { enabled });

@@ -4,7 +4,7 @@ import { select } from "./sql.ts";
 
 export async function savedJournal(id: string): Promise<string> {
   const where = `WHERE id = ${sqlText(id)}`;
-  const entries = await select<object>(
+  const entries = await select<{ raw: string | null }>(
     `SELECT entry_type, encode(raw, 'hex') AS raw FROM sys_journal ${where} ORDER BY index`,
   );
   const rows = await select<object>(
@@ -13,5 +13,6 @@ export async function savedJournal(id: string): Promise<string> {
      FROM sys_invocation_status ${where}`,
   );
   if (rows.length === 0 || entries.length === 0) throw new Error("The journal is no longer kept.");
+  if (entries[0].raw === null) throw new Error("A journal needs the role read.");
   return `${JSON.stringify({ journal_format: 1, invocation: rows[0], entries }, null, 1)}\n`;
 }

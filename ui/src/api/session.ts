@@ -1,15 +1,26 @@
 import { createContext, useContext } from "react";
 import { ApiError, requestJson, storeToken } from "./http.ts";
 
+export type Role = "invoke" | "observe" | "read" | "operate" | "deploy" | "admin";
+
 export interface Session {
   /** Whether the server requires tokens. */
   tokens: boolean;
   name: string;
   can_change: boolean;
+  /** The patterns of the services for which it has each role. Absent without tokens. */
+  roles?: Record<Role, string[]>;
 }
 
 export const SessionContext = createContext<Session>({ tokens: false, name: "", can_change: false });
 export const useSession = (): Session => useContext(SessionContext);
+
+/** For some service. The server checks the service of each request. */
+export const hasRole = (session: Session, role: Role): boolean =>
+  session.roles ? session.roles[role].length > 0 : session.can_change;
+
+/** Whether the token may see the cluster's status and load, which concern all services. */
+export const useSeesCluster = (): boolean => useSession().roles?.observe.includes("*") ?? true;
 
 /** Returns null if the user must sign in. */
 export async function loadSession(): Promise<Session | null> {
@@ -32,7 +43,9 @@ export async function signIn(typed: string, keepAfterClose: boolean): Promise<Se
     storeToken(token, keepAfterClose);
     return session;
   } catch (error) {
-    throw error instanceof ApiError && error.status === 401 ? new Error("The server does not know this token.") : error;
+    // The server says what is wrong with a JWT after a colon.
+    const isUnknown = error instanceof ApiError && error.status === 401 && !error.message.includes(":");
+    throw isUnknown ? new Error("The server does not know this token.") : error;
   }
 }
 

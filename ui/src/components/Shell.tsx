@@ -33,7 +33,7 @@ import { Link, NavLink, useLocation, useNavigate } from "react-router";
 import { isOnlyLabel } from "../api/invocations.ts";
 import { useServices, useVersion } from "../api/registry.ts";
 import { ROOT } from "../api/root.ts";
-import { signOut, useSession } from "../api/session.ts";
+import { hasRole, signOut, useSeesCluster, useSession } from "../api/session.ts";
 import { destinationOf, links } from "../model/links.ts";
 import { Toasts } from "./actions.tsx";
 
@@ -129,7 +129,7 @@ function Footer() {
         {session.tokens && (
           <div className="user">
             {session.name}
-            {session.can_change ? "" : " (read only)"}
+            {hasRole(session, "operate") || hasRole(session, "deploy") ? "" : " (read only)"}
           </div>
         )}
         {version.data && `Version ${version.data.version} · `}
@@ -157,6 +157,7 @@ function Footer() {
 }
 
 function Navigation() {
+  const seesCluster = useSeesCluster();
   return (
     <div className="navigation">
       <GoTo />
@@ -164,12 +165,15 @@ function Navigation() {
         {SECTIONS.map(({ title, pages }) => (
           <div key={title}>
             <div className="nav-title">{title}</div>
-            {pages.map(([to, label, Icon]) => (
-              <NavLink key={to} to={to} end={to === "/"}>
-                <Icon size={16} />
-                {label}
-              </NavLink>
-            ))}
+            {pages.map(
+              ([to, label, Icon]) =>
+                (seesCluster || to !== "/cluster") && (
+                  <NavLink key={to} to={to} end={to === "/"}>
+                    <Icon size={16} />
+                    {label}
+                  </NavLink>
+                ),
+            )}
           </div>
         ))}
       </nav>

@@ -4,7 +4,7 @@ import { useMutation } from "@tanstack/react-query";
 import { CircleCheck } from "lucide-react";
 import { type ComponentProps, type ReactNode, useEffect, useState } from "react";
 import { queryClient } from "../api/http.ts";
-import { useSession } from "../api/session.ts";
+import { hasRole, type Role, useSession } from "../api/session.ts";
 import { Problem } from "./layout.tsx";
 
 const TOAST_MS = 5000;
@@ -41,13 +41,13 @@ export function useChange(change: () => Promise<string>, onDone?: () => void) {
   });
 }
 
-/** A button that is disabled for a token that may only read. */
-export function ChangeButton({ disabled, ...props }: ButtonProps & ComponentProps<"button">) {
-  const { can_change: canChange } = useSession();
+/** A button that is disabled for a token without the role that it needs. */
+export function ChangeButton({ needs, disabled, ...props }: { needs: Role } & ButtonProps & ComponentProps<"button">) {
+  const canChange = hasRole(useSession(), needs);
   return (
     <Button
       disabled={disabled || !canChange}
-      title={canChange ? undefined : "This needs a token with the role admin."}
+      title={canChange ? undefined : `This needs a token with the role ${needs}.`}
       {...props}
     />
   );
@@ -126,11 +126,17 @@ export function ConfirmDialog({
 }
 
 /** A button for a destructive change, which asks first. */
-export function ConfirmButton(props: { label: string; title: string; effect: string; change: () => Promise<string> }) {
+export function ConfirmButton(props: {
+  needs: Role;
+  label: string;
+  title: string;
+  effect: string;
+  change: () => Promise<string>;
+}) {
   const [isOpen, setOpen] = useState(false);
   return (
     <>
-      <ChangeButton size="xs" variant="default" onClick={() => setOpen(true)}>
+      <ChangeButton needs={props.needs} size="xs" variant="default" onClick={() => setOpen(true)}>
         {props.label}
       </ChangeButton>
       {isOpen && (

@@ -48,6 +48,7 @@ function HookCard({ hook }: { hook: Hook }) {
       title={hook.name}
       actions={
         <ConfirmButton
+          needs="deploy"
           label="Delete"
           title="Delete the hook"
           effect="It reports nothing more. The calls that it has made go on."
@@ -79,7 +80,11 @@ export function HooksPage() {
     <Page
       title="Hooks"
       summary="A hook calls a handler once when an invocation fails, pauses, is killed or is overdue."
-      actions={<ChangeButton onClick={() => setCreating(true)}>Create a hook</ChangeButton>}
+      actions={
+        <ChangeButton needs="deploy" onClick={() => setCreating(true)}>
+          Create a hook
+        </ChangeButton>
+      }
     >
       <Loaded query={hooks}>
         {(all) => (

@@ -46,7 +46,13 @@ function JobCard({ job }: { job: Job }) {
             {state}
           </Tag>
           {job.state === "running" && (
-            <ChangeButton size="xs" variant="default" loading={stop.isPending} onClick={() => stop.mutate()}>
+            <ChangeButton
+              needs="operate"
+              size="xs"
+              variant="default"
+              loading={stop.isPending}
+              onClick={() => stop.mutate()}
+            >
               Stop
             </ChangeButton>
           )}

@@ -14,6 +14,7 @@
 #include "engine/wire/queue_id.h"
 #include "engine/wire/scope.h"
 #include "sim/perdure/workloads/generator/program.h"
+#include "sim/perdure/workloads/generator/teams.h"
 
 namespace perdure::sim::generator {
 namespace {
@@ -51,6 +52,15 @@ std::string unexpected(std::string_view request, const Answered& response) {
 
 std::string query_body(const std::string& sql) { return nlohmann::json({{"query", sql}}).dump(); }
 
+std::string team_of(const Operation& operation) {
+  return operation.as_team() ? operation.target().service() : "";
+}
+
+// A team's token must select the same rows as the condition.
+std::string condition_on(std::string_view column, const std::string& service, bool as_team) {
+  return as_team ? "true" : fmt::format("{} = '{}'", column, service);
+}
+
 }  // namespace
 
 Client::Client(io::World& world, const SimulatedCluster& cluster, Audit& audit,
@@ -73,9 +83,11 @@ void Client::perform(const Operation& operation) {
       break;
     case Operation::ADMIN: administer(operation); break;
     case Operation::JOB: start_job(operation); break;
-    case Operation::QUERY_INVOCATIONS: query_invocations(operation.target().service()); break;
+    case Operation::QUERY_INVOCATIONS:
+      query_invocations(operation.target().service(), operation.as_team());
+      break;
     case Operation::QUERY_STATE:
-      query_state(operation.target().service(), operation.target().key());
+      query_state(operation.target().service(), operation.target().key(), operation.as_team());
       break;
     case Operation::RESUME_ALL: resume_all(); break;
     default:
@@ -142,8 +154,9 @@ void Client::produce(const Operation& operation) {
 // --- operating ---
 
 // The request may find its subject gone or in another state, but must be understood.
-std::optional<std::string> Client::configure(const std::string& request, const std::string& body) {
-  const auto response = admin(request, body);
+std::optional<std::string> Client::configure(const std::string& request, const std::string& body,
+                                             const std::string& team) {
+  const auto response = admin(request, body, team);
   if (!response || response->status == 404 || response->status == 409) return std::nullopt;
   if (response->status / 100 == 2) return response->body;
   if (!needs_upgrade(*response)) report("admin", unexpected(request + " " + body, *response));
@@ -168,30 +181,41 @@ void Client::start_job(const Operation& operation) {
   jobs_.push_back(&operation);
   if (operation.request() == "pause") audit_.add_pause(operation.target().service());
   const std::string& service = operation.target().service();
-  nlohmann::json request = {{"action", operation.request()},
-                            {"filter", "target_service_name = '" + service + "'"},
-                            {"dry_run", true}};
+  nlohmann::json request = {
+      {"action", operation.request()},
+      {"filter", condition_on("target_service_name", service, operation.as_team())},
+      {"dry_run", true}};
   if (operation.rate() > 0) request["rate"] = operation.rate();
   if (operation.request() == "retry") {
     audit_.repairs().asking(service, operation.from());
     request.update({{"deployment", "keep"}, {"force", operation.force()}});
     if (operation.from() > 0) request["from"] = std::to_string(operation.from());
   }
-  if (operation.delay_ms() > 0) configure("POST /jobs", request.dump());
+  if (operation.delay_ms() > 0) configure("POST /jobs", request.dump(), team_of(operation));
   request.erase("dry_run");
-  const auto created = configure("POST /jobs", request.dump());
+  const auto created = configure("POST /jobs", request.dump(), team_of(operation));
   if (!created) return;
   const std::string path =
       "/jobs/" + job_ids_.emplace_back(nlohmann::json::parse(*created).at("id").get<std::string>());
+  job_services_[job_ids_.back()] = service;
   if (operation.delay_ms() == 0 || !sleep(std::chrono::milliseconds(operation.delay_ms()))) return;
   const auto stopped = configure("DELETE " + path) ? configure("GET " + path) : std::nullopt;
   if (!stopped) return;
-  const auto job = nlohmann::json::parse(*stopped);
-  const auto is_of_service = [&](const Id& id) { return audit_.target_of(id).service == service; };
-  if (job.at("state") == "running" ||
-      job.at("succeeded") > std::ranges::count_if(audit_.created(), is_of_service)) {
+  if (nlohmann::json::parse(*stopped).at("state") == "running")
     report("job", "after it was stopped, a job is " + *stopped);
-  }
+  check_job_counts(*stopped);
+}
+
+void Client::check_job_counts(const std::string& job) {
+  const auto counts = nlohmann::json::parse(job);
+  const auto service = job_services_.find(counts.at("id"));
+  if (service == job_services_.end()) return;
+  const auto is_of_service = [&](const Id& id) {
+    return audit_.target_of(id).service == service->second;
+  };
+  if (std::max(counts.at("succeeded"), counts.at("matched")) >
+      std::ranges::count_if(audit_.created(), is_of_service))
+    report("job", "it has more invocations than " + service->second + " ever had: " + job);
 }
 
 bool Client::are_jobs_done() {
@@ -205,6 +229,8 @@ bool Client::are_jobs_done() {
     if (jobs_.size() <= jobs_listed && !(is_full && has_other_jobs) && !list->contains(id))
       report("job", id + " is not in " + *list);
   }
+  const auto listed = nlohmann::json::parse(*list);
+  for (const nlohmann::json& job : listed.at("jobs")) check_job_counts(job.dump());
   if (list->contains(R"("state":"failed")")) report("job", "one has failed: " + *list);
   return !list->contains(R"("state":"running")");
 }
@@ -257,7 +283,7 @@ std::optional<Client::Id> Client::pick(const Operation& operation) const {
 
 void Client::act_on(const Id& id, const Operation& operation) {
   if (operation.kind() == Operation::INVOCATION) {
-    call_api(api_call_named(operation.request()).value(), id);
+    call_api(api_call_named(operation.request()).value(), id, team_of(operation));
   } else if (operation.kind() == Operation::RESTART) {
     // The default is the latest deployment, which cannot replay the steps of another.
     const auto response =
@@ -299,16 +325,25 @@ void Client::retry(const Id& id, const Operation& operation) {
   retry(Id::from_text(response->body.substr(at, id.text().size())).value(), operation);
 }
 
-bool Client::call_api(ApiCall call, const Id& id) {
-  const bool reads = call == ApiCall::output || call == ApiCall::attach || call == ApiCall::status;
+std::optional<Answered> Client::send_api_call(ApiCall call, const Id& id, const std::string& team) {
+  if (call != ApiCall::output && call != ApiCall::attach && call != ApiCall::status)
+    return admin(fmt::format("PATCH /invocations/{}/{}", id.text(), name_of(call)), "", team);
+  return send(ingress_port,
+              {.method = "GET", .target = fmt::format("/restate/{}/{}", name_of(call), id.text())},
+              team);
+}
+
+bool Client::call_api(ApiCall call, const Id& id, const std::string& team) {
+  if (!team.empty() && team != audit_.target_of(id).service) {
+    const auto refused = send_api_call(call, id, team);
+    if (refused && refused->status != 404)
+      report("team", unexpected("a request of " + team, *refused));
+    return refused.has_value();
+  }
   const ApiModel::Window window = api_.open();
   api_.sending(call, id);
   if (call == ApiCall::pause) audit_.add_pause(id.text());
-  const auto response =
-      reads
-          ? send(ingress_port, {.method = "GET",
-                                .target = fmt::format("/restate/{}/{}", name_of(call), id.text())})
-          : admin(fmt::format("PATCH /invocations/{}/{}", id.text(), name_of(call)));
+  const auto response = send_api_call(call, id, team);
   if (!response) return false;
   // Each job may act once on each generation of the invocations of its service.
   for (const Operation* job : jobs_) {
@@ -339,24 +374,26 @@ void Client::resume_all() {
 
 // --- reading ---
 
-bool Client::query_invocations(const std::string& service) {
+bool Client::query_invocations(const std::string& service, bool as_team) {
   // A query with an order and a limit reads the index instead of all rows.
   constexpr std::array orders = {"", " ORDER BY created_at LIMIT 100000",
                                  " ORDER BY modified_at DESC, id LIMIT 100000"};
   const char* const order = orders.at(world_.random.below("generated.order", orders.size()));
   const ApiModel::Window window = api_.open();
   const auto response =
-      admin("POST /query", query_body("SELECT id, status, journal_size FROM sys_invocation_status "
-                                      "WHERE target_service_name = '" +
-                                      service + "'" + order));
+      admin("POST /query",
+            query_body("SELECT id, status, journal_size FROM sys_invocation_status "
+                       "WHERE " +
+                       condition_on("target_service_name", service, as_team) + order),
+            as_team ? service : "");
   if (!response) return false;
   report("query", api_.check_rows(cluster_.timeline.all_of(service), window, *response));
-  compare_plans(service);
+  compare_plans(service, as_team);
   return true;
 }
 
 // A subquery keeps the planner from using any index.
-void Client::compare_plans(const std::string& service) {
+void Client::compare_plans(const std::string& service, bool as_team) {
   constexpr std::array queries = {
       "SELECT status, target_handler_name, count(*), min(created_at) FROM {} GROUP BY 1, 2 ORDER "
       "BY 1, 2",
@@ -367,13 +404,15 @@ void Client::compare_plans(const std::string& service) {
       "SELECT id, status FROM {} AND has_label_value('a') ORDER BY id",
       "SELECT id FROM {} ORDER BY created_at DESC, id LIMIT 3"};
   const char* const query = queries.at(world_.random.below("generated.plan", queries.size()));
-  const auto ask = [&](const std::string& table) {
-    const std::string from = table + " WHERE target_service_name = '" + service + "'";
-    return admin("POST /query", query_body(fmt::format(fmt::runtime(query), from)));
+  const auto ask = [&](const std::string& table, bool is_limited) {
+    const std::string from =
+        table + " WHERE " + condition_on("target_service_name", service, is_limited);
+    return admin("POST /query", query_body(fmt::format(fmt::runtime(query), from)),
+                 is_limited ? service : "");
   };
   const ApiModel::Window window = api_.open();
-  const auto planned = ask("sys_invocation_status");
-  const auto scanned = ask("(SELECT * FROM sys_invocation_status)");
+  const auto planned = ask("sys_invocation_status", as_team);
+  const auto scanned = ask("(SELECT * FROM sys_invocation_status)", false);
   if (!planned || !scanned || !api_.are_unchanged(cluster_.timeline.all_of(service), window))
     return;
   if (planned->body != scanned->body) {
@@ -382,13 +421,14 @@ void Client::compare_plans(const std::string& service) {
   }
 }
 
-bool Client::query_state(const std::string& service, const std::string& key) {
+bool Client::query_state(const std::string& service, const std::string& key, bool as_team) {
   const std::string by_key = key.empty() ? "" : " AND service_key = '" + key + "'";
   const Nanos from = universe_.loop.now();
-  const auto response =
-      admin("POST /query", query_body("SELECT coalesce(scope, '') AS scope, service_key, key, "
-                                      "value_utf8 FROM state WHERE service_name = '" +
-                                      service + "'" + by_key));
+  const auto response = admin("POST /query",
+                              query_body("SELECT coalesce(scope, '') AS scope, service_key, key, "
+                                         "value_utf8 FROM state WHERE " +
+                                         condition_on("service_name", service, as_team) + by_key),
+                              as_team ? service : "");
   if (!response) return false;
   const auto body = nlohmann::json::parse(response->body, nullptr, /*allow_exceptions=*/false);
   if (!body.contains("rows")) {
@@ -444,7 +484,8 @@ void Client::read_on_follower(const DeclaredHandler& declared) {
 
 // --- requests ---
 
-std::optional<Answered> Client::send(std::uint16_t port, Asked request) {
+std::optional<Answered> Client::send(std::uint16_t port, Asked request, const std::string& team) {
+  if (!team.empty()) request.headers.push_back({std::string(team_header), team});
   const std::vector<std::string>& nodes = cluster_.fleet.names();
   const std::string& node = nodes[world_.random.below("generated.node", nodes.size())];
   request.authority = fmt::format("{}:{}", node, port);
@@ -454,14 +495,16 @@ std::optional<Answered> Client::send(std::uint16_t port, Asked request) {
   return std::move(*response);
 }
 
-std::optional<Answered> Client::admin(std::string_view request, std::string body) {
+std::optional<Answered> Client::admin(std::string_view request, std::string body,
+                                      const std::string& team) {
   audit_.settings().sending(request, body);
   const std::size_t space = request.find(' ');
   return send(admin_port,
               {.method = std::string(request.substr(0, space)),
                .target = std::string(request.substr(space + 1)),
                .headers = {{"content-type", "application/json"}, {"accept", "application/json"}},
-               .body = std::move(body)});
+               .body = std::move(body)},
+              team);
 }
 
 bool Client::sleep(Duration span) {

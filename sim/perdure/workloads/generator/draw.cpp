@@ -237,6 +237,12 @@ class Generator {
     Operation& operation = *(is_setup_ ? application_.add_setup() : application_.add_operation());
     operation.set_at_us(at_us_);
     operation.set_kind(kind);
+    const bool may_be_team = kind == Operation::JOB || kind == Operation::QUERY_INVOCATIONS ||
+                             kind == Operation::QUERY_STATE || kind == Operation::INVOCATION;
+    if (may_be_team && !target_.service().empty() && application_.operation_size() % 2 == 0) {
+      operation.set_as_team(true);
+      operation.mutable_target()->set_service(target_.service());
+    }
     if (kind >= Operation::INVOCATION) {
       operation.set_pick(one_in(3) ? below(8) : 0);
       operation.set_unfinished(kind != Operation::RESTART && kind != Operation::RETRY && one_in(2));

@@ -15,6 +15,7 @@
 #include "sim/perdure/workloads/generator/client.h"
 #include "sim/perdure/workloads/generator/draw.h"
 #include "sim/perdure/workloads/generator/endpoint.h"
+#include "sim/perdure/workloads/generator/teams.h"
 
 namespace perdure::sim::generator {
 namespace {
@@ -56,6 +57,7 @@ class GeneratedWorkload final : public ClusterWorkload {
     options.kafka = &broker_.emplace(
         experiment.universe(), static_cast<std::int32_t>(std::max<std::uint64_t>(partitions, 1)),
         [this](const std::string& /*group*/, const io::KafkaCommit& commit) { check(commit); });
+    admit_teams(options);
     purges_ = experiment.extra("limit.final_purge", dice.below(3) == 0) != 0;
     committed_.resize(broker_->partitions().size());
   }

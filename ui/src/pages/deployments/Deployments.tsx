@@ -111,7 +111,7 @@ function DeploymentCard({ deployment, usage, all }: { deployment: Deployment; us
             </Tag>
           )}
           <TrafficButtons deployment={deployment} services={all} />
-          <ChangeButton size="xs" variant="default" onClick={() => setRemoving(true)}>
+          <ChangeButton needs="deploy" size="xs" variant="default" onClick={() => setRemoving(true)}>
             Remove
           </ChangeButton>
         </>

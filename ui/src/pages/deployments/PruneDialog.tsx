@@ -56,7 +56,7 @@ export function PruneButton() {
   const [isOpen, setOpen] = useState(false);
   return (
     <>
-      <ChangeButton variant="default" onClick={() => setOpen(true)}>
+      <ChangeButton needs="deploy" variant="default" onClick={() => setOpen(true)}>
         Remove drained
       </ChangeButton>
       {isOpen && <PruneDialog onClose={() => setOpen(false)} />}

@@ -138,7 +138,9 @@ export function RegisterButton() {
   const [isOpen, setOpen] = useState(false);
   return (
     <>
-      <ChangeButton onClick={() => setOpen(true)}>Register a deployment</ChangeButton>
+      <ChangeButton needs="deploy" onClick={() => setOpen(true)}>
+        Register a deployment
+      </ChangeButton>
       {isOpen && <RegisterDialog onClose={() => setOpen(false)} />}
     </>
   );

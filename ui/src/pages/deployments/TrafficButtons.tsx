@@ -58,11 +58,11 @@ export function TrafficButtons({ deployment, services }: { deployment: Deploymen
   const percent = current.map((service) => percentOf(service, deployment.id)).find((each) => each !== undefined);
   return (
     <>
-      <ChangeButton size="xs" variant="default" onClick={() => setOpen("share")}>
+      <ChangeButton needs="deploy" size="xs" variant="default" onClick={() => setOpen("share")}>
         Share
       </ChangeButton>
       {percent !== undefined && (
-        <ChangeButton size="xs" variant="default" onClick={() => setOpen("rollback")}>
+        <ChangeButton needs="deploy" size="xs" variant="default" onClick={() => setOpen("rollback")}>
           Roll back
         </ChangeButton>
       )}

@@ -19,6 +19,7 @@ import {
   useWaitingQueues,
   type WaitingQueue,
 } from "../../api/limits.ts";
+import type { Role } from "../../api/session.ts";
 import { ChangeButton, ConfirmDialog } from "../../components/actions.tsx";
 import { Pager } from "../../components/inputs.tsx";
 import { Card, DataTable, Loaded, Page, Problem } from "../../components/layout.tsx";
@@ -46,11 +47,12 @@ function rateText({ rate }: Limits): string {
   return `${formatCount(rate.count)} per ${rate.interval}${burst}`;
 }
 
-function DialogButton({ label, children }: { label: string; children: (close: () => void) => ReactNode }) {
+function DialogButton(props: { label: string; needs?: Role; children: (close: () => void) => ReactNode }) {
+  const { label, needs = "deploy", children } = props;
   const [isOpen, setOpen] = useState(false);
   return (
     <>
-      <ChangeButton size="xs" variant="default" onClick={() => setOpen(true)}>
+      <ChangeButton needs={needs} size="xs" variant="default" onClick={() => setOpen(true)}>
         {label}
       </ChangeButton>
       {isOpen && children(() => setOpen(false))}
@@ -62,12 +64,13 @@ interface ActionProps {
   label: string;
   of: string;
   effect: string;
+  needs?: Role;
   change: () => Promise<unknown>;
 }
 
-function Action({ label, of, effect, change }: ActionProps) {
+function Action({ label, of, effect, needs, change }: ActionProps) {
   return (
-    <DialogButton label={label}>
+    <DialogButton label={label} needs={needs}>
       {(close) => (
         <ConfirmDialog
           title={`${label} ${clip(of, 60)}`}
@@ -87,6 +90,7 @@ function PauseAction({ of, paused, set }: { of: string; paused: boolean; set: (p
   return (
     <Action
       key={String(paused)}
+      needs="operate"
       label={paused ? "Resume" : "Pause"}
       of={of}
       effect={effect}
@@ -162,7 +166,9 @@ function ClusterLimits({ all }: { all: ClusterLimit[] }) {
       actions={
         <>
           <DialogButton label="Add a limit">{(close) => <ClusterLimitDialog all={all} onClose={close} />}</DialogButton>
-          <DialogButton label="Pause one">{(close) => <PauseDialog onClose={close} />}</DialogButton>
+          <DialogButton label="Pause one" needs="operate">
+            {(close) => <PauseDialog onClose={close} />}
+          </DialogButton>
         </>
       }
     >

@@ -90,6 +90,7 @@ export function Actions({ invocation }: { invocation: Invocation }) {
         const Icon = ICONS[action];
         return (
           <ChangeButton
+            needs="operate"
             key={action}
             variant={action === "resume" || action === "retry" ? "filled" : "default"}
             leftSection={<Icon size={15} />}

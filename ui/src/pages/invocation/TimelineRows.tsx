@@ -142,12 +142,12 @@ function StepDetail({ step, invocation, axis }: { step: Step; invocation: Invoca
         )}
         <span className="row push">
           {actions.includes("retry") && step.index > 0 && (
-            <ChangeButton size="compact-xs" variant="default" onClick={() => setChosen("retry")}>
+            <ChangeButton needs="operate" size="compact-xs" variant="default" onClick={() => setChosen("retry")}>
               Retry from this step
             </ChangeButton>
           )}
           {actions.includes("restart-as-new") && step.index > 1 && (
-            <ChangeButton size="compact-xs" variant="default" onClick={() => setChosen("restart")}>
+            <ChangeButton needs="operate" size="compact-xs" variant="default" onClick={() => setChosen("restart")}>
               Restart from this step
             </ChangeButton>
           )}

@@ -4,6 +4,7 @@ import { type ReactNode, useState } from "react";
 import { Link } from "react-router";
 import { useLive } from "../../api/live.ts";
 import { useCluster } from "../../api/monitoring.ts";
+import { useSeesCluster } from "../../api/session.ts";
 import { loadWaitGraph, QUEUE_POSITION_MAX, queuedAhead } from "../../api/waiting.ts";
 import { ChangeButton } from "../../components/actions.tsx";
 import { Problem } from "../../components/layout.tsx";
@@ -158,7 +159,7 @@ function CompleteButton({ id, signal }: { id: string; signal?: string }) {
   return (
     <div className="row">
       {signal === undefined && <Copyable text={id} label="Copy the awakeable's id" />}
-      <ChangeButton size="compact-xs" variant="default" onClick={() => setOpen(true)}>
+      <ChangeButton needs="operate" size="compact-xs" variant="default" onClick={() => setOpen(true)}>
         {signal === undefined ? "Complete" : "Send the signal"}
       </ChangeButton>
       {isOpen && <CompleteDialog id={id} signal={signal} onClose={() => setOpen(false)} />}
@@ -266,7 +267,7 @@ function lastFailure(invocation: Invocation, events: JournalEvent[]): Failure | 
 
 function CapacityAdvice({ invocation }: { invocation: Invocation }) {
   const paused = usePauseOf(invocation);
-  if (useCluster().data?.status.paused)
+  if (useCluster(useSeesCluster()).data?.status.paused)
     return (
       <>
         The cluster is paused, and has no slots until <code>perdure cluster resume</code>.

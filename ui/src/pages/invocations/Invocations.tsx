@@ -35,7 +35,7 @@ function BulkMenu({ filter }: { filter: Filter }) {
     <>
       <Menu position="bottom-end" returnFocus={!action}>
         <Menu.Target>
-          <ChangeButton variant="default" rightSection={<ChevronDown size={14} />}>
+          <ChangeButton needs="operate" variant="default" rightSection={<ChevronDown size={14} />}>
             Act on all matching
           </ChangeButton>
         </Menu.Target>

@@ -14,6 +14,7 @@ import { type Count, countInvocations, listInvocations } from "../../api/invocat
 import { type AllLimits, subjectName, useLimits } from "../../api/limits.ts";
 import { useLive } from "../../api/live.ts";
 import { useCluster } from "../../api/monitoring.ts";
+import { useSeesCluster } from "../../api/session.ts";
 import { findDeadlocks } from "../../api/waiting.ts";
 import { Card, Empty, Loaded, Problem } from "../../components/layout.tsx";
 import type { Tone } from "../../components/values.tsx";
@@ -96,7 +97,8 @@ export function Attention() {
   const limits = useLimits();
   const handlers = useLive(["attention"], failingHandlers, { every: 5000 });
   const deadlocks = useLive(["deadlocks"], findDeadlocks, { every: 5000 });
-  const cluster = useCluster();
+  const seesCluster = useSeesCluster();
+  const cluster = useCluster(seesCluster);
   const problems = cluster.data ? clusterProblems(cluster.data, cluster.dataUpdatedAt) : [];
   // The cluster's problems are shown even when they keep the queries from answering.
   const items: Item[] = [
@@ -105,7 +107,8 @@ export function Attention() {
     ...(limits.data ? pauseItems(limits.data) : []),
     ...(handlers.data ?? []),
   ];
-  const isQuiet = items.length === 0 && [deadlocks, cluster, handlers, limits].every((query) => query.isSuccess);
+  const asked = [deadlocks, handlers, limits, ...(seesCluster ? [cluster] : [])];
+  const isQuiet = items.length === 0 && asked.every((query) => query.isSuccess);
   return (
     <Card title="Needs attention" flush>
       <ul className="attention">

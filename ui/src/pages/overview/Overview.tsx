@@ -6,6 +6,7 @@ import { type Count, countInvocations, total } from "../../api/invocations.ts";
 import { useLive } from "../../api/live.ts";
 import { type Point, useSeries } from "../../api/monitoring.ts";
 import { useServices } from "../../api/registry.ts";
+import { useSeesCluster } from "../../api/session.ts";
 import { Loaded, Notice, Page, Problem } from "../../components/layout.tsx";
 import { STATUS_TONES } from "../../components/values.tsx";
 import { formatCount, formatDuration, plural } from "../../model/format.ts";
@@ -104,6 +105,7 @@ function Charts({ window }: { window: string }) {
 
 export function OverviewPage() {
   const services = useServices();
+  const seesCluster = useSeesCluster();
   const counts = useLive(["counts", {}], (signal) => countInvocations({}, signal));
   const [params, setParams] = useSearchParams();
   const window = WINDOWS.find((each) => each === params.get("window")) ?? "15m";
@@ -123,13 +125,15 @@ export function OverviewPage() {
     <Page
       title="Overview"
       actions={
-        <SegmentedControl
-          size="xs"
-          aria-label="Period"
-          data={WINDOWS}
-          value={window}
-          onChange={(value) => setParams({ window: value })}
-        />
+        seesCluster && (
+          <SegmentedControl
+            size="xs"
+            aria-label="Period"
+            data={WINDOWS}
+            value={window}
+            onChange={(value) => setParams({ window: value })}
+          />
+        )
       }
     >
       <Tiles counts={counts} />
@@ -138,7 +142,7 @@ export function OverviewPage() {
           <Attention />
           <BusiestHandlers counts={counts.data ?? []} />
         </div>
-        <Charts window={window} />
+        {seesCluster && <Charts window={window} />}
       </div>
     </Page>
   );

@@ -52,7 +52,9 @@ function RecentRuns({ schedule }: { schedule: Schedule }) {
       <summary>Recent runs</summary>
       {isOpen && (
         <Loaded query={runs}>
-          {(rows) => (rows.length ? <InvocationTable invocations={rows} /> : <p className="muted">None is retained.</p>)}
+          {(rows) =>
+            rows.length ? <InvocationTable invocations={rows} /> : <p className="muted">None is retained.</p>
+          }
         </Loaded>
       )}
       <Link to={links.invocations(filter)}>All runs</Link>
@@ -119,11 +121,18 @@ function ScheduleCard({ schedule }: { schedule: Schedule }) {
       actions={
         <>
           {buttons.map(([label, action], i) => (
-            <ChangeButton key={i} size="xs" variant="default" loading={action.isPending} onClick={() => action.mutate()}>
+            <ChangeButton
+              needs="operate"
+              key={i}
+              size="xs"
+              variant="default"
+              loading={action.isPending}
+              onClick={() => action.mutate()}
+            >
               {label}
             </ChangeButton>
           ))}
-          <ChangeButton size="xs" variant="default" onClick={() => setDeleting(true)}>
+          <ChangeButton needs="deploy" size="xs" variant="default" onClick={() => setDeleting(true)}>
             Delete
           </ChangeButton>
         </>
@@ -192,7 +201,11 @@ export function SchedulesPage() {
     <Page
       title="Schedules"
       summary="A schedule calls a handler at the times of a cron expression, or at an interval."
-      actions={<ChangeButton onClick={() => setCreating(true)}>Create a schedule</ChangeButton>}
+      actions={
+        <ChangeButton needs="deploy" onClick={() => setCreating(true)}>
+          Create a schedule
+        </ChangeButton>
+      }
     >
       <Loaded query={schedules}>
         {(all) =>

@@ -174,7 +174,7 @@ export function CallForm({ service }: { service: Service }) {
               Stop waiting
             </Button>
           )}
-          <ChangeButton type="submit" loading={call.isPending}>
+          <ChangeButton needs="admin" type="submit" loading={call.isPending}>
             {mode}
           </ChangeButton>
         </div>

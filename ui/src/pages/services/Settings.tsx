@@ -2,7 +2,7 @@ import { Button, Switch, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { queryClient } from "../../api/http.ts";
 import { changeService, type Service, type ServiceSettings } from "../../api/registry.ts";
-import { useSession } from "../../api/session.ts";
+import { hasRole, useSession } from "../../api/session.ts";
 import { ChangeButton, useChange } from "../../components/actions.tsx";
 import { Card, Notice, Problem } from "../../components/layout.tsx";
 import { plural } from "../../model/format.ts";
@@ -24,7 +24,7 @@ function retryText({ retry_policy: policy }: Service): string {
 }
 
 export function Settings({ service }: { service: Service }) {
-  const disabled = !useSession().can_change;
+  const disabled = !hasRole(useSession(), "deploy");
   // Only what the user has changed is sent, so the other settings keep following the deployment.
   const [changes, setChanges] = useState<Partial<ServiceSettings>>({});
   const [saved, setSaved] = useState<Service>();
@@ -103,7 +103,7 @@ export function Settings({ service }: { service: Service }) {
               Discard
             </Button>
           )}
-          <ChangeButton type="submit" disabled={!isChanged} loading={save.isPending}>
+          <ChangeButton needs="deploy" type="submit" disabled={!isChanged} loading={save.isPending}>
             Save
           </ChangeButton>
         </div>

@@ -104,6 +104,7 @@ export function ObjectState({ object, isWorkflow }: { object: ObjectName; isWork
         actions={
           <>
             <ChangeButton
+              needs="admin"
               size="xs"
               variant="default"
               disabled={!entries.data?.length}
@@ -111,7 +112,7 @@ export function ObjectState({ object, isWorkflow }: { object: ObjectName; isWork
             >
               Delete all
             </ChangeButton>
-            <ChangeButton size="xs" onClick={() => setChange({ kind: "add" })}>
+            <ChangeButton needs="admin" size="xs" onClick={() => setChange({ kind: "add" })}>
               Add an entry
             </ChangeButton>
           </>
@@ -130,6 +131,7 @@ export function ObjectState({ object, isWorkflow }: { object: ObjectName; isWork
                     <span className="push" />
                     {entry.value && textOf(entry.value) !== undefined && (
                       <ChangeButton
+                        needs="admin"
                         size="compact-xs"
                         variant="subtle"
                         onClick={() => setChange({ kind: "edit", entry })}
@@ -138,6 +140,7 @@ export function ObjectState({ object, isWorkflow }: { object: ObjectName; isWork
                       </ChangeButton>
                     )}
                     <ChangeButton
+                      needs="admin"
                       size="compact-xs"
                       variant="subtle"
                       color="red"

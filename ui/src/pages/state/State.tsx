@@ -3,9 +3,10 @@ import { Database, MousePointerClick, Search } from "lucide-react";
 import { Link, useNavigate, useSearchParams } from "react-router";
 import { useLive } from "../../api/live.ts";
 import { useServices } from "../../api/registry.ts";
+import { hasRole, useSession } from "../../api/session.ts";
 import { listKeys, listKeysInScope, SORTED_KEYS_MAX, STATE_PAGE_SIZE } from "../../api/state.ts";
 import { AppliedInput, Pager, useCursors } from "../../components/inputs.tsx";
-import { Card, Empty, Loaded, Page } from "../../components/layout.tsx";
+import { Card, Empty, Loaded, Notice, Page } from "../../components/layout.tsx";
 import { clip, formatCount } from "../../model/format.ts";
 import { links } from "../../model/links.ts";
 import { ObjectState } from "./ObjectState.tsx";
@@ -126,6 +127,13 @@ function Browser({ names, workflows }: { names: string[]; workflows: string[] })
 
 export function StatePage() {
   const services = useServices();
+  if (!hasRole(useSession(), "read")) {
+    return (
+      <Page title="State">
+        <Notice>To see state, you need a token with the role read.</Notice>
+      </Page>
+    );
+  }
   return (
     <Page title="State">
       <Loaded query={services}>

@@ -39,6 +39,7 @@ function PartitionRow({ id, row }: { id: string; row: TopicPartition }) {
         <bdi>{row.error}</bdi>{" "}
         {blocked !== null && !row.error?.includes("created again") && (
           <ConfirmButton
+            needs="operate"
             key={blocked}
             label="Skip"
             title="Skip what cannot be delivered"
@@ -85,6 +86,7 @@ function SubscriptionCard({ subscription }: { subscription: Subscription }) {
       }
       actions={
         <ConfirmButton
+          needs="deploy"
           label="Delete"
           title="Delete the subscription"
           effect="It starts no more invocations. Those that it has started go on."
@@ -119,10 +121,11 @@ function ClusterCard({ cluster }: { cluster: KafkaCluster }) {
       title={`Kafka cluster ${cluster.name}`}
       actions={
         <>
-          <ChangeButton size="xs" variant="default" onClick={() => setEditing(true)}>
+          <ChangeButton needs="admin" size="xs" variant="default" onClick={() => setEditing(true)}>
             Edit
           </ChangeButton>
           <ConfirmButton
+            needs="admin"
             label="Delete"
             title="Delete the Kafka cluster"
             effect="Perdure forgets its address and credentials. It must have no subscriptions."
@@ -174,11 +177,13 @@ export function SubscriptionsPage() {
       summary="A subscription invokes a handler once for each record of a Kafka topic."
       actions={
         <>
-          <ChangeButton variant="default" onClick={() => setAdding("cluster")}>
+          <ChangeButton needs="admin" variant="default" onClick={() => setAdding("cluster")}>
             Add a Kafka cluster
           </ChangeButton>
           {names.length > 0 && (
-            <ChangeButton onClick={() => setAdding("subscription")}>Create a subscription</ChangeButton>
+            <ChangeButton needs="deploy" onClick={() => setAdding("subscription")}>
+              Create a subscription
+            </ChangeButton>
           )}
         </>
       }
