@@ -11,7 +11,7 @@ import re
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "side_by_side"))
-from servers import DATA, Server, alone_on_the_machine, load, service
+from servers import DATA, Server, alone_on_the_machine, load, service, until
 
 IN_FLIGHT = 64
 COUNTS = pathlib.Path(DATA, "cachegrind.out")
@@ -25,15 +25,16 @@ class CountedServer(Server):
         return valgrind + command, environment | {"PERDURE_MEMORY": "2GiB"}
 
 
-def count(kind: str, scenario: str, requests: int) -> int:
+def count(kind: str, scenario: str, requests: int, env: dict[str, str], **options: str) -> int:
     COUNTS.unlink(missing_ok=True)
-    server = CountedServer(kind)
+    server = CountedServer(kind, env=env)
     try:
         server.start()
         server.wait_healthy()
         server.register()
-        server.wait_first_answer()
-        result = load(server.address("ingress"), scenario, IN_FLIGHT, requests=requests, seconds=3600, warmup=0)
+        address = server.address("ingress")
+        until(lambda: not load(address, "echo", 1, requests=1, warmup=0, **options)["errors"], 60, "the first response")
+        result = load(address, scenario, IN_FLIGHT, requests=requests, seconds=3600, warmup=0, **options)
         if result["errors"] or result["wrong"]:
             sys.exit(f"requests failed: {result['first_error']}")
         server.process.terminate()
@@ -46,9 +47,10 @@ def count(kind: str, scenario: str, requests: int) -> int:
     return int(total[1])
 
 
-def per_request(kind: str, scenario: str, requests: int) -> float:
-    few = requests // 10
-    return (count(kind, scenario, few + requests) - count(kind, scenario, few)) / requests
+def per_request(kind: str, scenario: str, requests: int, env: dict[str, str] | None = None, **options: str) -> float:
+    """`env` is for the server, and `options` are for the load generator."""
+    few, many = (count(kind, scenario, extra + requests // 10, env or {}, **options) for extra in (0, requests))
+    return (many - few) / requests
 
 
 def main() -> None:

@@ -141,13 +141,14 @@ bool Connection::send(Exchange& exchange) {
   exchange.answer.clear();
   exchange.body_sent = 0;
   if (protocol_ != Protocol::http2) return send_http1(exchange);
-  std::array<nghttp2_nv, 6> headers;
+  std::array<nghttp2_nv, 7> headers;
   std::size_t n = 0;
   headers[n++] = header(":method", "POST");
   headers[n++] = header(":scheme", "http");
   headers[n++] = header(":authority", authority_);
   headers[n++] = header(":path", request.path);
   if (request.body.size() != 0) headers[n++] = header("content-type", request.content_type);
+  if (!request.authorization.empty()) headers[n++] = header("authorization", request.authorization);
   if (!request.idempotency_key.empty()) {
     headers[n++] = header("idempotency-key", request.idempotency_key);
   }
@@ -169,6 +170,7 @@ bool Connection::send_http1(Exchange& exchange) {
         "\r\ncontent-length: ", std::to_string(request.body.size()),
         closes ? "\r\nconnection: close" : "");
   if (request.body.size() != 0) write("\r\ncontent-type: ", request.content_type);
+  if (!request.authorization.empty()) write("\r\nauthorization: ", request.authorization);
   if (!request.idempotency_key.empty()) write("\r\nidempotency-key: ", request.idempotency_key);
   write("\r\n\r\n", request.body.head);
   unsent_.refer(request.body.filler);

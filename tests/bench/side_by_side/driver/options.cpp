@@ -65,6 +65,7 @@ Options parse(int argc, char** argv) {
   app.add_option("--sleep-ms", told.sleep_ms, "sleep: duration in milliseconds");
   app.add_option("--timeline", told.timeline_ms,
                  "Count correct responses per interval of this many ms");
+  app.add_option("--authorization", told.authorization, "The header of that name, in each call");
   app.add_option("--run-id", told.run_id, "Prefix of the keys, so that runs share none");
   app.add_option("--dump-expected", told.dump_expected,
                  "add: write the expected values to this file");

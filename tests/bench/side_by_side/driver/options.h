@@ -40,6 +40,7 @@ struct Options {
   double rate = 0;             // requests a second, at most; 0: no limit
   int timeline_ms = 0;         // 0: none
   bool idempotency = false, retry = false, verify = false, quickack = false;
+  std::string authorization;
   std::string run_id = "r", dump_expected, expected;
 
   bool is_for_a_while() const {

@@ -67,6 +67,7 @@ bool Calls::over() const {
 bool Calls::next(Request& request) {
   if (over()) return false;
   request.number = ++asked_;
+  request.authorization = options_.authorization;
   if (options_.idempotency) {
     request.idempotency_key = options_.run_id + "-i" + std::to_string(request.number);
   }

@@ -37,6 +37,7 @@ struct Request {
   std::size_t key = 0;
   std::string path = {}, idempotency_key = {};
   std::string_view content_type = "application/json";
+  std::string_view authorization = {};
   Body body = {};
 };
 
