@@ -107,6 +107,7 @@ struct H2Callbacks {
     if (self.block_bytes_ > 8 * self.settings_.head_bytes + 64 * 1024) {
       return NGHTTP2_ERR_CALLBACK_FAILURE;
     }
+    self.token_.note_header(view(name, name_size), view(value, value_size));
     H2Stream* const found = stream(session, frame->hd.stream_id);
     if (found == nullptr || found->head_over) return 0;
     self.add_to_head(*found, view(name, name_size), view(value, value_size));
@@ -129,7 +130,14 @@ struct H2Callbacks {
     H2Stream* const found = stream(session, frame->hd.stream_id);
     if (found == nullptr) return 0;
     // The head first: when it is refused, whoever waits for it hears why, not of an end.
-    if (frame->hd.type == NGHTTP2_HEADERS && !found->head_over) self.head_ends(*found);
+    if (frame->hd.type == NGHTTP2_HEADERS && !found->head_over) {
+      if (const std::string* const token = self.token_.end_head()) {
+        constexpr std::string_view name = "authorization";
+        self.block_bytes_ += name.size() + token->size() + 32;
+        self.add_to_head(*found, name, *token);
+      }
+      self.head_ends(*found);
+    }
     if (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) found->in.end();
     return 0;
   }
@@ -293,8 +301,13 @@ void H2Connection::other_side_left() {
 }
 
 void H2Connection::receive(std::string_view bytes) {
-  const ssize_t taken = nghttp2_session_mem_recv(
-      session_, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
+  ssize_t taken = 0;
+  while (taken >= 0 && !bytes.empty()) {
+    const std::string_view piece =
+        settings_.server ? token_.next_piece(bytes) : std::exchange(bytes, {});
+    taken = nghttp2_session_mem_recv(session_, reinterpret_cast<const std::uint8_t*>(piece.data()),
+                                     piece.size());
+  }
   if (taken < 0) {
     const bool flood = taken == NGHTTP2_ERR_FLOODED || taken == NGHTTP2_ERR_CALLBACK_FAILURE;
     context_.trace.count(flood ? "http.floods" : "http.malformed");

@@ -27,6 +27,7 @@
 #include "engine/http/body.h"
 #include "engine/http/limits.h"
 #include "engine/http/link.h"
+#include "engine/http/repeated_token.h"
 
 struct nghttp2_session;
 
@@ -165,11 +166,12 @@ class H2Connection : public Source {
   std::vector<std::byte> native_fields_;
   Instant head_begun_ = io::never;
   Allowance chatter_{2000, 100};  // frames that bring nothing
-  Allowance resets_{1000, 33};    // streams that the other side took back
-  std::uint64_t requests_ = 0;    // since they were last counted
-  int continuations_ = 0;         // of the head that is coming in
-  std::size_t block_bytes_ = 0;   // of its headers, or of trailers, decoded
-  std::int32_t newest_ = 0;       // stream that the other side opened
+  RepeatedToken token_;
+  Allowance resets_{1000, 33};   // streams that the other side took back
+  std::uint64_t requests_ = 0;   // since they were last counted
+  int continuations_ = 0;        // of the head that is coming in
+  std::size_t block_bytes_ = 0;  // of its headers, or of trailers, decoded
+  std::int32_t newest_ = 0;      // stream that the other side opened
   std::int32_t last_stream_accepted_ = 0;
   std::array<std::int32_t, 16> ended_by_peer_{};  // lately: it may not come back to them
   std::array<std::int32_t, 16> skipped_{};        // lately: lower than newest_, never opened
