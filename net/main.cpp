@@ -273,7 +273,8 @@ std::optional<int> serve(Serve command, std::span<const std::string> environment
   if (issuer != nullptr)
     (*process)->start_on_shard(
         0, [issuer, &world = (*process)->worlds().front()] { issuer->keep_fetching(world); });
-  const std::vector<std::string> warnings = warnings_about(command);
+  std::vector<std::string> warnings = warnings_about(command);
+  std::ranges::copy(credentials->warnings(), std::back_inserter(warnings));
   (*process)->on_shard(0, [&](io::World& world) { log_warnings(world.trace, warnings); });
   (*process)->on_shard(0,
                        [&](io::World& world) { log_memory_plan(world.trace, *settings.memory); });

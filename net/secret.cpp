@@ -95,6 +95,8 @@ Result<SecretFile> read_secrets(const std::string& path) {
   SecretFile file{.secrets = {std::move(line)}, .warning = {}};
   const Result<void> added = add_accepted(utf8_of_file(*bytes).value_or(""), file);
   if (!added) return fail(Code::invalid, "'" + path + "': " + added.error().detail);
+  if (file.secrets.front().starts_with("# "))
+    file.warning = "the first line looks like a comment, but it is the secret";
   return file;
 }
 

@@ -221,14 +221,18 @@ class RevisionNotices {
     (void)call.needs.registry.read([this](const wire::Schema& schema) {
       handlers_ = offered_handlers(schema);
       patched_ = patched_options(schema);
+      private_ = private_handlers(schema);
     });
   }
 
   std::vector<std::string> after(const wire::Schema& schema, wire::DeploymentId id) const {
     std::vector<std::string> notices = removed_handler_notices(call_, handlers_, schema);
-    for (const wire::Service& revision : schema.find_deployment(id)->services)
+    for (const wire::Service& revision : schema.find_deployment(id)->services) {
       std::ranges::move(inheritance_notices(schema, revision, patched_),
                         std::back_inserter(notices));
+      if (const wire::Service* const service = schema.find_service(revision.name))
+        std::ranges::move(exposure_notices(*service, private_), std::back_inserter(notices));
+    }
     return notices;
   }
 
@@ -236,6 +240,7 @@ class RevisionNotices {
   const Call& call_;
   std::vector<std::string> handlers_;
   PatchedOptions patched_;
+  PrivateHandlers private_;
 };
 
 enum class Update : std::uint8_t { none, address, services };

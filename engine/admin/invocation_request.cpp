@@ -1,6 +1,9 @@
 #include "engine/admin/invocation_request.h"
 
+#include <algorithm>
+
 #include "engine/admin/text.h"
+#include "engine/authz/visible.h"
 #include "engine/wire/id_text.h"
 #include "engine/wire/values.h"
 
@@ -26,11 +29,21 @@ std::variant<Reply, Destination> destination(const Call& call, Destination unsai
   return refused(400, "The query parameter 'deployment' is invalid. Reason: " + id.error().detail);
 }
 
-const wire::Deployment* deployment_at(const Destination& to, const wire::Schema& schema,
-                                      std::string_view service_name) {
-  if (to.given) return schema.find_deployment(*to.given);
+const wire::Deployment* deployment_at(const Call& call, const Destination& to,
+                                      const wire::Schema& schema, std::string_view service_name) {
+  if (to.given) {
+    const wire::Deployment* const given = schema.find_deployment(*to.given);
+    return given != nullptr && authz::is_visible(call.caller(), *given) ? given : nullptr;
+  }
   const wire::Service* service = schema.find_service(service_name);
   return service ? schema.find_deployment(service->deployment) : nullptr;
+}
+
+MaybeReply unless_it_serves(const wire::Deployment& deployment, std::string_view service_name) {
+  if (std::ranges::count(deployment.services, service_name, &wire::Service::name) > 0)
+    return std::nullopt;
+  return refused(400, "The deployment '" + deployment.id.text() + "' does not have the service '" +
+                          std::string(service_name) + "'.");
 }
 
 }  // namespace perdure::admin

@@ -18,8 +18,10 @@ struct Destination {
   std::optional<wire::DeploymentId> given;
 };
 std::variant<Reply, Destination> destination(const Call& call, Destination unsaid);
-// The given or the newest deployment. Null if there is none.
-const wire::Deployment* deployment_at(const Destination& to, const wire::Schema& schema,
-                                      std::string_view service_name);
+// The given or the newest deployment. Null if there is none that the caller may see.
+const wire::Deployment* deployment_at(const Call& call, const Destination& to,
+                                      const wire::Schema& schema, std::string_view service_name);
+// Refuses a deployment that cannot run the service. It may be another team's.
+MaybeReply unless_it_serves(const wire::Deployment& deployment, std::string_view service_name);
 
 }  // namespace perdure::admin

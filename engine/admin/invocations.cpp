@@ -102,7 +102,7 @@ MaybeReply resume_invocation(Call& call) {
   if (goes_there_anyway) return carry_out(call, invocation, Verb::resume);
   const auto schema = call.needs.registry.current();
   if (!schema) return refused(schema.error());
-  const wire::Deployment* found = deployment_at(to, *schema, look->service);
+  const wire::Deployment* found = deployment_at(call, to, *schema, look->service);
   const std::optional<wire::DeploymentId> move_to = found ? found->id : to.given;
   const Verdict allowed = decide(Verb::resume, invocation, *look, move_to);
   if (!allowed.message.empty()) return refused(allowed.status, allowed.message);
@@ -111,6 +111,7 @@ MaybeReply resume_invocation(Call& call) {
                    "The given deployment was not found when trying to resume the invocation '" +
                        invocation.text() + "'.");
   }
+  if (MaybeReply refusal = unless_it_serves(*found, look->service)) return refusal;
   const bool speaks =
       look->protocol_version == 0 || (found->min_protocol_version <= look->protocol_version &&
                                       look->protocol_version <= found->max_protocol_version);
@@ -164,12 +165,16 @@ MaybeReply restart_invocation(Call& call) {
   wire::Uuid drawn = wire::ulid(call.needs.clock.wall(), random.draw("admin.restart"), low);
   if (call.fixed != nullptr) drawn.low = call.fixed->id.low;
   const bool elsewhere = to.newest || to.given;
-  const Restart wanted{.id = old,
-                       .from = std::get<std::uint64_t>(from),
-                       .on = elsewhere ? deployment_at(to, *schema, past->target.service) : nullptr,
-                       .on_given = elsewhere,
-                       .as = {.partition_key = old.partition_key, .uuid = drawn},
-                       .random_seed = random.draw("admin.restart")};
+  const Restart wanted{
+      .id = old,
+      .from = std::get<std::uint64_t>(from),
+      .on = elsewhere ? deployment_at(call, to, *schema, past->target.service) : nullptr,
+      .on_given = elsewhere,
+      .as = {.partition_key = old.partition_key, .uuid = drawn},
+      .random_seed = random.draw("admin.restart")};
+  if (wanted.on != nullptr) {
+    if (MaybeReply refusal = unless_it_serves(*wanted.on, past->target.service)) return refusal;
+  }
   auto made = restarted(wanted, std::move(*past));
   if (const auto* why = std::get_if<Refused>(&made)) return refused(*why);
   std::get<wire::Invoke>(made).is_only_restart = is_only_restart;

@@ -92,6 +92,8 @@ std::vector<std::string> overridden_options(const wire::Service& service,
     if (patch.is_public && own.ingress_private == patch.is_public)
       notices.add(override_notice("public", *patch.is_public ? "false" : "true"), handler);
     if (!patch.reads || handler.type != wire::HandlerType::shared) continue;
+    if (patch.keep == true)
+      notices.add("'keep' does not apply to 'reads'. Set perdure.reads in the code.", handler);
     const wire::ReadMode mode = wire::read_mode_of(service, handler);
     if (wire::read_mode_from_text(*patch.reads).value_or(mode) != mode)
       notices.add(override_notice("reads", wire::name_of(mode)), handler);
@@ -147,6 +149,28 @@ std::vector<std::string> inheritance_notices(const wire::Schema& schema,
   if (service != nullptr && service->kept && service->kept->options.ingress_private == true)
     notices.push_back("'" + revision.name + "' stays private, as it was patched.");
   return notices;
+}
+
+PrivateHandlers private_handlers(const wire::Schema& schema) {
+  PrivateHandlers all;
+  for (const wire::Service& service : schema.services) {
+    for (const wire::Handler& handler : service.handlers) {
+      if (wire::effective(service, handler).ingress_private)
+        all.insert(service.name + "/" + handler.name);
+    }
+  }
+  return all;
+}
+
+std::vector<std::string> exposure_notices(const wire::Service& service,
+                                          const PrivateHandlers& before) {
+  HandlerNotices notices;
+  for (const wire::Handler& handler : service.handlers) {
+    if (!wire::effective(service, handler).ingress_private &&
+        before.contains(service.name + "/" + handler.name))
+      notices.add("This revision makes private handlers public.", handler);
+  }
+  return notices.messages(service);
 }
 
 }  // namespace perdure::admin

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -28,5 +29,12 @@ PatchedOptions patched_options(const wire::Schema& schema);
 std::vector<std::string> inheritance_notices(const wire::Schema& schema,
                                              const wire::Service& revision,
                                              const PatchedOptions& before);
+
+// "Service/handler", for each handler that the ingress refuses.
+using PrivateHandlers = std::set<std::string>;
+PrivateHandlers private_handlers(const wire::Schema& schema);
+// Names the handlers of the service that were private, and are public now.
+std::vector<std::string> exposure_notices(const wire::Service& service,
+                                          const PrivateHandlers& before);
 
 }  // namespace perdure::admin

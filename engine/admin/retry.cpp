@@ -248,10 +248,10 @@ class RetryCall {
   OrRefused<void> choose_deployment(wire::Retry& retry, const Past& past,
                                     const wire::Schema& schema, const Destination& to) const {
     const std::string& service = past.target.service;
-    const wire::Deployment* newest = deployment_at({.newest = true}, schema, service);
+    const wire::Deployment* newest = deployment_at(call_, {.newest = true}, schema, service);
     const wire::Deployment* deployment = !to.newest && !to.given && past.pinned
                                              ? schema.find_deployment(*past.pinned)
-                                             : deployment_at(to, schema, service);
+                                             : deployment_at(call_, to, schema, service);
     if (deployment == nullptr) return refusal(400, "the deployment does not exist.");
     const std::string name = "the deployment " + deployment->id.text();
     const wire::Service* revision = wire::find_revision(schema, deployment->id, service);

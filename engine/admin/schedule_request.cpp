@@ -11,6 +11,7 @@
 #include "engine/wire/json.h"
 #include "engine/wire/labels.h"
 #include "engine/wire/scope.h"
+#include "engine/wire/server_headers.h"
 #include "engine/wire/time_text.h"
 #include "engine/wire/values.h"
 
@@ -163,7 +164,7 @@ Result<std::vector<wire::KeyValue>> schedule_headers(const nlohmann::json& body)
     if (name.empty() || name.find_first_not_of(token) != std::string::npos) {
       return fail(Code::invalid, "headers: '" + key + "' is not a header name");
     }
-    if (name.starts_with(wire::schedule_name_header)) {
+    if (wire::is_server_header(name)) {
       return fail(Code::invalid, "headers: the server sets '" + key + "'");
     }
     if (!value.is_string() || has_control_character(value.get_ref<const std::string&>())) {

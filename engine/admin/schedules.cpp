@@ -81,11 +81,13 @@ Reply schedule_reply(const Call& call, int status, const Schedules::Stored& stor
                      std::uint64_t next_runs) {
   nlohmann::ordered_json json = schedule_json(stored.row, next_runs);
   const wire::SchedulePayload& payload = stored.payload;
-  const bool shows_headers = call.caller().may(authz::Right::admin, service_of(stored.row));
-  for (const auto& [name, value] : payload.headers)
-    json["headers"][name] = shows_headers ? std::string_view(value) : masked_value;
-  if (!call.caller().may(authz::Right::read, service_of(stored.row)))
+  std::vector<wire::KeyValue> headers = payload.headers;
+  if (!call.caller().may(authz::Right::admin, service_of(stored.row))) authz::mask_headers(headers);
+  for (const auto& [name, value] : headers) json["headers"][name] = value;
+  if (!call.caller().may(authz::Right::read, service_of(stored.row))) {
+    if (!payload.input.empty()) json["input"] = masked_value;
     return json_reply(status, json);
+  }
   const bool is_json = has_json_input(payload);
   if (!is_json && !payload.input.empty()) json["input"] = payload.input;
   Reply reply = json_reply(status, json);
@@ -170,6 +172,33 @@ Schedules::Stored after_put(const std::optional<Schedules::Stored>& before,
   return {.row = std::move(row), .payload = put.payload};
 }
 
+// A client may send back what it has read. A stored value never moves to another service that way.
+OrRefused<void> restore_masked_values(const Call& call,
+                                      const std::optional<Schedules::Stored>& before,
+                                      wire::PutSchedule& put) {
+  const std::string_view service = authz::service_of_target(put.definition.target);
+  const wire::SchedulePayload stored =
+      before && service_of(before->row) == service ? before->payload : wire::SchedulePayload();
+  const auto nothing_stored = [](const std::string& field) {
+    return std::unexpected(Refused{
+        .status = 400,
+        .message = "Invalid schedule: " + field + ": *** is a masked value; send the real one"});
+  };
+  for (auto& [name, value] : put.payload.headers) {
+    if (value != masked_value) continue;
+    const auto kept = std::ranges::find(stored.headers, name, &wire::KeyValue::key);
+    if (kept == stored.headers.end()) return nothing_stored("headers: " + name);
+    value = kept->value;
+  }
+  const std::string quote = has_json_input(put.payload) ? "\"" : "";
+  if (put.payload.input != quote + std::string(masked_value) + quote ||
+      call.caller().may(authz::Right::read, service))
+    return {};
+  if (stored.input.empty()) return nothing_stored("input");
+  put.payload.input = stored.input;
+  return {};
+}
+
 OrRefused<Reply> store_schedule(const Call& call) {
   TRY(next_runs, next_runs_wanted(call));
   TRY(dry_run, is_dry_run(call));
@@ -186,14 +215,10 @@ OrRefused<Reply> store_schedule(const Call& call) {
   }
   TRY_VOID(require(call.caller(), authz::Right::deploy,
                    authz::service_of_target(put->definition.target)));
-  if (std::ranges::count(put->payload.headers, masked_value, &wire::KeyValue::value) > 0) {
-    return std::unexpected(
-        Refused{.status = 400,
-                .message = "Invalid schedule: headers: *** is a masked value; send the real one"});
-  }
   TRY(before, find_schedule(call));
   if (before && !call.caller().may(authz::Right::deploy, service_of(before->row)))
     return std::unexpected(name_is_taken("schedule", call.parameter()));
+  TRY_VOID(restore_masked_values(call, before, *put));
   if (!before) {
     TRY_VOID(check_may_create(call));
   }

@@ -12,6 +12,7 @@
 #include "engine/wire/labels.h"
 #include "engine/wire/new_invocation.h"
 #include "engine/wire/schedule.h"
+#include "engine/wire/server_headers.h"
 #include "engine/wire/time_text.h"
 #include "engine/wire/values.h"
 
@@ -24,8 +25,7 @@ constexpr std::string_view ingress_path_header = "x-restate-ingress-path";
 // Not told to the handler: they concern only this hop, or only the server may set them.
 bool is_ours(std::string_view name) {
   return name == "connection" || name == "host" || name == idempotency_key_header ||
-         name == "idempotency-expires" || name == ingress_path_header ||
-         name.starts_with(wire::schedule_name_header);
+         name == "idempotency-expires" || wire::is_server_header(name);
 }
 
 bool is_visible_ascii(std::string_view value) {

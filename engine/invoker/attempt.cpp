@@ -350,7 +350,9 @@ ConversationEnd Attempt::converse() {
     live_->last_server = server->substr(0, server_name_bytes_max);
   }
   if (auto refused = judge(*head, version_, shared_.world.clock.wall())) {
-    refused->message += read_refusal_text(*head, *call_, now());
+    const wire::Deployment* const deployment =
+        charged_ ? shared_.schemas.current().find_deployment(*charged_) : nullptr;
+    refused->message += read_refusal_text(deployment, *head, *call_, now());
     return std::move(*refused);
   }
   constexpr Duration memory_wait_max = std::chrono::seconds(2);  // for one message

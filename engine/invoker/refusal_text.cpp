@@ -10,16 +10,18 @@ constexpr Duration refusal_body_timeout = std::chrono::seconds(1);
 
 }  // namespace
 
-std::string read_refusal_text(const io::Response& head, io::HttpCall& call, Instant now) {
-  if (io::find_header(head.headers, io::cloud_error_header) != nullptr) return {};
+std::string read_refusal_text(const wire::Deployment* deployment, const io::Response& head,
+                              io::HttpCall& call, Instant now) {
+  if (deployment == nullptr || io::find_header(head.headers, io::cloud_error_header) != nullptr)
+    return {};
+  const auto excerpt_of = [uri = deployment->uri,
+                           headers = deployment->additional_headers](std::string_view said) {
+    return wire::masked_excerpt(said, uri, headers);
+  };
   std::string text;
   for (const char* name : {"location", "www-authenticate"}) {
     if (const std::string* value = io::find_header(head.headers, name))
-      text.append(" [")
-          .append(name)
-          .append(": ")
-          .append(wire::response_excerpt(*value))
-          .append("]");
+      text.append(" [").append(name).append(": ").append(excerpt_of(*value)).append("]");
   }
   std::string body;
   while (body.size() < wire::error_body_bytes_max) {
@@ -27,8 +29,7 @@ std::string read_refusal_text(const io::Response& head, io::HttpCall& call, Inst
     if (!piece || piece->empty()) break;
     body += *piece;
   }
-  if (const std::string excerpt = wire::response_excerpt(body); !excerpt.empty())
-    text += " " + excerpt;
+  if (const std::string excerpt = excerpt_of(body); !excerpt.empty()) text += " " + excerpt;
   return text.empty() ? text : std::string(refusal_text_start) + text;
 }
 

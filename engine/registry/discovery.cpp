@@ -80,12 +80,16 @@ const char* advice_after(const Address& address, const Error& error) {
                "uses TLS, with https://)";
 }
 
-std::string quoted_body(std::string_view body) {
-  const std::string text = wire::response_excerpt(body);
+std::string excerpt_of(const Address& address, std::string_view said) {
+  return wire::masked_excerpt(said, address.uri, address.additional_headers);
+}
+
+std::string quoted_body(const Address& address, std::string_view body) {
+  const std::string text = excerpt_of(address, body);
   return text.empty() ? "" : " Body: " + text;
 }
 
-std::string why_status(const io::Response& head) {
+std::string why_status(const Address& address, const io::Response& head) {
   std::string why = "got status code '" + std::to_string(head.status) + "'.";
   if (head.status == 404) {
     why +=
@@ -93,11 +97,11 @@ std::string why_status(const io::Response& head) {
         "mounted.";
   }
   if (const std::string* location = io::find_header(head.headers, "location")) {
-    why += " It redirects to '" + wire::response_excerpt(*location) +
+    why += " It redirects to '" + excerpt_of(address, *location) +
            "'. Redirects are not followed: register the final address, without /discover.";
   }
   if (const std::string* challenge = io::find_header(head.headers, "www-authenticate"))
-    why += " WWW-Authenticate: " + wire::response_excerpt(*challenge) + ".";
+    why += " WWW-Authenticate: " + excerpt_of(address, *challenge) + ".";
   return why;
 }
 
@@ -196,19 +200,20 @@ OrSchemaError<Declared> Discovery::understand(const Address& address, const Answ
       return refuse(500, "META0003",
                     "error when calling '" + with_masked_query(address.uri) + "': " + *reason);
     }
-    return refuse(500, "META0003", why_status(answer.head) + quoted_body(answer.body));
+    return refuse(500, "META0003",
+                  why_status(address, answer.head) + quoted_body(address, answer.body));
   }
   const std::string* type = io::find_header(answer.head.headers, "content-type");
   const std::string expected = "Expected one of '\"" + accepted() + "\"'";
   if (!type) {
     return refuse(500, "META0013",
                   "received a bad response from the SDK: No content type header was specified. " +
-                      expected + " content type." + quoted_body(answer.body));
+                      expected + " content type." + quoted_body(address, answer.body));
   }
   if (std::ranges::find(manifest_types, io::media_type_of(*type)) == manifest_types.end()) {
     return refuse(500, "META0013",
                   "received a bad response from the SDK: Bad content type header: \"" + *type +
-                      "\". " + expected + quoted_body(answer.body));
+                      "\". " + expected + quoted_body(address, answer.body));
   }
   auto manifest = manifest_from_json(answer.body);
   if (!manifest) return std::unexpected(manifest.error());

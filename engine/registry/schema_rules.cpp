@@ -31,7 +31,6 @@ void declare(wire::Schema& schema, wire::Deployment& deployment,
       wire::inherit_options(service, *current);
   }
   deployment.services = std::move(declared);
-  wire::resolve_services(schema);
 }
 
 void take_address(wire::Deployment& deployment, const Declared& declared) {
@@ -165,6 +164,8 @@ OrSchemaError<Changed> register_deployment(const wire::Schema& schema, Declared 
   if (options.traffic_share) {
     const auto set = wire::set_share(changed.schema, changed.deployment, *options.traffic_share);
     if (!set) return std::unexpected(set.error());
+  } else {  // A canary must not be the stable revision even briefly, or its privacy would stay.
+    wire::resolve_services(changed.schema);
   }
   ++changed.schema.version;
   return changed;
@@ -195,6 +196,7 @@ OrSchemaError<wire::Schema> update_deployment(const wire::Schema& schema, wire::
       if (before) service.rollout = before->rollout;
     }
     declare(next, *deployment, std::move(manifest.services));
+    wire::resolve_services(next);
   }
   ++next.version;
   return next;

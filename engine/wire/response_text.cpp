@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "engine/base/query_string.h"
 #include "engine/wire/json.h"
 
 namespace perdure::wire {
@@ -28,7 +29,44 @@ std::string without_html(std::string_view body) {
   return text;
 }
 
+// The value, and its runs of letters and digits, which survive a change of quoting or encoding.
+void add_forms_of_secret(std::string_view value, std::vector<std::string>& forms) {
+  constexpr std::size_t value_bytes_min = 6, run_bytes_min = 8;
+  if (value.size() >= value_bytes_min) forms.emplace_back(value);
+  const auto is_in_run = [](char c) {
+    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '-' ||
+           c == '_';
+  };
+  while (!value.empty()) {
+    const auto size =
+        static_cast<std::size_t>(std::ranges::find_if_not(value, is_in_run) - value.begin());
+    if (size >= run_bytes_min) forms.emplace_back(value.substr(0, size));
+    value.remove_prefix(std::min(size + 1, value.size()));
+  }
+}
+
 }  // namespace
+
+std::string masked_excerpt(std::string_view body, std::string_view uri,
+                           const std::vector<KeyValue>& headers) {
+  std::vector<std::string> forms;
+  if (const std::size_t question = uri.find('?'); question != std::string_view::npos) {
+    for (const QueryPair& pair : query_pairs(uri.substr(question + 1)))
+      add_forms_of_secret(
+          pair.value.find_first_not_of('=') == std::string::npos ? pair.name : pair.value, forms);
+  }
+  for (const KeyValue& header : headers) {
+    if (header.key != "host") add_forms_of_secret(header.value, forms);
+  }
+  std::ranges::stable_sort(forms, std::greater(), &std::string::size);
+  std::string text(body.substr(0, error_body_bytes_max));
+  for (const std::string& form : forms) {
+    for (std::size_t at = text.find(form); at != std::string::npos;
+         at = text.find(form, at + masked_value.size()))
+      text.replace(at, form.size(), masked_value);
+  }
+  return response_excerpt(text);
+}
 
 std::string response_excerpt(std::string_view body) {
   std::string line;

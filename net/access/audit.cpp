@@ -144,13 +144,15 @@ std::string audited_response(std::string_view body) {
   for (const char* const name : {"invocation_id", "new_invocation_id"}) {
     if (json && json->contains(name)) shown[name] = json->at(name);
   }
-  if (json && json->contains("removed")) {
-    for (const nlohmann::json& each : json->at("removed")) {
-      if (each.contains("id")) shown["removed"].push_back(each.at("id"));
+  for (const auto& [list, id] : {std::pair("removed", "id"),
+                                 {"succeeded", "new_invocation_id"},
+                                 {"failed", "invocation_id"},
+                                 {"failed", "deployment_id"}}) {
+    if (!json || !json->contains(list)) continue;
+    for (const nlohmann::json& each : json->at(list)) {
+      if (each.contains(id)) shown[list].push_back(each.at(id));
     }
   }
-  if (json && json->contains("failed") && json->at("failed").is_array())
-    shown["failed"] = json->at("failed").size();
   return shown.is_null() ? "-" : cut_for_log(compact(shown), audited_list_bytes_max);
 }
 

@@ -43,11 +43,18 @@ const nlohmann::json* find_claim(const nlohmann::json& claims, const std::string
   return at;
 }
 
+std::string with_lower_domain(std::string address) {
+  for (std::size_t at = std::min(address.rfind('@'), address.size()); at < address.size(); ++at) {
+    if (address[at] >= 'A' && address[at] <= 'Z')
+      address[at] = static_cast<char>(address[at] - 'A' + 'a');
+  }
+  return address;
+}
+
 std::vector<std::string> values_of_claim(const nlohmann::json& claims, const std::string& name) {
   const nlohmann::json* const claim = find_claim(claims, name);
-  // Some issuers let users enter any address.
-  const nlohmann::json verified = claims.value("email_verified", nlohmann::json(true));
-  if (claim == nullptr || (name == "email" && verified != true && verified != "true")) return {};
+  if (claim == nullptr || (name == "email" && !trusts_email(claims))) return {};
+  if (name == "email" && claim->is_string()) return {with_lower_domain(claim->get<std::string>())};
   if (claim->is_string() && (name == "scope" || name == "scp"))
     return wire::list_value(claim->get_ref<const std::string&>());
   std::vector<std::string> values;
@@ -60,6 +67,11 @@ std::vector<std::string> values_of_claim(const nlohmann::json& claims, const std
 }
 
 }  // namespace
+
+bool trusts_email(const nlohmann::json& claims) {
+  const nlohmann::json verified = claims.value("email_verified", nlohmann::json(true));
+  return verified == true || verified == "true";
+}
 
 Result<ClaimRules> ClaimRules::parse(std::string_view text) {
   ClaimRules parsed;
@@ -77,6 +89,7 @@ Result<ClaimRules> ClaimRules::parse(std::string_view text) {
     TRY(permissions, permissions_of_roles(roles));
     if (parsed.rules_.size() == count_max)
       return fail(Code::invalid, "a file may have at most " + std::to_string(count_max) + " rules");
+    if (claim == "email") value = with_lower_domain(value);
     parsed.rules_.push_back({std::move(claim), std::move(value), std::move(permissions)});
     return {};
   }));

@@ -15,6 +15,9 @@
 
 namespace perdure::net {
 
+// Some issuers let users enter any address, and then say that it is not verified.
+bool trusts_email(const nlohmann::json& claims);
+
 class ClaimRules {
  public:
   static constexpr std::size_t count_max = 1000;

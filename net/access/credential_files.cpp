@@ -6,6 +6,8 @@
 #include <condition_variable>
 #include <mutex>
 
+#include "engine/wire/time_text.h"
+
 namespace perdure::net {
 namespace {
 
@@ -22,6 +24,22 @@ std::string expiry_series(const std::string& port, std::string_view kind, WallTi
 WallTime system_time() {
   return WallTime(
       std::chrono::floor<WallTime::duration>(std::chrono::system_clock::now().time_since_epoch()));
+}
+
+Result<void> CredentialFiles::check_unexpired(const CertificateExpiry& expiry) {
+  if (expiry.own > system_time()) return {};
+  return fail(Code::invalid,
+              "the certificate expired at " + wire::instant_text(expiry.own, 0, "Z"));
+}
+
+std::vector<std::string> CredentialFiles::warnings() const {
+  std::vector<std::string> all;
+  for (const Watched& watched : watched_) {
+    if (!watched.expiry) continue;
+    if (const Result<void> valid = check_unexpired(watched.expiry()); !valid)
+      all.push_back("the " + watched.name.port + " port: " + valid.error().detail);
+  }
+  return all;
 }
 
 void CredentialFiles::poll(Watched& watched, Log& log) {

@@ -29,6 +29,8 @@ class CredentialFiles {
   Result<const Reloadable<T>*> watch(Name name, std::vector<std::string> paths,
                                      typename Reloadable<T>::Load load,
                                      std::function<std::string(const T&)> describe = {}) {
+    if constexpr (requires(const T& loaded) { loaded.expiry(); })
+      load = unless_expired<T>(std::move(load));
     TRY(made, Reloadable<T>::make(std::move(paths), std::move(load)));
     const std::shared_ptr<Reloadable<T>> value = std::move(made);
     Watched& watched = watched_.emplace_back();
@@ -44,7 +46,8 @@ class CredentialFiles {
 
   // Reloads until the returned thread is destroyed. Nothing may be added afterwards.
   std::jthread keep_reloading(Log& log);
-  std::string metrics() const;  // for Prometheus; any thread may call it
+  std::string metrics() const;                // for Prometheus; any thread may call it
+  std::vector<std::string> warnings() const;  // about expired certificates
 
  private:
   struct Watched {
@@ -55,6 +58,16 @@ class CredentialFiles {
     std::atomic<bool> has_failed = false;
   };
 
+  // A server may start with an expired certificate, but does not give up another one for it.
+  template <class T>
+  static typename Reloadable<T>::Load unless_expired(typename Reloadable<T>::Load load) {
+    return [load = std::move(load), is_first = true]() mutable -> Result<std::shared_ptr<const T>> {
+      TRY(loaded, load());
+      if (!std::exchange(is_first, false)) TRY_VOID(check_unexpired(loaded->expiry()));
+      return loaded;
+    };
+  }
+  static Result<void> check_unexpired(const CertificateExpiry& expiry);
   static void poll(Watched& watched, Log& log);
 
   std::deque<Watched> watched_;

@@ -118,8 +118,8 @@ class Gate::Admitted final : public io::Exchange {
   io::HttpVersion version() const override { return client_.version(); }
   std::string peer() const override { return client_.peer(); }
   Result<std::string> read(Instant deadline) override {
-    if (whole_body) return std::exchange(*whole_body, {});
-    Result<std::string> piece = client_.read(deadline);
+    Result<std::string> piece =
+        whole_body ? std::exchange(*whole_body, {}) : client_.read(deadline);
     if (!piece || !on_body) return piece;
     seen_body += *piece;
     if (piece->empty()) std::exchange(on_body, {})(std::exchange(seen_body, {}));
@@ -210,13 +210,16 @@ void Gate::answer(Admitted& admitted) {
     std::optional<Refusal> refusal;
     if (takes_tokens()) refusal = check_token(admitted);
     if (!refusal && (parts_.secrets || !parts_.secret.empty())) refusal = check_proof(admitted);
+    if (refusal && admitted.holder != nullptr &&
+        may_change_something(parts_.port, admitted.request()))
+      return serve_audited(admitted, [&] { refuse(admitted, *refusal); });
     if (refusal) return refuse(admitted, *refusal);
   } else if (parts_.port == node::Port::ingress && takes_tokens()) {
     limit_health(admitted);
   }
   if (parts_.port == node::Port::admin && takes_tokens() && answer_for_console(admitted)) return;
   if (may_change_something(parts_.port, admitted.request())) {
-    serve_audited(admitted);
+    serve_audited(admitted, [&] { parts_.routes(admitted); });
   } else {
     parts_.routes(admitted);
   }
@@ -358,7 +361,7 @@ void Gate::refuse(Admitted& exchange, const Refusal& refusal) {
 
 // A change has two lines with one number. The first precedes the change, so that a crash cannot
 // hide it. The status in the second is 0 if the client left before the response.
-void Gate::serve_audited(Admitted& exchange) {
+void Gate::serve_audited(Admitted& exchange, const std::function<void()>& respond) {
   static std::atomic<std::uint64_t> numbers = 0;
   const io::Request& request = exchange.request();
   const std::string method = cut_for_log(request.method, logged_target_bytes_max);
@@ -388,10 +391,15 @@ void Gate::serve_audited(Admitted& exchange) {
       body = audited_request(whole);
       begin();
     };
+  } else if (request.target == "/cluster/replication") {
+    exchange.on_body = [&](std::string_view whole) {
+      body = cut_for_log(whole, logged_target_bytes_max);
+      begin();
+    };
   } else if (!is_join) {
     begin();
   }
-  parts_.routes(exchange);
+  respond();
   exchange.on_body = {};
   if (is_join && exchange.status != 200) return;
   parts_.trace.event(io::Level::info, "audit",

@@ -9,6 +9,7 @@
 // some service, and attaches its permissions to the request. The engine checks the services.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -64,7 +65,7 @@ class Gate {
   void limit_health(Admitted& exchange);
   std::optional<Refusal> check_proof(Admitted& exchange) const;
   void refuse(Admitted& exchange, const Refusal& refusal);
-  void serve_audited(Admitted& exchange);
+  void serve_audited(Admitted& exchange, const std::function<void()>& respond);
 
   Parts parts_;
   http::Allowance refusals_logged_{20, 1};  // at once, and per second

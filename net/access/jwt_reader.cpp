@@ -13,6 +13,7 @@ std::string first_text_claim(const nlohmann::json& claims,
                              std::initializer_list<const char*> names) {
   for (const char* const name : names) {
     const auto found = claims.find(name);
+    if (name == std::string_view("email") && !trusts_email(claims)) continue;
     if (found != claims.end() && found->is_string() &&
         !found->get_ref<const std::string&>().empty())
       return found->get<std::string>().substr(0, holder_name_bytes_max);

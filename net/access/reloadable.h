@@ -22,6 +22,7 @@ class Reloadable {
  public:
   using Value = std::shared_ptr<const T>;
   using Load = std::function<Result<Value>()>;
+  static constexpr int polls_of_empty_file = 30;
 
   // One thread's view of the value. It takes the lock only after a reload.
   class Reader {
@@ -58,11 +59,15 @@ class Reloadable {
   }
 
   // Reloads when two calls in a row see the same new contents, so that a file is not used while it
-  // is being written. Returns nullopt if there was no reload. After an error the old value stays.
-  // Blocks; only one thread may call it.
+  // is being written. An empty file must stay so for longer, because a shell empties it before its
+  // command has any output. Returns nullopt if there was no reload. After an error the old value
+  // stays. Blocks; only one thread may call it.
   std::optional<Result<void>> poll() {
     const std::string before = std::exchange(seen_, contents());
+    if (seen_ != before) polls_unchanged_ = 0;
     if (seen_ != before || seen_ == loaded_ || seen_.empty()) return std::nullopt;
+    const bool has_empty_file = seen_.starts_with('\0') || seen_.contains(std::string(2, '\0'));
+    if (++polls_unchanged_ < (has_empty_file ? polls_of_empty_file : 1)) return std::nullopt;
     return reload();
   }
 
@@ -92,6 +97,7 @@ class Reloadable {
   std::vector<std::string> paths_;
   Load load_;
   std::string seen_, loaded_;
+  int polls_unchanged_ = 0;
   mutable std::mutex mutex_;
   Value value_;
   std::atomic<std::uint64_t> version_ = 0;

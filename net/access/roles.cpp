@@ -39,7 +39,7 @@ Result<authz::Permissions> permissions_of_roles(std::span<const std::string> wor
       return fail(Code::invalid,
                   place +
                       " needs the name of a service right after its colon, without a "
-                      "key or a handler; * matches any text");
+                      "key, a handler or quotes; * matches any text");
     }
     permissions.grant_role(*role, pattern);
   }

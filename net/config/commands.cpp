@@ -10,6 +10,7 @@
 #include "engine/wire/values.h"
 #include "host/input/variables.h"
 #include "net/access/access.h"
+#include "net/access/node_credentials.h"
 #include "net/config/env_file.h"
 #include "net/config/restate.h"
 #include "net/config/review.h"
@@ -55,15 +56,18 @@ Result<std::string> config_check(const Serve& serve, std::span<const std::string
                 "--data-dir: '" + settings.process.data_dir + "' is not a directory");
   }
   if (!settings.secret_file.empty()) TRY_VOID(read_secret(settings.secret_file));
-  TRY_VOID(Credentials::load(settings.tls));
+  const auto credentials = std::make_shared<CredentialFiles>();
+  Settings with_certificate = settings;
+  TRY_VOID(watch_node_certificate(*credentials, with_certificate));
   std::string text;
   if (!settings.signing_key_file.empty()) {
     TRY(signer, RequestSigner::load(settings.signing_key_file));
     text = "the public key of signed calls is " + signer->public_key() + "\n";
   }
-  TRY_VOID(Access::load(settings));
+  TRY_VOID(Access::load(settings, credentials, nullptr));
   TRY_VOID(proxy_rules(settings, environment));
   for (const std::string& warning : warnings_about(serve)) text += "warning: " + warning + "\n";
+  for (const std::string& warning : credentials->warnings()) text += "warning: " + warning + "\n";
   return text + "the settings are valid\n";
 }
 

@@ -33,7 +33,8 @@ WallTime not_after(const X509* certificate) {
 }  // namespace
 
 CertificateExpiry expiry_of(ssl_ctx_st* context) {
-  CertificateExpiry expiry{.chain = not_after(::SSL_CTX_get0_certificate(context))};
+  const WallTime own = not_after(::SSL_CTX_get0_certificate(context));
+  CertificateExpiry expiry{.own = own, .chain = own};
   STACK_OF(X509)* chain = nullptr;
   SSL_CTX_get0_chain_certs(context, static_cast<void*>(&chain));
   for (int i = 0; i < sk_X509_num(chain); ++i)

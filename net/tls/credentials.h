@@ -39,6 +39,7 @@ struct EndSession {
 using TlsSession = std::unique_ptr<ssl_st, EndSession>;
 
 struct CertificateExpiry {
+  WallTime own;                       // of the certificate that the key belongs to
   WallTime chain;                     // of the first to expire
   std::vector<WallTime> authorities;  // sorted
 };

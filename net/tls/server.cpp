@@ -28,17 +28,6 @@ int select_protocol(SSL*, const unsigned char** chosen, unsigned char* chosen_si
 }
 
 // Returns "CN=alice,O=example", or "" if the client showed no certificate.
-std::string client_subject(const SSL* session) {
-  const X509* const certificate = ::SSL_get0_peer_certificate(session);
-  if (certificate == nullptr) return "";
-  const std::unique_ptr<BIO, int (*)(BIO*)> text(::BIO_new(::BIO_s_mem()), ::BIO_free);
-  ::X509_NAME_print_ex(text.get(), ::X509_get_subject_name(certificate), 0, XN_FLAG_RFC2253);
-  std::string subject(256, '\0');
-  std::size_t size = 0;
-  ::BIO_read_ex(text.get(), subject.data(), subject.size(), &size);
-  return subject.substr(0, size);
-}
-
 // Answers a client that forgot https:// in a form that it can show.
 void explain_to_plain_client(SocketStream& socket, Instant deadline) {
   constexpr std::string_view body = R"({"message":"this port accepts TLS only; use https://"})";
@@ -137,15 +126,12 @@ class TlsServerStreams::Stream final : public io::Stream {
     }
     TlsSession session;
     loop.scheduler.on_loop_stack([&] { session = owner_.new_session_(); });
-    const SSL* const raw = session.get();
     Result<std::unique_ptr<TlsStream>> stream = TlsStream::shake_hands(
         loop, std::move(plain_), std::move(session), loop.clock.steady() + handshake_timeout);
     socket_ = nullptr;
     if (!stream) return failed(loop, stream.error().detail);
     tls_ = *std::move(stream);
-    std::string subject;
-    loop.scheduler.on_loop_stack([&] { subject = client_subject(raw); });
-    if (!subject.empty()) peer_ += " " + subject;
+    peer_ = tls_->peer();
     return {};
   }
 

@@ -25,6 +25,17 @@ void linger(RecordSocket& records, Instant deadline) {
   }
 }
 
+std::string client_subject(const SSL* session) {
+  const X509* const certificate = ::SSL_get0_peer_certificate(session);
+  if (certificate == nullptr) return "";
+  const std::unique_ptr<BIO, int (*)(BIO*)> text(::BIO_new(::BIO_s_mem()), ::BIO_free);
+  ::X509_NAME_print_ex(text.get(), ::X509_get_subject_name(certificate), 0, XN_FLAG_RFC2253);
+  std::string subject(256, '\0');
+  std::size_t size = 0;
+  ::BIO_read_ex(text.get(), subject.data(), subject.size(), &size);
+  return subject.substr(0, size);
+}
+
 }  // namespace
 
 TlsStream::TlsStream(std::shared_ptr<RecordSocket> records, TlsSession session)
@@ -57,6 +68,8 @@ Result<void> TlsStream::shake_hands(Instant deadline) {
     records_->scheduler().on_loop_stack([&] {  // certificates take more than a fiber has
       ::ERR_clear_error();
       done = ::SSL_do_handshake(session_.get());
+      if (done == 1 && ::SSL_is_server(session_.get()) == 1)
+        client_ = client_subject(session_.get());
     });
     if (done == 1) return {};
     TRY(goes_on, get_on(deadline));
@@ -192,7 +205,9 @@ void TlsStream::reset() {
   broken_ = records_->failure();
 }
 
-std::string TlsStream::peer() const { return records_->socket().peer(); }
+std::string TlsStream::peer() const {
+  return records_->socket().peer() + (client_.empty() ? "" : " " + client_);
+}
 
 MovableStream::Anew TlsStream::move_out() {
   CHECK(!broken_ && !ended_ && !finished_);

@@ -55,6 +55,7 @@ class TlsStream final : public MovableStream {
 
   const std::shared_ptr<RecordSocket> records_;
   TlsSession session_;
+  std::string client_;  // the subject of its certificate, on the side that has accepted
   std::unique_ptr<std::byte[]> gathered_;  // pieces that become one record
   std::optional<Error> broken_;            // for good: OpenSSL must not be asked again
   bool ended_ = false, finished_ = false;  // theirs, ours

@@ -126,7 +126,9 @@ Log::Log(Options options, std::shared_ptr<spdlog::sinks::sink> sink)
   logger_->flush_on(spdlog::level::trace);
 }
 
-Log::~Log() = default;
+Log::~Log() {
+  if (unreported_ > 0) flush();
+}
 
 void Log::write(io::Level level, WallTime at, std::uint32_t shard, std::string_view event,
                 std::initializer_list<io::Field> fields) {
@@ -156,7 +158,14 @@ void Log::write(io::Level level, WallTime at, std::uint32_t shard, std::string_v
 }
 
 void Log::flush() {
-  if (standard_error_) standard_error_->flush();
+  if (!standard_error_) return;
+  standard_error_->flush();
+  if (const std::uint64_t missing = unreported_.exchange(0); missing > 0) {
+    const auto now =
+        std::chrono::floor<WallTime::duration>(std::chrono::system_clock::now().time_since_epoch());
+    write_line(io::Level::warn, WallTime(now), 0, "log.lines.dropped", {{"count", missing}});
+    standard_error_->flush();
+  }
 }
 
 bool Log::write_line(io::Level level, WallTime at, std::uint32_t shard, std::string_view event,

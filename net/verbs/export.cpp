@@ -58,8 +58,12 @@ class ExportReport {
         counts_["omission"], size_text(bytes_));
   }
 
-  // Empty if the schema has no credentials. Journals may have more, in the headers of requests.
-  const std::string& secrets() const { return secrets_; }
+  // Names what may be a credential. Empty if there is nothing of that kind.
+  std::string secrets() {
+    if (counts_["invocation"] + counts_["schedule"] == 0) return secrets_;
+    return secrets_ + (secrets_.empty() ? "" : ", and ") +
+           "the headers of invocations and schedules";
+  }
 
  private:
   Result<void> note_secrets(std::string_view line) {

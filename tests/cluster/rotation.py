@@ -17,7 +17,7 @@ from claims import run
 from clients import fails, request
 from cluster_verbs import in_time
 from operator_verbs import perdure
-from processes import Node, wait_until
+from processes import Node, log_says, wait_until
 from service import Handler, Server
 from tls import Authority
 
@@ -45,7 +45,7 @@ class Generation:
     """One of each credential, with a CA of its own."""
 
     def __init__(self, binary, folder, age):
-        authority = Authority(folder, age)
+        self._authority = authority = Authority(folder, age)
         authority.new_key("-x509", "-CA", "ca.pem", "-CAkey", "ca.key", "-subj", f"/CN={age}", "-days", str(DAYS[age]),
                           "-addext", "subjectAltName=IP:127.0.0.1", "-addext", "basicConstraints=CA:false",
                           "-keyout", "key", "-out", "cert")
@@ -55,6 +55,12 @@ class Generation:
             (self.folder / name).read_text() for name in ("ca.pem", "cert", "key", "signing"))
         checked = perdure(binary, "config", "check", "--request-identity-private-key-pem-file", self.folder / "signing")
         self.public_key = re.search(r"publickeyv1_\w+", checked[1])[0]
+
+    def expired_certificate(self):
+        self._authority.openssl("req", "-new", "-key", "key", "-subj", "/CN=expired", "-out", "request")
+        self._authority.openssl("x509", "-req", "-in", "request", "-CA", "ca.pem", "-CAkey", "ca.key", "-days", "0",
+                                "-out", "expired")
+        return (self.folder / "expired").read_text()
 
     def client(self, *trusted):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -203,6 +209,10 @@ def rotation(binary, folder):
         nodes[0].write({"key": old.key})
         yield "a key that does not match is reported", in_time(lambda: 'reload_failed{port="node",what="certificate"} 1'
                                                                in request(nodes[0].ports["node"], "GET", "/metrics", tls=tls).text)
+        nodes[1].write({"cert": new.expired_certificate()})
+        yield "an expired certificate is not loaded", \
+            in_time(lambda: log_says(nodes[1], "access.reload.failed", "port=node", "expired at"))
+        yield "config check warns of it", "expired at" in perdure(binary, "config", "check", *nodes[1].arguments)[1]
         load.goes_round()
         load.stop()
         yield f"no request fails, but {load.failures[:3]}", not load.failures
@@ -216,10 +226,12 @@ def rotation(binary, folder):
             for kind, port in node.ports.items():
                 yield f"the {kind} port of n{node.number} refuses the old certificate", \
                     fails(lambda port=port: request(port, "GET", "/health", tls=old.client(new)))
-            read = ["cluster", "metadata", "get", "nodes", "--node", f"127.0.0.1:{node.ports['node']}",
-                    *(f"--tls-{name}={visitor.files / name}" for name in ("cert", "key", "ca")), "--secret-file"]
+            change = ["cluster", "reconfigure", "--replication", "2", "--node", f"127.0.0.1:{node.ports['node']}",
+                      *(f"--tls-{name}={visitor.files / name}" for name in ("cert", "key", "ca")), "--secret-file"]
             yield f"n{node.number} accepts only the new secret", \
-                [perdure(binary, *read, path)[0] for path in (visitor.files / "secret", f"{folder}/old_secret")] == [0, 1]
+                [perdure(binary, *change, path)[0] for path in (visitor.files / "secret", f"{folder}/old_secret")] == [0, 1]
+            yield f"the audit log of n{node.number} has the certificate and the value", \
+                in_time(lambda node=node: log_says(node, "audit port=node", "CN=new", "body=2"))
     finally:
         if load is not None:
             load.stop()

@@ -316,8 +316,36 @@ test("each role allows its own routes only", async () => {
     assert.equal((await ingress(fileToken(role), "POST /OrdersApi/echo", "")).status, role === "invoke" ? 200 : 403);
 });
 
-test("a client cannot pose as a schedule", async () => {
-  const forged = { "x-perdure-schedule": "OrdersTick", "x-perdure-schedule-time": "now", "x-other": "passed" };
+test("a team cannot move its invocations to the other's deployment", async () => {
+  const [completed, waiting] = [orders.invocations[1], orders.invocations[9]];
+  await ok(admin(orders.token, `PATCH /invocations/${waiting}/pause`));
+  await eventually(() => rows(ROOT, `SELECT id FROM sys_invocation WHERE id = '${waiting}' AND status = 'paused'`), (found) => found.length > 0);
+  for (const [token, reason] of [[orders.token, /not found|does not exist/], [ROOT, /does not have the/]] as const) {
+    for (const action of [`${waiting}/resume`, `${completed}/restart-as-new`, `${orders.invocations[4]}/retry`]) {
+      const { status, text } = await admin(token, `PATCH /invocations/${action}?deployment=${billing.deployment}`);
+      assert.equal(status, 400, `${action}: ${text}`);
+      assert.match(text, reason, action);
+    }
+  }
+  await ok(admin(orders.token, `PATCH /invocations/${waiting}/resume?deployment=${orders.deployment}`));
+});
+
+test("every role that may change a schedule can send back what it has read", async () => {
+  const stored = async () => {
+    const { input, headers } = await ok(admin(ROOT, "GET /schedules/OrdersTick"));
+    return { input, headers };
+  };
+  const earlier = await stored(), masked = await ok(admin(fileToken("deploy"), "GET /schedules/OrdersTick"));
+  assert.deepEqual([masked.input, masked.headers], ["***", { "x-key": "***", "content-type": "application/json" }]);
+  await ok(admin(fileToken("deploy"), "PUT /schedules/OrdersTick", masked));
+  assert.deepEqual(await stored(), earlier);
+  const elsewhere = await admin(fileToken("deploy"), "PUT /schedules/OrdersTick", { ...masked, target: "OrdersCart/a/put" });
+  assert.match(elsewhere.text, /masked value/);
+});
+
+test("a client cannot pose as a schedule or a subscription", async () => {
+  const forged = { "x-perdure-schedule": "OrdersTick", "x-perdure-schedule-time": "now", "kafka.topic": "OrdersTopic",
+    "restate.subscription.id": orders.subscription, "x-other": "passed" };
   const seen = await ok(ingress(orders.token, "POST /OrdersApi/headers", {}, forged));
   assert.deepEqual(Object.keys(forged).filter((name) => name in seen), ["x-other"]);
   assert.equal(seen.authorization, undefined);
@@ -343,5 +371,7 @@ test("a job on everything ends only its team's work, and the audit log says so a
       `orders .*/purge .*${orders.invocations.join('","')}`, 'orders .*"uri":"http.*code=\\*\\*\\*'];
     for (const line of lines) await eventually(log, (text) => new RegExp(`${event} port=admin user=${line}`).test(text));
   }
+  assert.equal((await admin(fileToken("read"), `PATCH /invocations/${orders.invocations[0]}/kill`)).status, 403);
+  await eventually(log, (text) => /audit port=admin user=read .*kill status=403/.test(text));
   assert.doesNotMatch(await log(), new RegExp(`${CREDENTIAL}|${PAYLOAD}`));
 });

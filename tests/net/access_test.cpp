@@ -137,5 +137,18 @@ TEST(Reloadable, SkipsAFileThatIsBeingWrittenAndKeepsItsValueAfterAnError) {
   EXPECT_EQ(*reader.get(), "two");
 }
 
+TEST(Reloadable, WaitsLongerBeforeItBelievesAnEmptyFile) {
+  const TemporaryFolder folder;
+  const std::string path = folder.path() + "/file";
+  std::ofstream(path) << "one";
+  const auto load = [&path] { return std::make_shared<const std::string>(*read_text_file(path)); };
+  const auto value = Reloadable<std::string>::make({path}, load).value();
+  std::ofstream(path) << "";
+  for (int i = 0; i < Reloadable<std::string>::polls_of_empty_file; ++i)
+    ASSERT_FALSE(value->poll().has_value());
+  EXPECT_TRUE(value->poll().has_value());
+  EXPECT_EQ(*value->current(), "");
+}
+
 }  // namespace
 }  // namespace perdure::net::access_test

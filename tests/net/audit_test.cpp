@@ -30,6 +30,11 @@ TEST(Audit, KeepsAFullBatchAndSaysWhatItCutsFromALongerOne) {
 TEST(Audit, NamesWhatAResponseHasStartedOrRemoved) {
   EXPECT_EQ(audited_response(R"({"removed": [{"id": "dp_1", "uri": "http://h/?KEY"}]})"),
             R"({"removed":["dp_1"]})");
+  EXPECT_EQ(
+      audited_response(
+          R"({"succeeded": [{"new_invocation_id": "a"}], "failed": [{"invocation_id": "b"}]})"),
+      R"({"failed":["b"],"succeeded":["a"]})");
+  EXPECT_EQ(audited_response(R"({"succeeded": 0, "failed": 0})"), "-");
   EXPECT_EQ(audited_response(R"({"services": []})"), "-");
 }
 

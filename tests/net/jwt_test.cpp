@@ -83,6 +83,7 @@ TEST(ClaimRules, GrantTheRolesOfEveryLineThatMatches) {
             "invoke:A invoke:B observe:B");
   EXPECT_EQ(roles_for("a.b=true invoke", R"({"a": {"b": true}})"), "invoke:*");
   EXPECT_EQ(roles_for("https://x.test/role=7 invoke", R"({"https://x.test/role": 7})"), "invoke:*");
+  EXPECT_EQ(roles_for("email=*@X.test invoke", R"({"email": "A@x.TEST"})"), "invoke:*");
   EXPECT_EQ(roles_for("scope=call invoke", R"({"scope": "openid call"})"), "invoke:*");
 }
 
