@@ -49,7 +49,7 @@ Result<JwtReader::Holder> JwtReader::check(std::string_view token) {
                                 .keys = published->keys,
                                 .verify_signature = issuer_.verify_signature(),
                                 .now = clock_.wall()}));
-  const auto holder = std::make_shared<const TokenHolder>(TokenHolder{
+  auto holder = std::make_shared<const TokenHolder>(TokenHolder{
       .name = first_text_claim(claims, {"preferred_username", "email", "sub", "client_id"}),
       .roles = {},
       .permissions = cached_rules_->permissions_for(claims),

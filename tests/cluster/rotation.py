@@ -142,8 +142,12 @@ def secret(proven, *accepted):
     return SECRETS[proven] + "\n" + "".join(f"accept {SECRETS[age]}\n" for age in accepted)
 
 
+def metrics_of(node, tls):
+    return request(node.ports["node"], "GET", "/metrics", tls=tls).text
+
+
 def days_left(node, tls):
-    metrics = request(node.ports["node"], "GET", "/metrics", tls=tls).text
+    metrics = metrics_of(node, tls)
     series = re.findall(r'perdure_certificate_expiry_timestamp_seconds\{port="(\w+)",kind="(\w+)"\} (\d+)', metrics)
     return {(port, kind): round((int(expiry) - time.time()) / 86400) for port, kind, expiry in series}
 
@@ -207,8 +211,8 @@ def rotation(binary, folder):
         yield "a node with only the new credentials connects", visitor_connects()
 
         nodes[0].write({"key": old.key})
-        yield "a key that does not match is reported", in_time(lambda: 'reload_failed{port="node",what="certificate"} 1'
-                                                               in request(nodes[0].ports["node"], "GET", "/metrics", tls=tls).text)
+        yield "a key that does not match is reported", \
+            in_time(lambda: 'reload_failed{port="node",what="certificate"} 1' in metrics_of(nodes[0], tls))
         nodes[1].write({"cert": new.expired_certificate()})
         yield "an expired certificate is not loaded", \
             in_time(lambda: log_says(nodes[1], "access.reload.failed", "port=node", "expired at"))
@@ -228,8 +232,8 @@ def rotation(binary, folder):
                     fails(lambda port=port: request(port, "GET", "/health", tls=old.client(new)))
             change = ["cluster", "reconfigure", "--replication", "2", "--node", f"127.0.0.1:{node.ports['node']}",
                       *(f"--tls-{name}={visitor.files / name}" for name in ("cert", "key", "ca")), "--secret-file"]
-            yield f"n{node.number} accepts only the new secret", \
-                [perdure(binary, *change, path)[0] for path in (visitor.files / "secret", f"{folder}/old_secret")] == [0, 1]
+            codes = [perdure(binary, *change, path)[0] for path in (visitor.files / "secret", f"{folder}/old_secret")]
+            yield f"n{node.number} accepts only the new secret", codes == [0, 1]
             yield f"the audit log of n{node.number} has the certificate and the value", \
                 in_time(lambda node=node: log_says(node, "audit port=node", "CN=new", "body=2"))
     finally:

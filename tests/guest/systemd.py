@@ -36,7 +36,8 @@ ready() { until curl -sf -o /dev/null localhost:5122/health/ready; do
 systemctl start perdure
 ready
 getent passwd perdure | grep -q Dynamic
-curl -sf -o /dev/null localhost:9070/kafka-clusters --json '{"name": "kept", "properties": {"bootstrap.servers": "127.0.0.1:1"}}'
+curl -sf -o /dev/null localhost:9070/kafka-clusters \\
+  --json '{"name": "kept", "properties": {"bootstrap.servers": "127.0.0.1:1"}}'
 dpkg --install --force-depends /root/perdure.deb 2>/dev/null
 systemctl restart perdure
 ready
@@ -73,7 +74,8 @@ def add_files(root, build, package):
     guest.install_program(build / "perdure", root)
     (root / "usr/bin/perdure").rename(root / "usr/bin/earlier-perdure")
     # No package's script has run, so these are missing.
-    files = {"etc/passwd": "root:x:0:0::/root:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n", "etc/group": "root:x:0:\n",
+    files = {"etc/passwd": "root:x:0:0::/root:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n",
+             "etc/group": "root:x:0:\n",
              "etc/nsswitch.conf": "passwd: files systemd\ngroup: files systemd\nhosts: files\n",
              "etc/hosts": "127.0.0.1 localhost\n", "etc/machine-id": "", "var/lib/dpkg/status": "", "tmp/.keep": "",
              "usr/lib/systemd/system/perdure.service": EARLIER_UNIT, "etc/systemd/system/test.service": TEST_UNIT,
