@@ -147,18 +147,24 @@ def loglet_cannot_be_sealed(binary, folder):
         members = []
 
         def has_lost_two_of_three():
-            """On a busy machine, a loglet may avoid the worker's slow disk, or be replaced just now."""
+            """On a busy machine, a loglet may be replaced just now. It may also avoid the worker, or have a
+            fourth node for one that seemed away, and then stays so until a new leader opens another."""
             start_all(members)
             members.clear()
-            nodeset = nodesets(worker)[0]
-            if len(nodeset) != 3 or 1 not in nodeset:
+            suitable = [(log, each) for log, each in enumerate(nodesets(worker)) if len(each) == 3 and 1 in each]
+            if not suitable:
+                worker.stop()
+                worker.start()
+                wait_until(lambda: partitions("leader") == 4 and all(len(each) >= 3 for each in nodesets(worker)),
+                           PATIENT, "new loglets")
                 return False
+            log, nodeset = suitable[0]
             members.extend(site.nodes[member - 1] for member in nodeset - {1})
             for node in members:  # Otherwise the leader could replace the loglet between two deaths.
                 node.process.send_signal(signal.SIGSTOP)
             for node in members:
                 node.kill()
-            return nodesets(worker)[0] == nodeset
+            return nodesets(worker)[log] == nodeset
 
         wait_until(has_lost_two_of_three, PATIENT, "a loglet loses two of its three nodes")
         wait_until(lambda: partitions("stalled"), PATIENT, "a metric shows the seal that waits")

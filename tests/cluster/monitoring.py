@@ -15,6 +15,7 @@ from cluster_verbs import Operator, in_time, three_nodes
 from load import register
 from processes import Node, start_all
 from service import Handler, Server, Service
+from tls import Authority
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 HANDLER = 'service="Counter",handler="add"'
@@ -84,6 +85,26 @@ def unknown_in(path, exported):
             yield name + selector
 
 
+def series_with_credentials(binary, folder):
+    """Those of a server with a certificate and an issuer. A build without cjose has no issuer."""
+    _, certificate, _, key, *_ = Authority(folder, "authority").issue("server")
+    roles = pathlib.Path(folder, "roles")
+    roles.write_text("sub=* observe\n")
+    node = Node(binary, folder, 2, ["--ingress-tls-cert", certificate, "--ingress-tls-key", key, "--oidc-issuer",
+                                    "http://127.0.0.1:1", "--oidc-audience", "a", "--oidc-roles-file", str(roles)])
+    try:
+        node.start()
+        return list(samples(node))
+    except RuntimeError as error:
+        if "without the library cjose" not in str(error):
+            raise
+        del node.arguments[4:]
+        node.start()
+        return [*samples(node), "perdure_oidc_fetch_failing"]
+    finally:
+        node.kill()
+
+
 def single_server(binary, folder):
     node = Node(binary, folder, 1, ["--snapshot-destination", pathlib.Path(folder, "bucket").as_uri(),
                                     "--checkpoint-every", "1s", "--retry-initial-interval", "50ms"])
@@ -102,11 +123,12 @@ def single_server(binary, folder):
         yield "a registered handler has series at zero", \
             fresh[f"perdure_invocation_duration_seconds_count{{{HANDLER}}}"] == 0 and \
             fresh[f'perdure_invocations_completed_total{{{HANDLER},outcome="failure"}}'] == 0
+        with_credentials = series_with_credentials(binary, folder)
         for path in [ROOT / "deploy/grafana/perdure.json", ROOT / "deploy/prometheus/alerts.yml",
                      *ROOT.glob("docs/user/*.md")]:
             # These gauges are declared, but have series only for a subscription or a backlog.
             declared = [name for name in types if name.startswith(("perdure_kafka_", "perdure_backlog_in_memory"))]
-            unknown = list(unknown_in(path, [*fresh, *declared]))
+            unknown = list(unknown_in(path, [*fresh, *declared, *with_credentials]))
             yield f"{path.name} names only exported metrics and labels: {unknown}", not unknown
 
         for key in range(10):
