@@ -218,6 +218,7 @@ add_test(NAME sim/arguments COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/te
 add_test(NAME sim/explanations COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/sim/explanations.py $<TARGET_FILE:perdure-sim>)
 add_test(NAME sim/sweeps COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/sim/sweeps.py $<TARGET_FILE:perdure-sim>)
 add_test(NAME sim/saved_files COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/sim/saved_files.py $<TARGET_FILE:perdure-sim>)
+set_tests_properties(cluster/arguments PROPERTIES TIMEOUT 1200)  # It starts about a thousand processes in turn.
 set_tests_properties(cluster/names PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(cluster/shards PROPERTIES ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/compat)
 add_test(NAME cluster/cluster_of_five
