@@ -71,9 +71,9 @@ class Journals final : public HandlerWatch {
   void lives_again(std::string service) { lives_again_.insert(std::move(service)); }
   // The same of one name.  An attempt of its first life may reach a handler after its second.
   void will_be_purged(std::string_view invocation) { many_lives_.emplace(invocation); }
-  // "Counter/k1/add" may not begin earlier than that.
   // How much earlier than not_before() says a handler may begin at the moment.
   void allow_early_starts(std::function<Nanos()> allowance) { allowance_ = std::move(allowance); }
+  // "Counter/k1/add" may not begin earlier than that.
   void not_before(std::string handler, Nanos earliest) {
     earliest_.emplace(std::move(handler), earliest);
   }
