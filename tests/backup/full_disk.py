@@ -236,7 +236,9 @@ def one_stays_down(binary, folder):
         nodes[2].kill()
         for _ in range(150):
             wait_until(lambda: echo(nodes[0], 1_000_000)[0] == 200, PATIENT, "the log outgrows the disks")
-        yield "the absent node is replaced before its time", log_says(nodes[0], "node.overdue", "name=n3")
+        # The controller's verdict ends the shortage, perhaps before the other node has learned of it.
+        yield ("the absent node is replaced before its time",
+               any(log_says(node, "node.overdue", "name=n3") for node in nodes[:2]))
         wait_until(lambda: serves_all_keys(nodes[1]), PATIENT, "every key is served")
 
 
