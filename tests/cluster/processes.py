@@ -10,6 +10,11 @@ from concurrent.futures import ThreadPoolExecutor
 from ports import free_port
 
 
+def serve_command(binary, folder, number, ports):
+    addresses = [word for kind, port in ports.items() for word in (f"--{kind}", f"127.0.0.1:{port}")]
+    return [binary, "serve", "--data-dir", folder, "--node-name", f"n{number}", *addresses]
+
+
 class Node:
     """One perdure process and its data directory; the process may come and go."""
 
@@ -41,10 +46,8 @@ class Node:
         self.wait_ready(within)
 
     def launch(self):
-        command = [self.binary, "serve", "--data-dir", self.folder, "--node-name", f"n{self.number}",
-                   "--partitions", str(self.partitions), "--shards", str(self.shards)]
-        for kind, port in self.ports.items():
-            command += [f"--{kind}", f"127.0.0.1:{port}"]
+        command = serve_command(self.binary, self.folder, self.number, self.ports)
+        command += ["--partitions", str(self.partitions), "--shards", str(self.shards)]
         self.process = subprocess.Popen(command + self.arguments, stdout=subprocess.PIPE,
                                         stderr=self._log, env=self.environment, start_new_session=True)
         self.starts += 1

@@ -16,7 +16,7 @@ from service import Service
 
 
 class Authority:
-    """As docs/user/cluster.md makes one."""
+    """As docs/user/security.md makes one."""
 
     def __init__(self, folder, name):
         self.folder = os.path.join(folder, name)

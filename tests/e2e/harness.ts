@@ -142,3 +142,15 @@ export class World {
     rmSync(this.folder, { recursive: true, force: true });
   }
 }
+
+/** Runs a server with these arguments until it exits, or stops it once it is ready. */
+export async function tryToServe(args: string[], env: Record<string, string> = {}): Promise<{ code: number | null; text: string }> {
+  const process_ = spawn(process.env.PERDURE!, ["serve", ...args], { env: { ...process.env, ...env } });
+  let text = "";
+  process_.stdout.on("data", (bytes) => (text += bytes) && /^ready /m.test(text) && process_.kill());
+  process_.stderr.on("data", (bytes) => (text += bytes));
+  const timer = setTimeout(() => process_.kill("SIGKILL"), 60_000);
+  const code = await new Promise<number | null>((ended) => process_.once("close", ended));
+  clearTimeout(timer);
+  return { code, text };
+}

@@ -1,25 +1,13 @@
 // What the server refuses, and what it survives: each with words that help.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
 import { createServer, Server } from "node:http";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { eventually, World } from "./harness.ts";
+import { eventually, tryToServe as run, World } from "./harness.ts";
 
 let world: World;
 
-// Until it ends, or says that it is ready; then it is stopped.
-async function run(args: string[], env: Record<string, string> = {}): Promise<{ code: number | null; text: string }> {
-  const process_ = spawn(process.env.PERDURE!, ["serve", ...args], { env: { ...process.env, ...env } });
-  let text = "";
-  process_.stdout.on("data", (bytes) => (text += bytes) && /^ready /m.test(text) && process_.kill());
-  process_.stderr.on("data", (bytes) => (text += bytes));
-  const timer = setTimeout(() => process_.kill("SIGKILL"), 60_000);
-  const code = await new Promise<number | null>((ended) => process_.once("close", ended));
-  clearTimeout(timer);
-  return { code, text };
-}
 const somewhere = (name: string) => ["--data-dir", join(world.folder, name), "--ingress", "127.0.0.1:0",
   "--admin", "127.0.0.1:0", "--node", "127.0.0.1:0"];
 

@@ -10,8 +10,10 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "cluster"))
+sys.path += [str(Path(__file__).resolve().parents[1] / name) for name in ("backup", "cluster", "migration")]
 from ports import free_port
+from processes import Node
+from restate_server import RestateServer
 
 E2E = Path(__file__).resolve().parents[1] / "e2e"
 HOST = "127.0.0.1"
@@ -83,27 +85,16 @@ def services(folder: Path) -> Iterator[int]:
 
 @contextlib.contextmanager
 def perdure(binary: str, folder: Path) -> Iterator[Server]:
-    ingress, admin, node = free_port(), free_port(), free_port()
-    command = [binary, "serve", "--data-dir", str(folder / "perdure"), "--ingress", f"{HOST}:{ingress}",
-               "--admin", f"{HOST}:{admin}", "--node", f"{HOST}:{node}"]
-    with process(command, {}, folder / "perdure.log"):
-        yield Server(ingress, admin)
+    node = Node(binary, str(folder), 1)
+    node.shards = 2
+    try:
+        node.start(START_SECONDS)
+        yield Server(node.ports["ingress"], node.ports["admin"])
+    finally:
+        node.kill()
 
 
 @contextlib.contextmanager
 def restate(binary: str, folder: Path) -> Iterator[Server]:
-    ingress, admin, node = free_port(), free_port(), free_port()
-    environment = {
-        "RESTATE_BASE_DIR": str(folder / "restate"),
-        "RESTATE_NODE_NAME": "n1",
-        "RESTATE_LISTEN_MODE": "tcp",
-        "RESTATE_BIND_ADDRESS": f"{HOST}:{node}",
-        "RESTATE_ADVERTISED_ADDRESS": f"http://{HOST}:{node}",
-        "RESTATE_INGRESS__BIND_ADDRESS": f"{HOST}:{ingress}",
-        "RESTATE_ADMIN__BIND_ADDRESS": f"{HOST}:{admin}",
-        "RESTATE_DEFAULT_NUM_PARTITIONS": "2",
-        "RESTATE_DISABLE_TELEMETRY": "true",
-        "RESTATE_LOG_FILTER": "warn",
-    }
-    with process([binary], environment, folder / "restate.log"):
-        yield Server(ingress, admin)
+    with RestateServer(binary, str(folder), DEFAULT_NUM_PARTITIONS="2") as node:
+        yield Server(node.ports["ingress"], node.ports["admin"])

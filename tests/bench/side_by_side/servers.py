@@ -8,8 +8,12 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import time
+
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "cluster"))
+from processes import serve_command
 
 DATA = os.environ.get("BENCH_DATA", os.path.join(tempfile.gettempdir(), "bench-data"))
 LOCK = os.path.join(tempfile.gettempdir(), "bench.lock")
@@ -56,9 +60,11 @@ class Server:
         self.began = self.began_wall = 0.0
         self.healthy_ms = self.first_answer_ms = 0.0
 
+    def ports(self):
+        return {kind: 23100 + 10 * self.number + at for at, kind in enumerate(("ingress", "admin", "node"))}
+
     def address(self, kind):
-        port = 23100 + 10 * self.number + ("ingress", "admin", "node").index(kind)
-        return f"127.0.0.1:{port}"
+        return f"127.0.0.1:{self.ports()[kind]}"
 
     def start(self, fresh=True):
         if fresh:
@@ -71,11 +77,8 @@ class Server:
                                             stderr=log, start_new_session=True)
 
     def _perdure(self):
-        command = [os.environ[f"BENCH_{self.kind.upper()}"], "serve",
-                   "--data-dir", self.folder, "--log-level", "warn",
-                   "--node-name", f"n{self.number}"]
-        for kind in ("ingress", "admin", "node"):
-            command += [f"--{kind}", self.address(kind)]
+        command = serve_command(os.environ[f"BENCH_{self.kind.upper()}"], self.folder, self.number, self.ports())
+        command += ["--log-level", "warn"]
         if self.peers:
             first = self.peers[0]
             command += ["--replication", "2"] if first is self else ["--join", first.address("node")]

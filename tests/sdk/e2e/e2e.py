@@ -18,6 +18,9 @@ import urllib.error
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "cluster"))
+from processes import Node
+
 
 class World:
     """A server and an endpoint, on ports that were free."""
@@ -26,12 +29,11 @@ class World:
         self.handlers, self.mode, self.folder = handlers, mode, folder
         self.marks_file = folder / "marks"
         self.marks_file.touch()
-        self.server, ready = start(
-            [perdure, "serve", "--data-dir", folder / "data", "--ingress", "127.0.0.1:0",
-             "--admin", "127.0.0.1:0", "--node", "127.0.0.1:0",
-             "--retry-initial-interval", "50ms"], folder / "server.log")
-        parts = dict(part.split("=") for part in ready.split()[1:])
-        self.ingress, self.admin = parts["ingress"], parts["admin"]
+        node = Node(str(perdure), folder, 1, ["--retry-initial-interval", "50ms"])
+        node.shards = 2
+        node.start()
+        self.server = node.process
+        self.ingress, self.admin = (f"127.0.0.1:{node.ports[kind]}" for kind in ("ingress", "admin"))
         self.endpoint, ready = self.start_endpoint("127.0.0.1:0")
         self.address = ready.split()[1]
         status, body = ask("POST", f"http://{self.admin}/deployments", {"uri": f"http://{self.address}"})
@@ -225,7 +227,7 @@ def run(perdure, handlers, name, mode):
             failed += 1
             print(f"{name}: handlers and server ended with {codes}")
         if failed:
-            for log in ("handlers.log", "server.log"):
+            for log in ("handlers.log", "n1.log"):
                 print((pathlib.Path(folder) / log).read_text()[-3000:])
     return passed, failed
 
