@@ -102,6 +102,15 @@ ordered_json operation_of(const Row& row) {
   return operation;
 }
 
+// engine/ops serves this route, so it is not among the rows.
+constexpr Row series_row = {
+    "GET",
+    "/console/series",
+    nullptr,
+    "get_series",
+    "Get the recent history of invocations in the whole cluster, for a window of 1m to 24h.",
+    {.query = "window text", .reply = "SeriesResponse", .statuses = "200 400"}};
+
 std::string lower(std::string_view method) {
   std::string text(method);
   for (char& c : text) c = static_cast<char>(c | 0x20);
@@ -120,6 +129,7 @@ MaybeReply get_openapi(Call& call) {
   for (const Row& row : rows()) {
     document["paths"][std::string(row.path)][lower(row.method)] = operation_of(row);
   }
+  document["paths"][std::string(series_row.path)]["get"] = operation_of(series_row);
   for (const Shape& shape : shapes()) {
     document["components"]["schemas"][std::string(shape.name)] = schema_of(shape);
   }

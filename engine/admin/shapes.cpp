@@ -131,6 +131,11 @@ constexpr Shape all_shapes[] = {
     {"ScheduleCatchUp", "all | latest | none"},
     {"ScheduleOverlap", "allow | skip | queue"},
     {"ScheduleRun", "invocation_id! text, time! text"},
+    {"SeriesPoint",
+     "at! number, span_ms! number, completed! number, failed! number, attempts_failed! number, "
+     "p50_ms? number, p99_ms? number, backlog! number"},
+    {"SeriesResponse",
+     "step_ms! number, window_ms! number, nodes_missing! [number], points! [SeriesPoint]"},
     {"ServiceMetadata",
      "name! text, ty! ServiceType, handlers! [HandlerMetadata], documentation? text, "
      "metadata? {text}, deployment_id! text, revision! number, public? bool, "

@@ -127,7 +127,7 @@ def every_route(binary, folder):
         paths = paths_of(request(admin, "GET", "/openapi", token=TOKENS["read"]))
         yield "the admin API lists its routes", {"/deployments", "/query"} <= set(paths)
         paths += ["/v3/deployments", "/v3/query", "/v3/health", "/health/../services", "/new", "/", "/ui/", "/ui/x",
-                  "/uix", "/console/session", "/console/cluster", "/console/series", "/console/call/Counter/x/add",
+                  "/uix", "/console/session", "/console/cluster", "/console/call/Counter/x/add",
                   "/console/sign-in"]
         wrong = walk(admin, paths, at_admin)
         yield f"every admin route needs its role, but not {wrong[:5]}", not wrong

@@ -200,7 +200,7 @@ test("a team can neither see nor change the other's work on any admin route", as
         }
       }
     }
-    for (const request of ["GET /console/cluster", "GET /console/series", `POST /console/call/${victim.name}Api/fail`])
+    for (const request of ["GET /console/cluster", `POST /console/call/${victim.name}Api/fail`])
       assert.equal((await admin(own.token, request)).status, 403, request);
     for (const invocationId of victim.invocations) {
       const lookup = await admin(own.token, "POST /console/call/restate/output", { target: "invocation", invocationId });
