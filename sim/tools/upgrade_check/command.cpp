@@ -184,7 +184,7 @@ void add_command() {
        .details =
            "It lists the invocations that would break if the new code took them over. No run\n"
            "closure executes, and the server is only queried. Code outside of closures does\n"
-           "execute, as in any replay. RESTATE_AUTH_TOKEN may hold a token with the role 'read'.",
+           "execute, as in any replay. RESTATE_AUTH_TOKEN may hold a token with the role 'admin'.",
        .examples = "  perdure-sim check-upgrade --from http://prod:9070 --run \"node new.js\"\n"
                    "  perdure-sim check-upgrade --from http://prod:9070 --save journals\n"
                    "  perdure-sim check-upgrade --from journals --endpoint http://127.0.0.1:9080"});

@@ -88,7 +88,7 @@ Result<json> ServerReader::select(const std::string& sql) {
                                        has_message ? body["message"].get<std::string>()
                                                    : service_test::printable(response->body, 200));
   if (status == 401 || status == 403) {
-    return error(Code::failed, said + "; set RESTATE_AUTH_TOKEN to a token with the role 'read'");
+    return error(Code::failed, said + "; set RESTATE_AUTH_TOKEN to a token with the role 'admin'");
   }
   return error(status == 413 ? Code::full : Code::failed, said);
 }
