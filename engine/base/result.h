@@ -23,6 +23,7 @@ enum class Code {
   timed_out,        // the deadline passed first: what was asked may still happen
   cancelled,        // our own caller no longer wants it: unwind, touch nothing
   failed,           // a disk or a peer broke: what was asked may or may not have happened
+  overloaded,       // Too much work is waiting. Nothing was done, and the client should back off.
 };
 
 std::string_view name_of(Code);
@@ -56,6 +57,7 @@ inline std::string_view name_of(Code code) {
     case Code::timed_out: return "timed_out";
     case Code::cancelled: return "cancelled";
     case Code::failed: return "failed";
+    case Code::overloaded: return "overloaded";
   }
   return "?";
 }

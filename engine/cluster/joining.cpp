@@ -58,6 +58,7 @@ Code code_of(int status) {
 struct Reply {
   int status = 0;
   std::string body;
+  std::string node_address;  // see node_address_header
 };
 
 // Of the node port at that address.  Errors: as Peers::call.
@@ -69,11 +70,14 @@ Result<Reply> say(io::World& world, io::Request request, std::string_view body) 
   call->finish();
   TRY(response, call->response(deadline));
   TRY(answer, whole_body(*call, deadline));
-  return Reply{.status = response.status, .body = std::move(answer)};
+  const std::string* const own = io::find_header(response.headers, node_address_header);
+  return Reply{
+      .status = response.status, .body = std::move(answer), .node_address = own ? *own : ""};
 }
 
+// Sets `has_that_address` if the node that replied names `address` as its own.
 Result<JoinAnswer> ask(io::World& world, const JoinOptions& options, const std::string& address,
-                       const std::string& question) {
+                       const std::string& question, bool& has_that_address) {
   io::Request request{.method = "POST",
                       .target = std::string(join_path),
                       .authority = address,
@@ -86,15 +90,15 @@ Result<JoinAnswer> ask(io::World& world, const JoinOptions& options, const std::
     const Code code = reply.error().code;
     return fail(code == Code::not_found ? Code::failed : code, reply.error().detail);
   }
+  has_that_address = reply->node_address == address;
   if (reply->status != 200) return fail(code_of(reply->status), reply->body);
   return wire::decode<JoinAnswer>(reply->body);
 }
 
-JoinReply reply_of(const Error& why, const std::string& address) {
+JoinReply reply_of(const Error& why, bool has_that_address) {
   if (why.code == Code::failed || why.code == Code::timed_out) return JoinReply::silent;
   if (why.code != Code::not_found) return JoinReply::member;
-  return why.detail.contains(no_cluster_at(address).detail) ? JoinReply::no_cluster
-                                                            : JoinReply::no_cluster_unverified;
+  return has_that_address ? JoinReply::no_cluster : JoinReply::no_cluster_unverified;
 }
 
 // The outcome of asking each address once, if none admitted this node.
@@ -110,7 +114,8 @@ Result<JoinAnswer> ask_all(io::World& world, const JoinOptions& options, const F
                            std::map<std::string, std::string>& logged, JoinRound& round) {
   for (const std::string& address : options.join) {
     if (address == own_address) continue;  // we are no cluster yet
-    Result<JoinAnswer> answer = ask(world, options, address, question);
+    bool has_that_address = false;
+    Result<JoinAnswer> answer = ask(world, options, address, question, has_that_address);
     if (answer) return answer;
     const Error& why = answer.error();
     if (why.code == Code::cancelled) return answer;
@@ -121,7 +126,7 @@ Result<JoinAnswer> ask_all(io::World& world, const JoinOptions& options, const F
     const Error refused{why.code, address + " rejected this node's request to join: " + why.detail};
     if (why.code == Code::invalid) return std::unexpected(refused);
     if (why.code == Code::conflict) round.conflict = refused;
-    round.replies.push_back(reply_of(why, address));
+    round.replies.push_back(reply_of(why, has_that_address));
     if (founding.is_missing(round.replies.back())) {
       round.missing += (round.missing.empty() ? "" : " ") + address;
     }

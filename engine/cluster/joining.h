@@ -54,7 +54,9 @@ struct JoinAnswer {
 Result<JoinAnswer> join(io::World&, const JoinOptions&, const membership::NodeEntry& process,
                         const bool& told_to_begin);
 
-// What a node that is in no cluster replies to a request to join.
+// What a node that is in no cluster replies to a request to join. The reply names the node's
+// address in this header, and also in the message, which is where releases before 0.4.0 read it.
+inline constexpr std::string_view node_address_header = "x-perdure-node-address";
 Error no_cluster_at(const std::string& own_address);
 
 // Which node its port at that address says that it is: nothing to rely on, the handshake of links

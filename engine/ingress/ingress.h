@@ -94,9 +94,9 @@ struct Admitted {
 };
 
 // The error of a leader that lacks the memory for a new invocation. The ingress answers 429 at
-// once. It knows the error by this text, so that an older release on another node simply retries.
+// once. A release before 0.4.0 reads this code as `failed`, and retries.
 inline Error overloaded() {
-  return {Code::retry_later,
+  return {Code::overloaded,
           "too many invocations are waiting or running: the request was not accepted, it is safe "
           "to retry it"};
 }
@@ -116,7 +116,7 @@ class Partitions {
  public:
   virtual ~Partitions() = default;
   // Parks until the record is committed and applied.  A record may be submitted any
-  // number of times.  Errors: retry_later, retry_elsewhere: not in the log;
+  // number of times.  Errors: retry_later, retry_elsewhere, overloaded: not in the log;
   // timed_out, failed: perhaps in the log; cancelled; invalid (too large).
   virtual Result<Admitted> submit(const Submission&, Instant deadline) = 0;
   // Parks until it has ended.  Errors: not_found; timed_out; retry_*, failed: ask again.

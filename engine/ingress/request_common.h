@@ -24,12 +24,11 @@ inline Reply unknown_invocation() {
 
 inline bool is_worth_retrying(Code code) {
   return code == Code::retry_later || code == Code::retry_elsewhere || code == Code::fenced ||
-         code == Code::full || code == Code::timed_out || code == Code::failed;
+         code == Code::full || code == Code::timed_out || code == Code::failed ||
+         code == Code::overloaded;
 }
 
-inline bool is_overload(const Error& error) {
-  return error.detail.starts_with(overloaded().detail);
-}
+inline bool is_overload(const Error& error) { return error.code == Code::overloaded; }
 
 // Returns a header's value as UTF-8, which is all that SDKs can read.
 std::string header_text(std::string_view value);

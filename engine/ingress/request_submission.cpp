@@ -14,7 +14,8 @@ namespace {
 
 // After these nothing of the submission can be in the log.
 bool is_surely_refused(Code code) {
-  return code == Code::retry_later || code == Code::retry_elsewhere || code == Code::full;
+  return code == Code::retry_later || code == Code::retry_elsewhere || code == Code::full ||
+         code == Code::overloaded;
 }
 
 std::unexpected<Error> unknown_outcome() {

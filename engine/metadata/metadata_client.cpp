@@ -18,6 +18,7 @@ bool goes_on(Code code) {
   switch (code) {
     case Code::retry_later:
     case Code::retry_elsewhere:
+    case Code::overloaded:
     case Code::timed_out:
     case Code::not_found:  // no such node to be reached
     case Code::failed: return true;

@@ -114,7 +114,8 @@ Result<void> open_node_port(Shard::Rooms& r) {
           .liveness = [&r] { return probe_liveness(r); },
           .readiness = [&r] { return probe_readiness(r); },
           .safety = [&r] { return probe_safety(r); },
-          .check_dispensable = [&r](NodeId node) { return check_dispensable(r, node); }});
+          .check_dispensable = [&r](NodeId node) { return check_dispensable(r, node); },
+          .own_address = [&r] { return entry_of(r).address; }});
   TRY(server, open_port(r, Port::node, r.options.node_address,
                         [&r](io::Exchange& e) { r.operations->serve(e); }));
   r.node_server = std::move(server);

@@ -44,12 +44,14 @@ int status_of(Code code) {
   }
 }
 
-void refuse(io::Exchange& exchange, const Error& why) {
+void refuse(io::Exchange& exchange, const Error& why, const io::Headers& headers = {}) {
   std::string text = "{\"code\":";
   wire::append_json(text, name_of(why.code));
   text += ",\"message\":";
   wire::append_json(text, why.detail);
-  exchange.respond(head(status_of(why.code), "application/json"), text + "}\n");
+  io::Response response = head(status_of(why.code), "application/json");
+  response.headers.insert(response.headers.end(), headers.begin(), headers.end());
+  exchange.respond(response, text + "}\n");
 }
 
 void answer(io::Exchange& exchange, const Result<std::string>& json) {
@@ -142,6 +144,10 @@ void Operations::serve_change(io::Exchange& exchange, const std::string& path) {
     return refuse(exchange, admitted.error());
   }
   const Result<std::string> answer = change(path, *body);
+  if (!answer && path == cluster::join_path && sources_.own_address) {
+    return refuse(exchange, answer.error(),
+                  {{std::string(cluster::node_address_header), sources_.own_address()}});
+  }
   if (!answer) return refuse(exchange, answer.error());
   exchange.respond(
       head(200, path == cluster::join_path ? "application/octet-stream" : "application/json"),

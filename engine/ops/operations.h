@@ -64,6 +64,7 @@ class Operations {
     std::function<Reasons()> liveness = {}, readiness = {}, safety = {};
     // Error: conflict, naming what the node may hold the last copy of.
     std::function<Result<void>(NodeId)> check_dispensable = {};
+    std::function<std::string()> own_address = {};  // as the other nodes reach this one
   };
   Operations(io::World& world, Sources sources) : world_(world), sources_(std::move(sources)) {}
 

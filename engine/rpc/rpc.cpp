@@ -41,7 +41,7 @@ std::string frame(Kind kind, std::uint64_t question, std::uint8_t what, std::str
 // fiber that hears it, so that it ends, and of nobody else's.
 Code code_of(std::uint8_t raw) {
   const auto code = static_cast<Code>(raw);
-  const bool known = raw <= static_cast<std::uint8_t>(Code::failed);
+  const bool known = raw <= static_cast<std::uint8_t>(Code::overloaded);
   return known && code != Code::cancelled ? code : Code::failed;
 }
 
