@@ -24,9 +24,13 @@ def programs(release: Release) -> Files:
 
 
 @functools.cache
+def linked_packages(release: Release) -> set[str]:
+    return {package for program in PROGRAMS for package in portable.linked_packages(release, program)}
+
+
+@functools.cache
 def license_files(*releases: Release) -> Files:
-    linked = {release: {package for program in PROGRAMS for package in portable.linked_packages(release, program)}
-              for release in releases}
+    linked = {release: linked_packages(release) for release in releases}
     return {"LICENSE": licenses.own_license(), "THIRD-PARTY-LICENSES.txt": licenses.notices(linked)}
 
 

@@ -1,4 +1,5 @@
 """The notices of the third-party code that is compiled into the programs."""
+import functools
 import re
 from collections.abc import Collection, Mapping
 from pathlib import Path
@@ -24,17 +25,28 @@ def _section(title: str, text: str) -> str:
     return f"\n{'=' * 100}\n{title}\n{'=' * 100}\n\n{text.strip()}\n"
 
 
-def _console_notices() -> str:
+@functools.cache
+def console_notices() -> str:
     """Return what the server serves as /ui/licenses.txt."""
     script = """import { bundle } from "./ui/scripts/bundle.mjs";
                 process.stdout.write((await bundle({ development: false })).get("licenses.txt"));"""
-    return _section("The web console's npm packages", run("node", "--input-type=module", "-e", script, cwd=ROOT))
+    return run("node", "--input-type=module", "-e", script, cwd=ROOT)
+
+
+def debian_sources(linked_packages: Mapping[Release, Collection[str]]) -> dict[str, Path]:
+    """Return the copyright file of each source package in these releases, by NAME=VERSION."""
+    return dict(source_of(release, package) for release, linked in linked_packages.items()
+                for package in sorted({*HEADER_PACKAGES, *linked}))
+
+
+def own_mimalloc_version(build: Path) -> str | None:
+    """Return None if the build uses the system's mimalloc; see cmake/mimalloc.cmake."""
+    return (build / "mimalloc/version").read_text().strip() if (build / "mimalloc/source").exists() else None
 
 
 def notices(linked_packages: Mapping[Release, Collection[str]]) -> bytes:
     """Return the notices of an artifact with these releases. A release that is linked dynamically has no packages."""
-    by_source = dict(source_of(release, package) for release, linked in linked_packages.items()
-                     for package in sorted({*HEADER_PACKAGES, *linked}))
+    by_source = debian_sources(linked_packages)
     text = "".join(_section(source, notice.read_text()) for source, notice in sorted(by_source.items()))
     build = next(iter(linked_packages)).build
     # Debian's notices refer to files for the texts of the common licences.
@@ -43,11 +55,11 @@ def notices(linked_packages: Mapping[Release, Collection[str]]) -> bytes:
         if path.exists():
             text += _section(str(path), path.read_text())
     text += _section("librdkafka", (build / "librdkafka/LICENSES.txt").read_text())
-    if (mimalloc := build / "mimalloc/source").exists():  # see cmake/mimalloc.cmake
-        version = (mimalloc.parent / "version").read_text().strip()
-        text += _section(f"mimalloc {version}", (mimalloc / "LICENSE").read_text())
+    if version := own_mimalloc_version(build):
+        text += _section(f"mimalloc {version}", (build / "mimalloc/source/LICENSE").read_text())
+    text += _section("The web console's npm packages", console_notices())
     linking = STATIC_LINKING if any(linked_packages.values()) else ""
-    return (INTRODUCTION + linking + text + _console_notices()).encode()
+    return (INTRODUCTION + linking + text).encode()
 
 
 def own_license() -> bytes:

@@ -1,4 +1,6 @@
-"""Build release artifacts from build/release and build/arm64 into build/package, and list them in SHA256SUMS.
+"""Build release artifacts from build/release and build/arm64 into build/package.
+
+Each gets a software bill of materials, and SHA256SUMS lists all files.
 
 Standard output has the paths of the artifacts that were named. If none was, all are built, and it has
 the path of the Debian package: sudo apt install "$(./dev package)"
@@ -16,6 +18,7 @@ from debian import debian_package
 from image import image, image_root
 from optimize import optimized_server
 from release import ARM64, ROOT, PackagingError, Release, own_architecture, say
+from sbom import write_sbom
 
 # Each takes the release of this machine's architecture, followed by the one for arm64 if that is another.
 ARTIFACTS: dict[str, Callable[[list[Release], Path], Path]] = {
@@ -35,6 +38,13 @@ def needs_cross_build(kinds: list[str]) -> bool:
     return own_architecture() != ARM64 and not WITH_ARM64.isdisjoint(kinds)
 
 
+def sbom_of(kind: str, artifact: Path, releases: list[Release]) -> Path:
+    if kind.endswith("-arm64"):
+        return write_sbom(artifact, releases[-1:])
+    return write_sbom(artifact, releases if kind in WITH_ARM64 else releases[:1],
+                      ["ca-certificates"] if kind == "image" else [])
+
+
 def build_artifacts(kinds: list[str], out: Path) -> dict[str, Path]:
     releases = [Release.of(ROOT / "build/release")]
     if needs_cross_build(kinds):
@@ -46,7 +56,8 @@ def build_artifacts(kinds: list[str], out: Path) -> dict[str, Path]:
     for kind in kinds:
         say(f"== {kind}")
         paths[kind] = KINDS[kind](releases, out)
-    files = sorted({path for path in paths.values() if path.is_file()})
+    files = sorted({file for kind, path in paths.items() if path.is_file()
+                    for file in (path, sbom_of(kind, path, releases))})
     (out / "SHA256SUMS").write_text(
         "".join(f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}\n" for path in files))
     say("\n".join(f"{path.stat().st_size / 1e6:6.1f} MB  {path.relative_to(ROOT)}" for path in files))

@@ -2,7 +2,7 @@
 
     check.py CACHE_DIR [CHECK...]
 
-The first run fills CACHE_DIR with three root file systems, three programs from conda-forge, and the first
+The first run fills CACHE_DIR with three root file systems, four programs from conda-forge, and the first
 release's Debian package, which it builds. Each check then runs in namespaces of its own, with no
 network beyond the loopback interface.
 """
@@ -22,7 +22,7 @@ from support import ROOT, Place, cache_packages_of_the_readme, run
 
 CHECKS = {check.__name__: check for module in (tarball, packages, containers, arm64) for check in module.CHECKS}
 FIRST_RELEASE = ROOT / "build/nightly/releases/82e8e19"
-TOOLS = ("actionlint", "docker-compose", "seaweedfs=4.18")
+TOOLS = ("actionlint", "docker-compose", "seaweedfs=4.18", "syft")
 
 
 def bootstrap(root, *options):

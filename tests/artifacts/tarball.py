@@ -35,7 +35,7 @@ def debian_11(place):
 
 
 def checksums_and_licences(place):
-    assert len(run("sha256sum", "--check", "SHA256SUMS", cwd=PACKAGES).splitlines()) == 7
+    assert len(run("sha256sum", "--check", "SHA256SUMS", cwd=PACKAGES).splitlines()) == 14
     gcc = f"gcc-{run('g++', '-dumpversion').strip()}"
     for machine, compiler in (("x86_64", gcc), ("aarch64", f"{gcc}-cross")):
         notices = (unpack(place.scratch, machine) / "share/doc/perdure/THIRD-PARTY-LICENSES.txt").read_text()
@@ -43,6 +43,21 @@ def checksums_and_licences(place):
             assert f"\n{source}=" in notices, (machine, source)
         assert re.findall(r"^mimalloc[= ](\d+)\.", notices, re.MULTILINE) == ["2"], "Debian 13's is an alpha release"
         assert "GNU LESSER GENERAL PUBLIC LICENSE" in notices
+
+
+def bills_of_materials(place):
+    """Syft, a consumer of such files, must find the libraries in each."""
+    listed = dict(line.split()[::-1] for line in (PACKAGES / "SHA256SUMS").read_text().splitlines())
+    for name in (name for name in listed if not name.endswith(".cdx.json")):
+        path = PACKAGES / f"{name}.cdx.json"
+        assert json.loads(path.read_text())["metadata"]["component"]["hashes"][0]["content"] == listed[name]
+        read = json.loads(run("env", "SYFT_CHECK_FOR_APP_UPDATE=false", place.cache / "tools/bin/syft", "convert", path,
+                              "--output", "syft-json"))
+        kinds = {package["name"]: package["type"] for package in read["artifacts"]}
+        assert [kinds[each] for each in ("glibc", "openssl", "rocksdb", "cjose", "react")] == [*["deb"] * 4, "npm"]
+        assert "librdkafka" in kinds
+        assert ("ca-certificates" in kinds) == ("image" in name), name
+        assert any(each.endswith("-cross") for each in kinds) == bool(re.search("aarch64|image|tgz", name)), name
 
 
 def tarball_in_an_empty_root(place):
@@ -171,5 +186,5 @@ def man_pages_and_completions(place):
         assert f"got {expected}" in run("zsh", "-fc", zsh, timeout=60), line
 
 
-CHECKS = [checksums_and_licences, tarball_in_an_empty_root, tarball_on_debian_11, released_data, same_digests,
-          names_and_certificates, man_pages_and_completions]
+CHECKS = [checksums_and_licences, bills_of_materials, tarball_in_an_empty_root, tarball_on_debian_11, released_data,
+          same_digests, names_and_certificates, man_pages_and_completions]
