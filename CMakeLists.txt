@@ -122,14 +122,14 @@ room(engine/node       ON engine/base engine/io engine/wire engine/rpc engine/wa
 # floor 5: hosts, each ignorant of the other; what both need is in host.  Handlers in C++ know
 # the service protocol, not the engine; sdk/serve makes a program of them
 generate_build_info(build_info_source)
-room(build_info        USES build_info_source)
-room(sdk               ON build_info engine/base engine/io engine/wire USES json)
+room(engine/build_info USES build_info_source)
+room(sdk               ON engine/build_info engine/base engine/io engine/wire USES json)
 room(net/tools         ON engine/base engine/io engine/wire engine/rpc engine/wal engine/log engine/tables engine/metadata
                           engine/membership engine/registry engine/cluster engine/replica engine/backup engine/ops
                           engine/admin engine/jobs USES json)
 room(net/migration     ON engine/base engine/io engine/wire engine/tables engine/processor engine/query engine/kafka engine/s3
                           engine/registry engine/migration USES crypto json fmt)
-room(net               ON build_info host net/tools engine/node engine/backup engine/console engine/query engine/http engine/rocks engine/s3 engine/wire engine/io engine/base
+room(net               ON engine/build_info host net/tools engine/node engine/backup engine/console engine/query engine/http engine/rocks engine/s3 engine/wire engine/io engine/base
                           engine/serverless engine/telemetry engine/schedule engine/migration engine/tables net/migration
                           engine/clouds engine/kafka engine/authz engine/admin engine/ingress net/loop net/disk net/sockets net/random host/input
                        USES fmt spdlog cli11 tomlplusplus json ssl)
@@ -142,7 +142,7 @@ endif()
 room(sdk/serve         ON sdk net net/loop net/sockets host engine/http engine/io engine/base)
 if(PERDURE_SIMULATOR)
 # The second layer of the simulator: Perdure's simulation.
-room(sim/perdure       ON sim/framework build_info host faults sdk engine/node engine/backup engine/migration engine/processor
+room(sim/perdure       ON sim/framework engine/build_info host faults sdk engine/node engine/backup engine/migration engine/processor
                           engine/cluster engine/tables engine/metadata engine/http engine/rocks engine/log engine/s3 engine/serverless
                           engine/wal engine/raft engine/rpc engine/schedule engine/wire engine/io engine/base net/tools
                           engine/invoker engine/membership engine/replica engine/telemetry engine/authz
@@ -164,7 +164,7 @@ room(sim/tools/upgrade_check ON sim/tools/service_test sim/perdure sim/framework
 add_library(sim_service_test ALIAS sim_tools_service_test)  # their names in release 0.2.0
 add_library(sim_upgrade_check ALIAS sim_tools_upgrade_check)
 # Perdure::simulator: the two supported headers, and the program that they offer.
-room(sim               ON sim/tools/mutation sim/perdure sim/framework build_info)
+room(sim               ON sim/tools/mutation sim/perdure sim/framework engine/build_info)
 endif()
 
 program(perdure     net/main.cpp ON net net/disk net/jose net/kafka)

@@ -1,5 +1,5 @@
 # The time zone database as a static library, for `USES zones`. It defines what zone_data.h and
-# zone_database.h in engine/schedule declare: the embedded copy, and time_zones/database.cpp.
+# zone_database.h in engine/schedule declare: the embedded copy, and cmake/zones/database.cpp.
 #
 # It is compiled apart from engine/schedule because it reads files and keeps the loaded zones for the
 # whole process, and the engine's archives do neither (tests/symbols.py).
@@ -38,10 +38,10 @@ function(embed_zones)
   file(SHA256 ${ZONE_FILE} ZONE_HASH)
   file(STRINGS ${index} ZONE_VERSION LIMIT_COUNT 1)
   string(REPLACE "# version " "" ZONE_VERSION "${ZONE_VERSION}")
-  configure_file(${CMAKE_CURRENT_FUNCTION_LIST_DIR}/zones.cpp.in ${CMAKE_BINARY_DIR}/zones.cpp @ONLY)
+  configure_file(${CMAKE_CURRENT_FUNCTION_LIST_DIR}/zones/zones.cpp.in ${CMAKE_BINARY_DIR}/zones.cpp @ONLY)
 endfunction()
 
 embed_zones()
-add_library(zones STATIC ${CMAKE_BINARY_DIR}/zones.cpp ${CMAKE_SOURCE_DIR}/time_zones/database.cpp)
+add_library(zones STATIC ${CMAKE_BINARY_DIR}/zones.cpp ${CMAKE_SOURCE_DIR}/cmake/zones/database.cpp)
 target_link_libraries(zones PUBLIC absl_time absl_time_zone absl_civil_time)
 set(LIB_zones zones)

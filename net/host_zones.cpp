@@ -4,7 +4,7 @@
 
 #include <string_view>
 
-#include "build_info/build_info.h"
+#include "engine/build_info/build_info.h"
 #include "engine/schedule/zone_database.h"
 
 namespace perdure::net {

@@ -19,7 +19,7 @@
 #include <utility>
 #include <vector>
 
-#include "build_info/build_info.h"
+#include "engine/build_info/build_info.h"
 #include "engine/io/fibers.h"
 #include "engine/io/streams.h"
 #include "engine/node/rooms.h"

@@ -12,6 +12,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/percent.h"
+#include "engine/wire/base64.h"
 #include "engine/wire/ids.h"
 #include "net/tls/pem.h"
 

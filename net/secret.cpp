@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/hex.h"
 #include "engine/base/text_file.h"
 #include "engine/wire/values.h"
 #include "net/access/roles.h"
@@ -16,16 +17,6 @@ namespace perdure::net {
 namespace {
 
 constexpr std::size_t secret_bytes_least = 16;
-
-std::string hexadecimal(std::string_view bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
-  for (const char byte : bytes) {
-    text += digits[static_cast<unsigned char>(byte) >> 4];
-    text += digits[static_cast<unsigned char>(byte) & 15];
-  }
-  return text;
-}
 
 std::string sum(std::string_view secret, const io::Request& request, std::string_view body,
                 std::int64_t at) {

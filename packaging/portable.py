@@ -28,7 +28,7 @@ def link_inputs(release: Release, program: str) -> tuple[list[str], list[str]]:
 def _system_archive(compiler: tuple[str, ...], name: str) -> Path:
     path = Path(run(*compiler, f"-print-file-name=lib{name}.a").strip())
     if not path.is_absolute():
-        raise PackagingError(f"lib{name}.a is not installed; add its package to environment/packages.sh")
+        raise PackagingError(f"lib{name}.a is not installed; add its package to cmake/environment/packages.sh")
     return path.resolve()
 
 

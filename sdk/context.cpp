@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "engine/base/hex.h"
+
 namespace perdure::sdk {
 
 // --- draws: SplitMix64 (Steele, Lea, Flood 2014), one addition and a mix ---
@@ -22,16 +24,8 @@ std::string Draws::uuid() {
   std::uint64_t halves[2] = {next(), next()};
   halves[0] = (halves[0] & ~0xF000ULL) | 0x4000;                 // version
   halves[1] = (halves[1] & ~(0xC0ULL << 56)) | (0x80ULL << 56);  // variant
-  static constexpr char digits[] = "0123456789abcdef";
-  std::string text;
-  for (const std::uint64_t half : halves) {
-    for (int shift = 60; shift >= 0; shift -= 4) {
-      if (text.size() == 8 || text.size() == 13 || text.size() == 18 || text.size() == 23) {
-        text += '-';
-      }
-      text += digits[(half >> shift) & 0xF];
-    }
-  }
+  std::string text = padded_hexadecimal(halves[0]) + padded_hexadecimal(halves[1]);
+  for (const std::size_t at : {8, 13, 18, 23}) text.insert(at, 1, '-');
   return text;
 }
 

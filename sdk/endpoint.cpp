@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "build_info/build_info.h"
+#include "engine/build_info/build_info.h"
 #include "sdk/versions.h"
 
 namespace perdure::sdk {

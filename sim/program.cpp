@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "build_info/build_info.h"
+#include "engine/build_info/build_info.h"
 #include "sim/framework/cli/command_line.h"
 #include "sim/framework/cli/self.h"
 #include "sim/perdure/traffic.h"

@@ -3,6 +3,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "engine/base/hex.h"
 #include "engine/io/fibers.h"
 #include "engine/wire/json.h"
 
@@ -15,13 +16,6 @@ std::string state_query_literal(std::string_view text) {
   std::string literal = "'";
   for (const char c : text) literal.append(c == '\'' ? 2 : 1, c);
   return literal + "'";
-}
-
-std::string state_value_as_hex(std::string_view bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string hex;
-  for (const unsigned char byte : bytes) hex += {digits[byte >> 4], digits[byte & 15]};
-  return hex;
 }
 
 Result<bool> has_state_of(const Call& call, const wire::PatchState& patch) {
@@ -37,7 +31,7 @@ Result<bool> has_state_of(const Call& call, const wire::PatchState& patch) {
   std::map<std::string, std::string> stored, wanted;
   for (const nlohmann::json& row : result["rows"])
     stored[row.value("key", "")] = row.value("value", "");
-  for (const auto& [key, value] : patch.state) wanted[key] = state_value_as_hex(value);
+  for (const auto& [key, value] : patch.state) wanted[key] = hexadecimal(value);
   return stored == wanted;
 }
 

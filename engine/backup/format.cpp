@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "engine/base/bytes.h"
+#include "engine/base/hex.h"
 #include "engine/base/number.h"
 
 namespace perdure::backup {
@@ -21,12 +22,7 @@ std::string padded(std::uint64_t number) {
 
 }  // namespace
 
-std::string hex_id(std::uint64_t id) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
-  for (int shift = 60; shift >= 0; shift -= 4) text += digits[id >> shift & 15];
-  return text;
-}
+std::string hex_id(std::uint64_t id) { return padded_hexadecimal(id); }
 
 std::optional<std::uint64_t> parse_hex_id(std::string_view text) {
   std::uint64_t id = 0;

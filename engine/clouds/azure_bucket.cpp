@@ -7,6 +7,7 @@
 #include "engine/s3/object_steps.h"
 #include "engine/s3/xml.h"
 #include "engine/serverless/encoding.h"
+#include "engine/wire/base64.h"
 #include "engine/wire/time_text.h"
 
 namespace perdure::clouds {
@@ -73,8 +74,7 @@ s3::Refusal azure_refusal(const s3::Reply& reply, const s3::Credentials& credent
 // All blocks of a blob need ids of one length, and those of two uploads must differ.
 std::string block_id(const std::string& write_id, std::uint64_t number) {
   std::string id;
-  serverless::append_base64(id,
-                            s3::sha256_hex(write_id + "/" + std::to_string(number)).substr(0, 36));
+  wire::append_base64(id, s3::sha256_hex(write_id + "/" + std::to_string(number)).substr(0, 36));
   return id;
 }
 

@@ -6,6 +6,7 @@
 #include "engine/http/headers.h"
 #include "engine/serverless/encoding.h"
 #include "engine/serverless/token_client.h"
+#include "engine/wire/base64.h"
 
 namespace perdure::clouds {
 namespace {
@@ -99,7 +100,7 @@ void authorize(io::Request& request, const s3::Query& query, std::size_t body_by
   std::string parameters = s3::encode_query(query);
   if (credentials.key_id == account_key_id) {
     std::string value = "SharedKey " + std::string(account) + ":";
-    serverless::append_base64(
+    wire::append_base64(
         value,
         s3::hmac_sha256(credentials.secret, string_to_sign(request, query, body_bytes, account)));
     request.headers.push_back({"authorization", std::move(value)});

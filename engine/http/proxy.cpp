@@ -10,6 +10,7 @@
 #include "engine/base/number.h"
 #include "engine/base/percent.h"
 #include "engine/http/headers.h"
+#include "engine/wire/base64.h"
 
 namespace perdure::http {
 namespace {
@@ -71,23 +72,6 @@ std::string wildcard_as_cidr(std::string_view text) {
   return network + "/" + std::to_string(8 * octets);
 }
 
-std::string base64(std::string_view bytes) {
-  constexpr std::string_view digits =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string text;
-  for (std::size_t at = 0; at < bytes.size(); at += 3) {
-    const std::string_view group = bytes.substr(at, 3);
-    std::uint32_t bits = 0;
-    for (std::size_t i = 0; i < 3; ++i) {
-      bits = bits << 8 | (i < group.size() ? static_cast<unsigned char>(group[i]) : 0U);
-    }
-    for (std::size_t i = 0; i < 4; ++i) {
-      text += i <= group.size() ? digits[bits >> (18 - 6 * i) & 63] : '=';
-    }
-  }
-  return text;
-}
-
 }  // namespace
 
 Result<Proxy> parse_proxy(std::string_view url) {
@@ -103,7 +87,8 @@ Result<Proxy> parse_proxy(std::string_view url) {
   Proxy proxy;
   if (const std::size_t at = url.rfind('@'); at != url.npos) {
     const std::string_view user = url.substr(0, at);
-    proxy.authorization = "Basic " + base64(percent_decode(user) + (user.contains(':') ? "" : ":"));
+    proxy.authorization =
+        "Basic " + wire::base64(percent_decode(user) + (user.contains(':') ? "" : ":"));
     url.remove_prefix(at + 1);
   }
   if (url.ends_with('/')) url.remove_suffix(1);

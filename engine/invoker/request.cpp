@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "engine/base/hex.h"
 #include "engine/base/number.h"
 #include "engine/io/media_type.h"
 #include "engine/telemetry/trace_context.h"
@@ -97,7 +98,6 @@ std::string content_type_of(std::uint32_t version) {
 }
 
 std::string url_encode(std::string_view text) {
-  static constexpr std::string_view digits = "0123456789ABCDEF";
   const auto plain = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
            c == '_' || c == '.' || c == '~';
@@ -108,10 +108,7 @@ std::string url_encode(std::string_view text) {
       out.push_back(c);
       continue;
     }
-    const auto byte = static_cast<unsigned char>(c);
-    out.push_back('%');
-    out.push_back(digits[byte >> 4]);
-    out.push_back(digits[byte & 15]);
+    out.append("%").append(hexadecimal({&c, 1}, upper_hex_digits));
   }
   return out;
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/base/bytes.h"
+#include "engine/wire/base64.h"
 #include "engine/wire/json.h"
 #include "engine/wire/new_invocation.h"
 #include "engine/wire/scope.h"

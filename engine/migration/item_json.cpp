@@ -7,6 +7,7 @@
 
 #include "engine/base/number.h"
 #include "engine/serverless/encoding.h"
+#include "engine/wire/base64.h"
 #include "engine/wire/json.h"
 
 namespace perdure::migration {
@@ -68,7 +69,7 @@ void write_bytes(std::string& out, std::string_view bytes) {
   const auto is_control = [](unsigned char c) { return c < ' ' && c != '\n' && c != '\t'; };
   if (std::ranges::none_of(bytes, is_control) && wire::utf8_prefix(bytes) == bytes.size())
     return wire::append_json(out, bytes);
-  serverless::append_base64(out.append(R"({"base64":")"), bytes);
+  wire::append_base64(out.append(R"({"base64":")"), bytes);
   out += "\"}";
 }
 
@@ -195,7 +196,7 @@ class ItemReader {
     }
     if (from.size() != 1 || !from.contains("base64") || !from.front().is_string())
       return refuse(R"(expected text or {"base64": ...})");
-    Result<std::string> decoded = serverless::decode_base64(text_in(from.front()));
+    Result<std::string> decoded = wire::decode_base64(text_in(from.front()));
     if (decoded) bytes = std::move(*decoded);
     return decoded || refuse(decoded.error().detail);
   }

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "engine/base/hex.h"
 #include "engine/cluster/redundancy.h"
 #include "engine/io/clock.h"
 #include "engine/io/peers.h"
@@ -17,13 +18,6 @@ namespace perdure::ops {
 namespace {
 
 constexpr Duration view_patience = std::chrono::seconds(3);
-
-std::string hexadecimal(std::uint64_t number) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
-  for (int shift = 60; shift >= 0; shift -= 4) text += digits[number >> shift & 15];
-  return text;
-}
 
 std::string roles_text(std::uint32_t roles) {
   std::string text;
@@ -203,7 +197,7 @@ std::string cluster_text(const StatusSources& r) {
     partitions.push_back(replica_json(place.second, replica));
   }
   return json_line({{"cluster", r.cluster_name},
-                    {"fingerprint", hexadecimal(r.layout.fingerprint)},
+                    {"fingerprint", padded_hexadecimal(r.layout.fingerprint)},
                     {"feature_level", nodes.features},
                     {"nodes", std::move(listed)},
                     {"partitions", std::move(partitions)},

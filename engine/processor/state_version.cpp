@@ -5,6 +5,7 @@
 #include <array>
 
 #include "engine/base/bytes.h"
+#include "engine/wire/base64.h"
 #include "engine/wire/ids.h"
 
 namespace perdure::processor {

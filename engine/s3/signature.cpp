@@ -8,6 +8,8 @@
 #include <memory>
 
 #include "engine/base/check.h"
+#include "engine/base/hex.h"
+#include "engine/wire/base64.h"
 #include "engine/wire/time_text.h"
 
 namespace perdure::s3 {
@@ -16,15 +18,6 @@ namespace {
 using Digest = std::array<unsigned char, 32>;
 
 constexpr std::size_t hashed_between_pauses = 256 * 1024;
-
-std::string to_hex(std::string_view bytes, std::string_view digits = "0123456789abcdef") {
-  std::string text;
-  for (const char c : bytes) {
-    const auto byte = static_cast<unsigned char>(c);
-    text += {digits[byte >> 4], digits[byte & 15]};
-  }
-  return text;
-}
 
 // Empty if OpenSSL refuses the algorithm.
 std::string digest_of(const EVP_MD* algorithm, std::string_view bytes,
@@ -52,7 +45,7 @@ std::string escape_except(std::string_view text, std::string_view kept) {
     if (alphanumeric || kept.contains(c)) {
       escaped += c;
     } else {
-      escaped += "%" + to_hex({&c, 1}, "0123456789ABCDEF");
+      escaped += "%" + hexadecimal({&c, 1}, upper_hex_digits);
     }
   }
   return escaped;
@@ -77,7 +70,7 @@ struct Scope {
   std::string sign(std::string_view canonical_request, const Credentials& credentials) const {
     std::string key = hmac_sha256("AWS4" + credentials.secret, date());
     key = hmac_sha256(hmac_sha256(hmac_sha256(key, region), service), "aws4_request");
-    return to_hex(hmac_sha256(
+    return hexadecimal(hmac_sha256(
         key, "AWS4-HMAC-SHA256\n" + time + "\n" + text() + "\n" + sha256_hex(canonical_request)));
   }
 };
@@ -99,7 +92,7 @@ std::string encode_query(const Query& query) {
 std::string sha256_hex(std::string_view bytes, const std::function<void()>& pause) {
   const std::string digest = digest_of(::EVP_sha256(), bytes, pause);
   CHECK(!digest.empty());
-  return to_hex(digest);
+  return hexadecimal(digest);
 }
 
 std::string hmac_sha256(std::string_view key, std::string_view text) {
@@ -112,12 +105,7 @@ std::string hmac_sha256(std::string_view key, std::string_view text) {
 }
 
 std::string md5_base64(std::string_view bytes, const std::function<void()>& pause) {
-  const std::string digest = digest_of(::EVP_md5(), bytes, pause);
-  Digest text = {};
-  const int size =
-      ::EVP_EncodeBlock(text.data(), reinterpret_cast<const unsigned char*>(digest.data()),
-                        static_cast<int>(digest.size()));
-  return {text.begin(), text.begin() + size};
+  return wire::base64(digest_of(::EVP_md5(), bytes, pause));
 }
 
 void sign(io::Request& request, std::string_view body_sha256, const Credentials& credentials,

@@ -1,5 +1,5 @@
 // The time zone database that the process uses: the embedded copy, or the host's if that is newer.
-// time_zones/database.cpp defines these. The simulator always uses the embedded copy.
+// cmake/zones/database.cpp defines these. The simulator always uses the embedded copy.
 #pragma once
 
 #include <absl/time/time.h>

@@ -13,18 +13,6 @@
 namespace perdure::serverless {
 namespace {
 
-constexpr std::string_view base64_digits =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-constexpr std::uint8_t not_a_digit = 64;
-constexpr std::array<std::uint8_t, 256> base64_values = [] {
-  std::array<std::uint8_t, 256> values = {};
-  values.fill(not_a_digit);
-  for (std::uint8_t i = 0; i < 64; ++i) values[static_cast<unsigned char>(base64_digits[i])] = i;
-  values['-'] = 62;
-  values['_'] = 63;
-  return values;
-}();
-
 constexpr std::size_t json_values_max = 4096;
 constexpr int zstd_level = 3;
 constexpr int zstd_window_log_max = 23;  // RFC 9659 limits the window to 8 MiB for HTTP.
@@ -48,40 +36,6 @@ bool has_too_many_values(std::string_view text) {
 }
 
 }  // namespace
-
-void append_base64(std::string& out, std::string_view bytes) {
-  std::size_t at = out.size();
-  out.resize(at + ((bytes.size() + 2) / 3 * 4), '=');
-  for (std::size_t i = 0; i < bytes.size(); i += 3, at += 4) {
-    const std::size_t count = std::min<std::size_t>(3, bytes.size() - i);
-    std::uint32_t group = 0;
-    for (std::size_t k = 0; k < 3; ++k) {
-      group = (group << 8) | (k < count ? static_cast<unsigned char>(bytes[i + k]) : 0u);
-    }
-    for (std::size_t k = 0; k <= count; ++k) {
-      out[at + k] = base64_digits[(group >> (18 - (6 * k))) & 63];
-    }
-  }
-}
-
-Result<std::string> decode_base64(std::string_view text) {
-  for (int i = 0; i < 2 && text.ends_with('='); ++i) text.remove_suffix(1);
-  if (text.size() % 4 == 1) return fail(Code::invalid, "the base64 text is truncated");
-  std::string bytes(text.size() * 3 / 4, '\0');
-  std::size_t at = 0;
-  std::uint32_t group = 0;
-  int bits = 0;
-  for (const char c : text) {
-    const std::uint8_t value = base64_values[static_cast<unsigned char>(c)];
-    if (value == not_a_digit) return fail(Code::invalid, "the text is not base64");
-    group = (group << 6) | value;
-    bits += 6;
-    if (bits < 8) continue;
-    bits -= 8;
-    bytes[at++] = static_cast<char>((group >> bits) & 0xFF);
-  }
-  return bytes;
-}
 
 nlohmann::json parse_object(std::string_view text) {
   constexpr int levels_max = 16;

@@ -1,4 +1,4 @@
-// The encodings of cloud APIs: base64, zstd, and JSON objects of bounded size.
+// The encodings of cloud APIs: zstd, and JSON objects of bounded size.
 #pragma once
 
 #include <cstddef>
@@ -13,11 +13,6 @@
 struct ZSTD_DCtx_s;
 
 namespace perdure::serverless {
-
-// The standard alphabet of RFC 4648, with padding.
-void append_base64(std::string& out, std::string_view bytes);
-// Accepts both alphabets, with or without padding. Error: invalid.
-Result<std::string> decode_base64(std::string_view text);
 
 // Returns an empty object for anything but an object of at most 4,096 values. A parser's error is
 // not reported, because it would quote the text, which may be secret.

@@ -5,6 +5,7 @@
 #include "engine/base/match.h"
 #include "engine/serverless/encoding.h"
 #include "engine/serverless/token_client.h"
+#include "engine/wire/base64.h"
 #include "engine/wire/ids.h"
 #include "engine/wire/json.h"
 #include "engine/wire/time_text.h"

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/serverless/encoding.h"
+#include "engine/wire/base64.h"
 #include "engine/wire/json.h"
 
 namespace perdure::serverless {
@@ -90,7 +91,7 @@ std::string lambda_event(const io::Request& request, std::string_view body) {
   }
   event += R"(},"isBase64Encoded":true,"body":")";
   event.reserve(event.size() + (body.size() / 3 * 4) + 8);
-  append_base64(event, body);
+  wire::append_base64(event, body);
   event += R"("})";
   return event;
 }
@@ -133,7 +134,7 @@ FunctionResponse function_response(s3::Reply reply, const s3::Credentials& crede
   if (!body.is_string()) return malformed("has a 'body' that is not a string");
   response.body = std::move(body.get_ref<std::string&>());
   if (payload["isBase64Encoded"] != true) return response;
-  Result<std::string> decoded = decode_base64(response.body);
+  Result<std::string> decoded = wire::decode_base64(response.body);
   if (!decoded) return malformed("has a 'body' that is not base64");
   response.body = std::move(*decoded);
   return response;

@@ -6,6 +6,7 @@
 #include "engine/base/number.h"
 #include "engine/s3/round_trip.h"
 #include "engine/serverless/encoding.h"
+#include "engine/wire/base64.h"
 
 namespace perdure::serverless {
 namespace {
@@ -87,7 +88,7 @@ Result<std::string> checked_token(std::string token, const s3::Endpoint& issuer)
 Result<WallTime> expiry_of_jwt(std::string_view token) {
   const std::size_t first = token.find('.'), last = token.rfind('.');
   const Result<std::string> text =
-      decode_base64(first < last ? token.substr(first + 1, last - first - 1) : "");
+      wire::decode_base64(first < last ? token.substr(first + 1, last - first - 1) : "");
   nlohmann::json claims = parse_object(text.value_or(""));
   const nlohmann::json& expiry = claims["exp"];
   if (!expiry.is_number_unsigned() || expiry.get<std::uint64_t>() > expiry_seconds_max) {

@@ -3,17 +3,16 @@
 #include <algorithm>
 
 #include "engine/base/bytes.h"
+#include "engine/base/hex.h"
 
 namespace perdure::telemetry {
 namespace {
-
-constexpr std::string_view hex_digits = "0123456789abcdef";
 
 // The standard allows lower case only.
 std::optional<std::uint64_t> number_of_hex(std::string_view text) {
   std::uint64_t number = 0;
   for (const char c : text) {
-    const std::size_t digit = hex_digits.find(c);
+    const std::size_t digit = lower_hex_digits.find(c);
     if (digit == std::string_view::npos) return std::nullopt;
     number = number << 4 | digit;
   }
@@ -67,15 +66,11 @@ SpanId derived_span_id(char role, TraceId trace, const wire::InvocationId& invoc
 
 }  // namespace
 
-std::string hex_of(std::uint64_t number) {
-  std::string text;
-  for (int shift = 60; shift >= 0; shift -= 4) text += hex_digits[number >> shift & 15];
-  return text;
-}
+std::string hex_of(std::uint64_t number) { return padded_hexadecimal(number); }
 
 std::string TraceContext::stored() const {
   std::string text = "00-" + hex_of(trace.high) + hex_of(trace.low) + "-" + hex_of(span);
-  text.append("-0").push_back(hex_digits[(sampled ? 1 : 0) + (has_random_id ? 2 : 0)]);
+  text.append("-0").push_back(lower_hex_digits[(sampled ? 1 : 0) + (has_random_id ? 2 : 0)]);
   if (!state.empty()) text.append(",").append(state);
   return text;
 }

@@ -7,6 +7,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/check.h"
+#include "engine/base/hex.h"
 #include "engine/base/probe.h"
 
 namespace perdure::wal {
@@ -15,10 +16,7 @@ namespace {
 constexpr std::size_t number_digits = 8;
 
 std::string digits_of(std::uint32_t number) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string out;
-  for (int shift = 28; shift >= 0; shift -= 4) out.push_back(digits[(number >> shift) & 15]);
-  return out;
+  return padded_hexadecimal(number).substr(16 - number_digits);
 }
 
 // "0000002a.segment" is 42 when the ending is ".segment"; 0 when it is no such name.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "engine/base/hex.h"
+
 namespace perdure::wire::detail {
 
 std::uint64_t Reader::long_varint() {
@@ -47,12 +49,7 @@ void show_bytes(std::string& out, std::string_view bytes) {
     out.append("'").append(bytes).append("'");
     return;
   }
-  constexpr char digits[] = "0123456789abcdef";
-  out += "0x";
-  for (const char c : bytes) {
-    out += digits[static_cast<unsigned char>(c) >> 4];
-    out += digits[static_cast<unsigned char>(c) & 15];
-  }
+  out.append("0x").append(hexadecimal(bytes));
 }
 
 }  // namespace perdure::wire::detail

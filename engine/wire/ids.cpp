@@ -9,6 +9,7 @@
 #include <span>
 
 #include "engine/base/bytes.h"
+#include "engine/wire/base64.h"
 
 namespace perdure::wire {
 namespace {
@@ -17,8 +18,6 @@ __extension__ using Wide = unsigned __int128;
 
 constexpr std::string_view digits62 =
     "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
-constexpr std::string_view digits64 =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 constexpr std::size_t width64 = 11;   // digits of a 64-bit number
 constexpr std::size_t width128 = 22;  // of a 128-bit one
 
@@ -257,41 +256,6 @@ std::string base62(std::uint64_t number) {
   std::string text(width64, '0');
   put_base62(text, swap_bytes(number, 8));
   return text;
-}
-
-std::string base64url(std::string_view bytes) {
-  std::string text;
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    const std::size_t here = std::min<std::size_t>(3, bytes.size() - i);
-    std::uint32_t group = 0;
-    for (std::size_t k = 0; k < 3; ++k) {
-      group = (group << 8) | (k < here ? static_cast<unsigned char>(bytes[i + k]) : 0u);
-    }
-    for (std::size_t k = 0; k <= here; ++k) text += digits64[(group >> (18 - 6 * k)) & 63];
-  }
-  return text;
-}
-
-Result<std::string> base64url_decode(std::string_view text) {
-  std::string bytes;
-  std::uint32_t group = 0;
-  int bits = 0;
-  for (const char c : text) {
-    const std::size_t digit = digits64.find(c);
-    if (digit == std::string_view::npos) {
-      return fail(Code::invalid, std::string("'") + c + "' is not a base64url digit");
-    }
-    group = ((group << 6) | static_cast<std::uint32_t>(digit)) & 0xFFFFFF;
-    bits += 6;
-    if (bits >= 8) {
-      bits -= 8;
-      bytes.push_back(static_cast<char>((group >> bits) & 0xFF));
-    }
-  }
-  if (bits >= 6) return fail(Code::invalid, "truncated base64url text");
-  if ((group & ((1u << bits) - 1)) != 0)
-    return fail(Code::invalid, "base64url text has non-zero trailing bits");
-  return bytes;
 }
 
 }  // namespace perdure::wire

@@ -80,8 +80,6 @@ std::uint64_t idempotent_bucket(std::string_view idempotency_key);
 PartitionId partition_of(std::uint64_t partition_key, std::uint64_t partitions);
 std::uint64_t partition_start(PartitionId, std::uint64_t partitions);
 
-std::string base62(std::uint64_t big_endian);   // 11 characters
-std::string base64url(std::string_view bytes);  // no padding
-Result<std::string> base64url_decode(std::string_view text);
+std::string base62(std::uint64_t big_endian);  // 11 characters
 
 }  // namespace perdure::wire

@@ -2,6 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "engine/base/hex.h"
+
 namespace perdure::wire {
 namespace {
 
@@ -83,7 +85,6 @@ std::string utf8_text(std::string text) {
 }
 
 void append_json(std::string& out, std::string_view text) {
-  constexpr std::string_view hex = "0123456789abcdef";
   out += '"';
   for (std::size_t i = 0; i < text.size();) {
     const char c = text[i];
@@ -96,7 +97,7 @@ void append_json(std::string& out, std::string_view text) {
     } else if (c == '\t') {
       out += "\\t";
     } else if (static_cast<unsigned char>(c) < 0x20) {
-      out.append("\\u00").append(1, hex[static_cast<unsigned char>(c) >> 4]).append(1, hex[c & 15]);
+      out.append("\\u00").append(hexadecimal({&c, 1}));
     } else if (const std::size_t size = character(text.substr(i)); size > 0) {
       out.append(text.substr(i, size));
       i += size;

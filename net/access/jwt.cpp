@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "engine/wire/base64.h"
 #include "engine/wire/ids.h"
 #include "engine/wire/json.h"
 #include "engine/wire/time_text.h"

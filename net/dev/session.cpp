@@ -9,8 +9,8 @@
 #include <set>
 #include <sstream>
 
-#include "build_info/build_info.h"
 #include "engine/base/bytes.h"
+#include "engine/build_info/build_info.h"
 #include "engine/wire/time_text.h"
 #include "net/client/text.h"
 #include "net/config/environment.h"

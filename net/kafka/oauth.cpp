@@ -8,6 +8,7 @@
 #include "engine/base/match.h"
 #include "engine/serverless/encoding.h"
 #include "engine/serverless/token_client.h"
+#include "engine/wire/base64.h"
 #include "engine/wire/ids.h"
 #include "engine/wire/values.h"
 #include "net/objects/open.h"
@@ -112,7 +113,7 @@ class TokenRequest {
   Result<Token> grant(const OAuthClient& client) const {
     TRY_VOID(trust(client.token_url, client.ca_file, "https.ca.location"));
     std::string login;
-    serverless::append_base64(login, client.id + ":" + client.secret);
+    wire::append_base64(login, client.id + ":" + client.secret);
     s3::Query form = {{"grant_type", "client_credentials"}};
     if (!client.scope.empty()) form["scope"] = client.scope;
     const serverless::TokenClient issuer(context_, deadline_);

@@ -5,6 +5,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "engine/base/hex.h"
 #include "engine/base/number.h"
 #include "engine/query/journal_json.h"
 #include "engine/query/sql/calendar.h"
@@ -26,7 +27,7 @@ std::string text_in(const json& object, const char* name) {
 }
 
 std::string bytes_in(const json& object, const char* name) {
-  std::optional<std::string> bytes = query::sql::from_hexadecimal(text_in(object, name));
+  std::optional<std::string> bytes = from_hexadecimal(text_in(object, name));
   if (!bytes) throw MalformedValue(std::string(name) + " is not hexadecimal");
   return std::move(*bytes);
 }

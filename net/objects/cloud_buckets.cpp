@@ -8,6 +8,7 @@
 #include "engine/clouds/google_bucket.h"
 #include "engine/serverless/encoding.h"
 #include "engine/serverless/google_token.h"
+#include "engine/wire/base64.h"
 #include "net/config/environment.h"
 #include "net/objects/off_the_loop.h"
 #include "net/serverless/google_config.h"
@@ -90,7 +91,7 @@ Result<clouds::AzureSource> managed_identity(const AwsVariables& variables) {
 Result<clouds::AzureSource> find_azure_source(const AwsVariables& variables) {
   if (const Variable key = first_set(variables, {"AZURE_STORAGE_ACCOUNT_KEY", "AZURE_STORAGE_KEY",
                                                  "AZURE_STORAGE_ACCESS_KEY"})) {
-    Result<std::string> bytes = serverless::decode_base64(key.value);
+    Result<std::string> bytes = wire::decode_base64(key.value);
     if (bytes) return clouds::AccountKey{std::move(*bytes)};
     return fail(Code::invalid, key.name + " is not base64; set it to a key of the storage account");
   }

@@ -15,6 +15,8 @@
 #include <system_error>
 
 #include "engine/base/bytes.h"
+#include "engine/base/hex.h"
+#include "engine/base/percent.h"
 #include "net/disk/disk.h"
 #include "net/loop/fd.h"
 
@@ -22,14 +24,6 @@ namespace perdure::net {
 namespace {
 
 namespace fs = std::filesystem;
-
-constexpr std::string_view digits = "0123456789abcdef";
-
-std::string hex(std::uint64_t number) {
-  std::string text(16, '0');
-  for (std::size_t i = 0; i < 16; ++i) text[15 - i] = digits[(number >> (4 * i)) & 15];
-  return text;
-}
 
 bool plain(char c, bool first) {
   const bool word = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
@@ -42,29 +36,15 @@ std::string name_of_key(std::string_view key) {
     if (plain(c, name.empty())) {
       name += c;
     } else {
-      const auto byte = static_cast<unsigned char>(c);
-      name += {'%', digits[byte >> 4], digits[byte & 15]};
+      name.append("%").append(hexadecimal({&c, 1}));
     }
   }
   return name;
 }
 
-std::string key_of_name(std::string_view name) {
-  std::string key;
-  for (std::size_t i = 0; i < name.size(); ++i) {
-    unsigned byte = static_cast<unsigned char>(name[i]);
-    if (name[i] == '%' && i + 2 < name.size()) {
-      std::from_chars(name.data() + i + 1, name.data() + i + 3, byte, 16);
-      i += 2;
-    }
-    key += static_cast<char>(byte);
-  }
-  return key;
-}
-
 // Two independent 64-bit hashes and the length.
 std::string etag_of(std::string_view bytes) {
-  return hex(hash64(bytes)) + hex(hash64(bytes, bytes.size() + 1));
+  return padded_hexadecimal(hash64(bytes)) + padded_hexadecimal(hash64(bytes, bytes.size() + 1));
 }
 
 constexpr std::string_view object_suffix = ".obj";
@@ -83,7 +63,9 @@ std::string object_file_name(std::string_view segment) {
   return (segment.empty() ? "%" : name_of_key(segment)).append(object_suffix);
 }
 
-std::string segment_of_name(std::string_view name) { return name == "%" ? "" : key_of_name(name); }
+std::string segment_of_name(std::string_view name) {
+  return name == "%" ? "" : percent_decode(name);
+}
 
 // "a/b/" for the key "a/b/c".
 std::string subfolders_of(std::string_view key) {
@@ -240,7 +222,7 @@ Result<void> scan_now(const std::string& folder,
 Result<void> list_flat_now(const std::string& folder, std::string_view prefix,
                            std::vector<std::string>& keys) {
   return scan_now(folder, [&](const fs::directory_entry&, const std::string& name) {
-    std::string key = key_of_name(name);
+    std::string key = percent_decode(name);
     if (key.starts_with(prefix)) keys.push_back(std::move(key));
   });
 }
@@ -295,7 +277,7 @@ Result<std::string> FolderObjects::path_of(std::string_view key) const {
 Result<void> FolderObjects::store(std::string_view key, std::uint64_t size, const Source& source,
                                   const io::PutIf& condition) {
   TRY(path, path_of(key));
-  const std::string fresh = folder_ + "/.new-" + hex(random_.draw("objects.new"));
+  const std::string fresh = folder_ + "/.new-" + padded_hexadecimal(random_.draw("objects.new"));
   const bool sweep = !std::exchange(swept_, true);
   TRY(file, off_loop(offload_, [&]() -> Result<Fd> {
         TRY_VOID(create_bucket_now(folder_));

@@ -4,7 +4,7 @@
 #include <array>
 #include <filesystem>
 
-#include "build_info/build_info.h"
+#include "engine/build_info/build_info.h"
 #include "net/client/api_client.h"
 #include "net/options.h"
 

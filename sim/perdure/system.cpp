@@ -3,7 +3,7 @@
 
 #include <array>
 
-#include "build_info/build_info.h"
+#include "engine/build_info/build_info.h"
 #include "sim/perdure/check/segment_frames.h"
 #include "sim/perdure/cluster/frame_names.h"
 #include "sim/perdure/http/shard_http.h"

@@ -26,9 +26,9 @@ def generate(source, out, environment=None):
 
 def main(scratch):
     source, out = scratch / "a checkout", scratch / "build_info.cpp"
-    (source / "build_info").mkdir(parents=True)
+    (source / "engine/build_info").mkdir(parents=True)
     shutil.copy(ROOT / ".gitattributes", source)
-    (source / "build_info/archive_commit.txt").write_text("$Format:%H$\n")
+    (source / "engine/build_info/archive_commit.txt").write_text("$Format:%H$\n")
     (source / "a.cpp").write_text("int a;\n")
     assert generate(source, out) == "1.2.3 (unknown commit)"
 

@@ -4,7 +4,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-ENVIRONMENT = Path(__file__).resolve().parents[2] / "environment"
+ENVIRONMENT = Path(__file__).resolve().parents[2] / "cmake/environment"
 GIB = 1 << 30
 
 

@@ -21,7 +21,7 @@ class Installation(unittest.TestCase):
         for tool in TOOLS:
             (self.bin / tool).symlink_to(shutil.which(tool))
         shutil.copy(ROOT / "dev", self.folder)
-        shutil.copytree(ROOT / "environment", self.folder / "environment")
+        shutil.copytree(ROOT / "cmake/environment", self.folder / "cmake/environment")
         if os.geteuid() != 0:
             self.script("sudo", 'exec "$@"')
 
@@ -73,7 +73,7 @@ class Installation(unittest.TestCase):
         self.dev("install")
         [call] = self.calls()
         self.assertRegex(call, "^micromamba create .* --override-channels --channel conda-forge ")
-        with (self.folder / "environment/conda-forge.txt").open("a") as pins:
+        with (self.folder / "cmake/environment/conda-forge.txt").open("a") as pins:
             pins.write("gdb\n")
         self.dev("install")
         self.assertEqual(len(self.calls()), 2)

@@ -6,7 +6,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "environment"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "cmake/environment"))
 import select_tests
 
 BUILD = Path(sys.argv.pop(1))

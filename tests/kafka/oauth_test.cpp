@@ -5,6 +5,7 @@
 
 #include <fstream>
 
+#include "engine/wire/base64.h"
 #include "engine/wire/ids.h"
 #include "tests/engine/s3/expect_error.h"
 #include "tests/net/temporary_folder.h"

@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "engine/wire/base64.h"
 #include "engine/wire/ids.h"
 #include "net/access/claim_rules.h"
 

@@ -4,6 +4,7 @@
 
 #include <fstream>
 
+#include "engine/wire/base64.h"
 #include "engine/wire/ids.h"
 #include "tests/net/temporary_folder.h"
 

@@ -26,7 +26,7 @@ def parse_duration(text: str) -> int:
 
 def current_commit() -> str:
     if not (ROOT / ".git").exists():  # `git archive` has written it there.
-        return (ROOT / "build_info/archive_commit.txt").read_text().strip()
+        return (ROOT / "engine/build_info/archive_commit.txt").read_text().strip()
     return subprocess.run(["git", "rev-parse", "HEAD"], cwd=ROOT, capture_output=True, text=True, check=True).stdout
 
 

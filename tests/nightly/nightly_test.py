@@ -67,8 +67,8 @@ class NightlyTest(unittest.TestCase):
     def test_the_parts_are_listed_and_a_seed_can_follow_from_the_commit(self):
         table = [Part(name, "1s", "release", (), lambda run: f"seed {run.seed}") for name in ("one", "two")]
         self.assertEqual(self.main(["--list"], table), (0, '["one", "two"]\n'))
-        (self.root / "build_info").mkdir()
-        (self.root / "build_info/archive_commit.txt").write_text("00000ff0123\n")
+        (self.root / "engine/build_info").mkdir(parents=True)
+        (self.root / "engine/build_info/archive_commit.txt").write_text("00000ff0123\n")
         with mock.patch.object(nightly, "ROOT", self.root):
             self.assertIn("one passed: seed 256\n", self.main(["one", "--seed", "commit"], table)[1])
         if (ROOT / ".git").exists():

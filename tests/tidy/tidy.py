@@ -47,7 +47,7 @@ SOURCE = (".cpp", ".h", ".py", ".cmake", ".txt")
 
 
 def tracked():
-    out = subprocess.run([ROOT / "environment/list_files"], cwd=ROOT, capture_output=True, text=True, check=True)
+    out = subprocess.run([ROOT / "cmake/environment/list_files"], cwd=ROOT, capture_output=True, text=True, check=True)
     return [name for name in out.stdout.splitlines() if (ROOT / name).exists()]
 
 

@@ -80,12 +80,6 @@ bool is_ascii(std::string_view text) {
   return std::ranges::all_of(text, [](char c) { return static_cast<unsigned char>(c) < 0x80; });
 }
 
-int hexadecimal_digit(char c) {
-  if (is_digit(c)) return c - '0';
-  const int small = c | 0x20;
-  return small >= 'a' && small <= 'f' ? small - 'a' + 10 : -1;
-}
-
 }  // namespace
 
 std::string ascii_lower(std::string_view text) {
@@ -125,28 +119,6 @@ std::string_view take_while(std::string_view& text, bool (*predicate)(char)) {
   const std::string_view taken(text.begin(), std::ranges::find_if_not(text, predicate));
   text.remove_prefix(taken.size());
   return taken;
-}
-
-std::string hexadecimal(std::string_view bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string out;
-  out.reserve(2 * bytes.size());
-  for (const char byte : bytes) {
-    out += digits[static_cast<unsigned char>(byte) >> 4];
-    out += digits[static_cast<unsigned char>(byte) & 15];
-  }
-  return out;
-}
-
-std::optional<std::string> from_hexadecimal(std::string_view digits) {
-  if (digits.size() % 2 != 0) return std::nullopt;
-  std::string bytes;
-  for (std::size_t i = 0; i < digits.size(); i += 2) {
-    const int high = hexadecimal_digit(digits[i]), low = hexadecimal_digit(digits[i + 1]);
-    if (high < 0 || low < 0) return std::nullopt;
-    bytes += static_cast<char>(high << 4 | low);
-  }
-  return bytes;
 }
 
 std::string_view take_character(std::string_view& text) {

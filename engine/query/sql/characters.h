@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "engine/base/hex.h"
+
 namespace perdure::query::sql {
 
 constexpr bool is_digit(char c) { return c >= '0' && c <= '9'; }
@@ -25,8 +27,8 @@ bool take_prefix(std::string_view& text, std::string_view prefix);
 // Removes and returns the characters at the front that satisfy the predicate.
 std::string_view take_while(std::string_view& text, bool (*predicate)(char));
 
-std::string hexadecimal(std::string_view bytes);
-std::optional<std::string> from_hexadecimal(std::string_view digits);
+using perdure::from_hexadecimal;
+using perdure::hexadecimal;
 
 // Removes and returns the first character. `text` must not be empty.
 std::string_view take_character(std::string_view& text);

@@ -155,7 +155,7 @@ Datum integer_in_hexadecimal(Arguments a) {
   auto bits = static_cast<std::uint64_t>(a[0].integer);
   std::string out;
   do {
-    out.insert(out.begin(), "0123456789abcdef"[bits % 16]);
+    out.insert(out.begin(), lower_hex_digits[bits % 16]);
   } while ((bits /= 16) != 0);
   return text_datum(std::move(out));
 }

@@ -8,6 +8,8 @@
 #include <csignal>
 #include <cstring>
 
+#include "engine/base/hex.h"
+
 namespace perdure::framework {
 namespace {
 
@@ -75,14 +77,13 @@ sim::Finding finding_of(const Death& death, std::string_view last_line) {
 }
 
 void print_death(const Death& death) {
-  constexpr std::string_view digits = "0123456789abcdef";
   std::array<char, death_prefix.size() + (2 * sizeof(Death)) + 1> line = {};
   char* end = std::ranges::copy(death_prefix, line.data()).out;
   DeathBytes bytes = {};
   std::memcpy(bytes.data(), &death, sizeof death);
   for (const std::uint8_t byte : bytes) {
-    *end++ = digits[byte >> 4];
-    *end++ = digits[byte & 15];
+    *end++ = lower_hex_digits[byte >> 4];
+    *end++ = lower_hex_digits[byte & 15];
   }
   *end = '\n';
   [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, line.data(), line.size());

@@ -9,6 +9,7 @@
 #include <span>
 #include <utility>
 
+#include "engine/wire/base64.h"
 #include "engine/wire/ids.h"
 #include "engine/wire/json.h"
 #include "sim/framework/cli/token.h"

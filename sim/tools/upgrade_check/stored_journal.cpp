@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "engine/base/hex.h"
 #include "engine/base/number.h"
 #include "net/migration/restate_values.h"
 #include "sim/tools/service_test/text.h"
@@ -22,16 +23,9 @@ Result<wire::MessageType> type_named(const std::string& name) {
 }
 
 Result<std::string> bytes_of_hex(const std::string& hex) {
-  std::string bytes;
-  for (std::size_t at = 0; at < hex.size(); at += 2) {
-    unsigned char byte = 0;
-    const char* const digits = hex.data() + at;
-    if (at + 1 == hex.size() || std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) {
-      return fail(Code::invalid, "the 'raw' of an entry is not hexadecimal");
-    }
-    bytes += static_cast<char>(byte);
-  }
-  return bytes;
+  std::optional<std::string> bytes = from_hexadecimal(hex);
+  if (!bytes) return fail(Code::invalid, "the 'raw' of an entry is not hexadecimal");
+  return std::move(*bytes);
 }
 
 // "2031-04-05T06:07:08.123Z", whose fraction may be absent.

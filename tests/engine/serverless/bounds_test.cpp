@@ -6,6 +6,7 @@
 #include "engine/serverless/buffer_budget.h"
 #include "engine/serverless/encoding.h"
 #include "engine/serverless/secret_cache.h"
+#include "engine/wire/base64.h"
 #include "host/manual_loop.h"
 #include "tests/support/bare_world.h"
 #include "tests/support/counting_random.h"
@@ -20,12 +21,12 @@ TEST(ServerlessEncoding, Base64FollowsRfc4648) {
   for (const auto& [bytes, text] : std::map<std::string, std::string>{
            {"", ""}, {"f", "Zg=="}, {"fo", "Zm8="}, {"foo", "Zm9v"}, {"\xFB\xFF", "+/8="}}) {
     std::string encoded;
-    append_base64(encoded, bytes);
+    wire::append_base64(encoded, bytes);
     EXPECT_EQ(encoded, text);
-    EXPECT_EQ(decode_base64(text).value_or("error"), bytes);
+    EXPECT_EQ(wire::decode_base64(text).value_or("error"), bytes);
   }
-  EXPECT_EQ(decode_base64("-_8").value_or("error"), "\xFB\xFF");
-  for (const char* text : {"Z", "Zg=g", "Z g"}) EXPECT_FALSE(decode_base64(text)) << text;
+  EXPECT_EQ(wire::decode_base64("-_8").value_or("error"), "\xFB\xFF");
+  for (const char* text : {"Z", "Zg=g", "Z g"}) EXPECT_FALSE(wire::decode_base64(text)) << text;
 }
 
 TEST(ServerlessEncoding, DecompressionStopsAtItsLimit) {

@@ -9,6 +9,7 @@
 #include "engine/base/percent.h"
 #include "engine/io/random.h"
 #include "engine/serverless/encoding.h"
+#include "engine/wire/base64.h"
 #include "engine/wire/ids.h"
 #include "engine/wire/time_text.h"
 #include "sim/framework/world/guests.h"
@@ -279,7 +280,7 @@ Cloud::Message Cloud::invoke_function(const Visit& visit) {
   for (const auto& [name, value] : event["headers"].items()) {
     request.headers.push_back({name, value.get<std::string>()});
   }
-  Result<std::string> body = serverless::decode_base64(serverless::text_member(event, "body"));
+  Result<std::string> body = wire::decode_base64(serverless::text_member(event, "body"));
   const bool is_compressed = header_or_empty(request.headers, "content-encoding") == "zstd";
   if (body && is_compressed) body = decompressed(std::move(*body));
   const bool is_due =
@@ -303,7 +304,7 @@ Cloud::Message Cloud::invoke_function(const Visit& visit) {
     response["headers"]["Content-Encoding"] = "zstd";
   }
   std::string encoded;
-  serverless::append_base64(encoded, result.body);
+  wire::append_base64(encoded, result.body);
   response["body"] = std::move(encoded);
   return {{}, response.dump()};
 }

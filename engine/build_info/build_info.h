@@ -1,4 +1,4 @@
-// build_info/build_info.h
+// engine/build_info/build_info.h
 //
 // The version and the commit from which this program was built. cmake/build_info.cmake generates
 // the definition as a translation unit of its own, so a new commit recompiles nothing else.

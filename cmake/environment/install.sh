@@ -3,8 +3,8 @@
 # conda-forge environment in build/, which needs no root. A checkout stays with its first choice,
 # because a build directory remembers its compiler.
 
-# shellcheck source=environment/packages.sh
-source environment/packages.sh
+# shellcheck source=cmake/environment/packages.sh
+source cmake/environment/packages.sh
 
 conda_prefix=$PWD/build/conda-forge
 
@@ -93,11 +93,11 @@ activate_conda() {
 }
 
 update_conda() {
-  cmp -s environment/conda-forge.txt "$conda_prefix/installed.txt" && return
-  say "installing environment/conda-forge.txt in build/conda-forge"
+  cmp -s cmake/environment/conda-forge.txt "$conda_prefix/installed.txt" && return
+  say "installing cmake/environment/conda-forge.txt in build/conda-forge"
   micromamba create --yes --quiet --prefix "$conda_prefix" --override-channels --channel conda-forge \
-    --file environment/conda-forge.txt
-  cp environment/conda-forge.txt "$conda_prefix/installed.txt"
+    --file cmake/environment/conda-forge.txt
+  cp cmake/environment/conda-forge.txt "$conda_prefix/installed.txt"
 }
 
 switch_to_conda() { # WHY PACKAGE...

@@ -11,7 +11,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[1]
+ROOT = Path(__file__).resolve().parents[2]
 
 # The patterns match the start of a test's name. ctest allows nine pairs of parentheses in one.
 EVERYDAY = ("^(tests/|gate/(layers|headers|symbols|plants)|docs/pages|scenarios/(cluster|invocation)/"
