@@ -12,6 +12,7 @@
 #include "engine/processor/held_queues.h"
 #include "engine/processor/history.h"
 #include "engine/processor/hooks.h"
+#include "engine/processor/row_indexes.h"
 #include "engine/wire/journal_steps.h"
 
 namespace perdure::processor {
@@ -192,6 +193,8 @@ void on(Context& context, const wire::Retry& retry) {
   context.erase_completion(retry.id, *ended);
   Live& live = context.begin(retry.id);
   tables::InvocationRow& row = live.row = std::move(failed->invocation);
+  // A back-fill that has passed the live rows would find it neither there nor among the completed.
+  index_scoped_key(context, retry.id, row.target);
   row.born = context.partition.applied;
   row.resumed = {};
   row.submitted_at = ended->submitted_at;

@@ -106,6 +106,27 @@ TEST_F(LiveIndexSql, AgreesWithTheScan) {
       "SELECT scheduled_start_at, count(*) FROM sys_invocation GROUP BY 1 ORDER BY 1");
 }
 
+// The back-fill has passed the unfinished invocations, and will not find this one among the
+// completed.
+TEST_F(LiveIndexSql, TheBackFillMissesNoInvocationThatIsRetriedInPlace) {
+  source_.announce(wire::release_10);
+  const wire::InvocationId id = run_in_scope(cart("old", "a"));
+  const PartitionId partition = wire::partition_of(id.partition_key, AppliedSource::count);
+  const std::string row = source_.stored(partition).at(tables::live_key(id).str());
+  kill(id);
+  source_.announce(wire::repairs);
+  for (const auto kind : {tables::Kind::live, tables::Kind::promise, tables::Kind::completed}) {
+    const tables::KeyRange all = tables::all_of(kind);
+    source_.apply(partition, {{wire::IndexRows{.from = all.from, .to = all.to}}});
+    if (kind != tables::Kind::live) continue;
+    source_.apply(
+        id, {wire::Retry{.id = id, .born = wire::decode<tables::InvocationRow>(row).value().born}},
+        false);
+  }
+  ASSERT_TRUE(source_.stored(partition).contains(tables::live_key(id).str()));
+  expect_same_as_scan("SELECT id FROM sys_invocation WHERE target_service_key = 'old'");
+}
+
 TEST_F(LiveIndexSql, TheBackFillIndexesOlderRowsWhileTheyChange) {
   source_.announce(wire::release_10);
   add_dormant(200);
