@@ -149,6 +149,7 @@ class Schemas {
   virtual const wire::Schema& current() const = 0;
   // Whether every node of the cluster knows scopes.
   virtual bool allows_scopes() const { return true; }
+  virtual bool allows_labels() const { return true; }  // likewise
 };
 
 struct Options {

@@ -189,6 +189,11 @@ std::variant<Refusal, wire::Invoke> Request::checked(const route::Call& found,
   Result<wire::Labels> labels = wire::labels_in_headers(headers);
   if (!labels)
     return bad("bad header " + std::string(wire::label_header) + ": " + labels.error().detail);
+  if (!labels->empty() && !needs_.schemas.allows_labels()) {
+    return Refusal{.status = 409,
+                   .message = "the header " + std::string(wire::label_header) +
+                              " needs feature level 12; upgrade every node, or leave it out"};
+  }
   wire::add_labels_from_input(*labels, *found.service, *found.handler, input);
   wire::Invoke invoke{.headers = std::move(headers),
                       .input = std::move(input),

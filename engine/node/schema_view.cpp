@@ -60,6 +60,10 @@ bool SchemaView::allows_scopes() const {
   return state_ == nullptr || state_->nodes().features >= wire::release_6;
 }
 
+bool SchemaView::allows_labels() const {
+  return state_ == nullptr || state_->nodes().features >= wire::invocation_labels;
+}
+
 Result<void> SchemaView::catch_up(Instant deadline) {
   const std::uint64_t needed = reads_begun_ + 1;  // A read that has begun may miss a change.
   while (reading_ && last_read_seen_ < needed) TRY_VOID(read_ended_.wait(deadline));

@@ -29,6 +29,7 @@ class SchemaView final : public ingress::Schemas, public invoker::Schemas {
   registry::SchemaCopy& copy() { return copy_; }
   Result<void> catch_up(Instant deadline) override;
   bool allows_scopes() const override;
+  bool allows_labels() const override;
   // Parks until a schema of that version or a later one is seen.
   Result<void> reached(std::uint64_t version, Instant deadline) override;
 

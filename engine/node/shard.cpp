@@ -30,6 +30,7 @@
 #include "engine/node/rooms.h"
 #include "engine/replica/snapshot_fetch.h"
 #include "engine/scrub/eraser.h"
+#include "engine/wire/features.h"
 
 namespace perdure::node {
 namespace {
@@ -237,6 +238,18 @@ void report_features(Shard::Rooms& r) {
   r.state->on_change(report);
 }
 
+void warn_of_settings_that_need_upgrade(Shard::Rooms& r) {
+  const auto is_older = [](const membership::NodeEntry& node) {
+    return node.state != membership::NodeState::gone && node.features < wire::repairs;
+  };
+  if (r.options.invocation_defaults.failure_retention.count() == 0 ||
+      std::ranges::none_of(r.state->nodes().nodes, is_older))
+    return;
+  r.world.trace.event(
+      io::Level::warn, "settings.warning",
+      {{"why", "'failure-retention' has no effect until every node has been upgraded"}});
+}
+
 Result<void> open_rooms(Shard::Rooms& r) {
   r.clock_watch = std::make_shared<ClockWatch>(r);
   if (r.first()) TRY_VOID(open_node_port(r));
@@ -247,6 +260,7 @@ Result<void> open_rooms(Shard::Rooms& r) {
   TRY_VOID(r.clock_watch->start());
   report_features(r);
   if (r.first()) warn_if_no_spare(r);
+  if (r.first()) warn_of_settings_that_need_upgrade(r);
 
   r.schema = std::make_unique<SchemaView>(r.world, *r.metadata, *r.state);
   TRY_VOID(r.schema->open(r.world.clock.steady() + cluster::open_patience));

@@ -17,7 +17,7 @@ import level_6
 import level_10
 import workload
 from handlers import Endpoint
-from processes import start_all, wait_until
+from processes import log_says, start_all, wait_until
 from servers import Client, configure, killed_afterwards, nodes_in
 
 WRITES_PER_STEP = 20
@@ -69,6 +69,7 @@ def checks(nodes, old, new, chance, endpoint):
     for writer in writers:
         writer.start()
 
+    arguments = nodes[0].arguments
     first, second, third = chance.sample(nodes, 3)
     for node, binary in ((first, new), (second, new), (second, old), (third, new), (second, new)):
         if chance.random() < 0.5:
@@ -77,6 +78,7 @@ def checks(nodes, old, new, chance, endpoint):
             yield f"exit code of n{node.number}", node.stop(), 0
         endpoint.new_era.set()
         node.binary = binary
+        node.arguments = arguments + (["--failure-retention", "30d"] if binary == new else [])
         node.start()
         goals = {writer: writer.acknowledged + WRITES_PER_STEP for writer in writers}
         wait_until(lambda goals=goals: all(writer.acknowledged >= goal for writer, goal in goals.items()), 60,
@@ -84,6 +86,10 @@ def checks(nodes, old, new, chance, endpoint):
         status = Client([first]).succeed("node", "GET", "/cluster/status")
         yield "versions and commits", {each["name"]: (each["version"], each["commit"]) for each in status["nodes"]}, \
             {f"n{each.number}": build_of(each.binary) for each in nodes}
+        if any(each.binary == old for each in nodes):
+            yield "the status of a call with a label", Client([first]).request(
+                "ingress", "POST", "/List/labelled/append", 1, {"x-perdure-label": "a=b"})[0], 409
+    yield "a warning about the new setting", log_says(first, "settings.warning", "failure-retention"), True
     wait_until(lambda: (status := client.succeed("node", "GET", "/cluster/status"))["feature_level"]
                == status["nodes"][0]["feature_level"], 30, "the cluster uses the new release's feature level")
 

@@ -175,6 +175,7 @@ class PretendSchemas : public ingress::Schemas {
  public:
   const wire::Schema& current() const override { return schema; }
   bool allows_scopes() const override { return is_upgraded; }
+  bool allows_labels() const override { return is_upgraded; }
   wire::Schema schema = schema_of_tests();
   bool is_upgraded = true;
 };

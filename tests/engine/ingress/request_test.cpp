@@ -65,6 +65,14 @@ TEST(request, with_a_scope_is_refused_until_the_cluster_is_upgraded) {
   EXPECT_TRUE(bench.partitions.last.commands.empty());
 }
 
+TEST(request, with_a_label_is_refused_until_the_cluster_is_upgraded) {
+  Bench bench;
+  bench.schemas.is_upgraded = false;
+  EXPECT_EQ(bench.post("/G/echo/send", "1", {{"x-perdure-label", "a=b"}}).reply.status, 409);
+  EXPECT_TRUE(bench.partitions.last.commands.empty());
+  EXPECT_EQ(bench.post("/G/echo/send").reply.status, 202);
+}
+
 TEST(request, tells_its_path_in_utf8) {
   Bench bench;
   EXPECT_EQ(bench.post("/O/k/echo?x=\xff").reply.status, 200);
