@@ -161,7 +161,7 @@ void Grammar::add_config() {
 
 void Grammar::add_snapshot() {
   snapshot =
-      app.add_subcommand("snapshot", "List, create or restore the snapshots of a stopped server.");
+      app.add_subcommand("snapshot", "List, export or restore the snapshots of a stopped server.");
   set_help(snapshot,
            "A snapshot is a copy of one partition's tables as of a log sequence number (LSN). The "
            "server creates snapshots automatically. They are stored in the data directory and "

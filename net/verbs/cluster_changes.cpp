@@ -97,6 +97,9 @@ std::expected<std::vector<Step>, int> steps_of(const ToldOfCluster& told, bool o
 int reconfigure(const ToldOfCluster& told, bool of_partition) {
   const auto steps = steps_of(told, of_partition);
   if (!steps) return steps.error();
+  if (of_partition && !told.replication.empty() && steps->size() == 1) {
+    return complain("--replication applies to the whole cluster, so leave out --partition", 64);
+  }
   if (steps->empty()) {
     return complain(
         "nothing to reconfigure: pass --replication, or --partition with --leader, --pin, --unpin, "

@@ -170,6 +170,8 @@ def cluster_claims(binary, folder):
         yield "a partition that is none is refused", code == 1 and "no partition 9" in err
         code, _, err = operator.change("reconfigure")
         yield "reconfigure wants to be told what", code == 64 and "--replication" in err
+        code, _, err = operator.change("reconfigure", "--replication", "3", "--partition", "1")
+        yield "the replication of one partition is refused", code == 64 and "whole cluster" in err
 
         # --- replication ---
         code, _, err = operator.change("reconfigure", "--replication", "4")
