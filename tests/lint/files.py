@@ -59,7 +59,8 @@ class Tree:
 
     def __init__(self, root: Path) -> None:
         self.root = root
-        listed = output_of(root, PROJECT / "cmake/environment/list_files", "-z", "--cached", "--others", "--exclude-standard")
+        listed = output_of(root, PROJECT / "cmake/environment/list_files", "-z", "--cached", "--others",
+                           "--exclude-standard")
         self.names = {name for name in listed.split("\0") if (root / name).is_file()}
         lines = (root / EXEMPT_LIST).read_text().splitlines()
         self.exempt = {line: number for number, line in enumerate(lines, 1) if line and not line.startswith("#")}

@@ -93,8 +93,8 @@ def check_tree(ctest, build):
     def output_of(*command):
         return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
 
-    listed = output_of(ROOT / "cmake/environment/list_files", "--cached", "--others", "--exclude-standard", "tests", "dev",
-                       "packaging/optimize.py").splitlines()
+    listed = output_of(ROOT / "cmake/environment/list_files", "--cached", "--others", "--exclude-standard",
+                       "tests", "dev", "packaging/optimize.py").splitlines()
     names = [name for name in listed if (ROOT / name).is_file()]
     tests = json.loads(output_of(ctest, "--test-dir", build, "--show-only=json-v1"))["tests"]
     commands = [[word.removeprefix(f"{ROOT}/") for word in test.get("command", [])] for test in tests]
