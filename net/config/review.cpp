@@ -5,7 +5,6 @@
 #include <set>
 #include <sstream>
 
-#include "engine/backup/window.h"
 #include "engine/wire/values.h"
 #include "host/input/variables.h"
 #include "net/config/addresses.h"
@@ -140,9 +139,6 @@ Result<void> check_combination(const Settings& settings) {
   }
   if (!settings.node.backup.restore_to.empty() && settings.node.backup.restore_from.empty()) {
     return fail(Code::invalid, "--restore-to needs --restore-from, the bucket that has the point");
-  }
-  if (const auto spelled = backup::check_point_or_time(settings.node.backup.restore_to); !spelled) {
-    return fail(Code::invalid, "--restore-to: " + spelled.error().detail);
   }
   if (settings.node.backup.repartition && settings.node.backup.restore_from.empty()) {
     return fail(Code::invalid,

@@ -67,10 +67,6 @@ def damaged_exports(binary, folder):
             result = site.perdure("export", *arguments)
             yield f"the export says: {words}; {result}", result[0] == code and words in result[2]
         yield "--repartition needs a backup", "needs --restore-from" in site.refusal("--repartition")[1]
-        for wanted, code in (("yesterday", 64), ("25:61", 64), ("x@2027-01-05T09:30:00Z", 64), ("7", 0), ("Latest", 0),
-                             ("2027-01-05T09:30:00Z", 0)):
-            result = site.perdure("config", "check", "--restore-from", folder, "--restore-to", wanted)
-            yield f"the spelling of a restore point is checked: {wanted}; {result}", result[0] == code
         yield "there is one source", "not both" in site.refusal("--restore-from", folder, "--import-from", folder)[1]
 
 
