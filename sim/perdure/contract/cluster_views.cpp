@@ -92,6 +92,8 @@ void check_cluster_views(Session& s) {
   if (s.one_in(4)) s.admin_ok("POST /export");
   s.expect_members(shows_status, s.admin_ok("GET /version"),
                    {{"min_admin_api_version", 2}, {"max_admin_api_version", 4}});
+  s.expect_members(shows_status, s.admin_ok("GET /console/series?window=1m"),
+                   {{"window_ms", 60'000}});
   const Json health = s.admin_ok("GET /cluster-health");
   s.expect_equal(shows_status, health.at("metadata_cluster_health").at("members").size(),
                  shape.voters());
