@@ -1,11 +1,12 @@
 """Restate's own server as a process. It starts only in a network namespace that has nothing but loopback."""
 import contextlib
+import http.client
 import os
 import socket
 import subprocess
+import urllib.request
 
-from bank import insist
-from processes import Node
+from processes import Node, wait_until
 
 
 class RestateServer(Node):
@@ -23,8 +24,16 @@ class RestateServer(Node):
                     "DISABLE_TELEMETRY": "true", "LOG_FILTER": "warn"} | self.settings
         self.process = subprocess.Popen([self.binary, *self.arguments], stdout=self._log, stderr=self._log,
                                         env=os.environ | {f"RESTATE_{name}": value for name, value in settings.items()})
-        insist(self, "admin", "POST", "/query", {"query": "select count(*) from state"})
+        wait_until(self._answers_queries, 120, "Restate's server answers a query")
         return self
+
+    def _answers_queries(self):
+        request = urllib.request.Request(self.url("admin", "/query"), b'{"query": "select count(*) from state"}',
+                                         {"content-type": "application/json", "accept": "application/json"})
+        with contextlib.suppress(OSError, http.client.HTTPException), \
+                urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60) as response:
+            return bool(response.read())
+        return False
 
     def __exit__(self, *_):
         self.kill()

@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-sys.path += [str(Path(__file__).resolve().parents[1] / name) for name in ("backup", "cluster", "migration")]
+sys.path += [str(Path(__file__).resolve().parents[1] / name) for name in ("cluster", "migration")]
 from ports import free_port
 from processes import Node
 from restate_server import RestateServer
