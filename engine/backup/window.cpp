@@ -125,6 +125,24 @@ Result<Choice> choose_time(Repository& repository, const std::vector<History>& h
                   "; `perdure backup list` shows the restore points");
 }
 
+struct WantedTime {
+  std::optional<std::uint64_t> cluster;
+  WallTime time;
+};
+
+Result<WantedTime> parse_wanted_time(std::string_view wanted) {
+  std::optional<std::uint64_t> cluster;
+  if (const std::size_t sign = wanted.find('@'); sign != std::string_view::npos) {
+    cluster = parse_hex_id(wanted.substr(0, sign));
+    if (!cluster)
+      return fail(Code::invalid,
+                  "'" + std::string(wanted.substr(0, sign)) + "' is not a cluster's fingerprint");
+    wanted.remove_prefix(sign + 1);
+  }
+  TRY(time, wire::instant_from_text(wanted));
+  return WantedTime{.cluster = cluster, .time = time};
+}
+
 }  // namespace
 
 Result<void> put_timed_point(Repository& repository, const Keys& keys, const TimedPoint& timed) {
@@ -138,18 +156,21 @@ bool is_garbage_timed_point(const Catalog& catalog, std::string_view name) {
                                                             : catalog.window.front().number);
 }
 
+Result<void> check_point_or_time(std::string_view wanted) {
+  if (wanted.contains(':')) {
+    TRY_VOID(parse_wanted_time(wanted));
+    return {};
+  }
+  const Result<Choice> choice = choose_point({}, wanted);
+  if (!choice && choice.error().code == Code::invalid) return std::unexpected(choice.error());
+  return {};
+}
+
 Result<Choice> choose_point_or_time(Repository& repository, const std::vector<History>& histories,
                                     std::string_view wanted, WallTime now) {
   if (!wanted.contains(':')) return choose_point(histories, wanted);
-  std::optional<std::uint64_t> cluster;
-  if (const std::size_t sign = wanted.find('@'); sign != std::string_view::npos) {
-    cluster = parse_hex_id(wanted.substr(0, sign));
-    if (!cluster)
-      return fail(Code::invalid,
-                  "'" + std::string(wanted.substr(0, sign)) + "' is not a cluster's fingerprint");
-    wanted.remove_prefix(sign + 1);
-  }
-  TRY(time, wire::instant_from_text(wanted));
+  TRY(parsed, parse_wanted_time(wanted));
+  const auto [cluster, time] = parsed;
   if (time > now)
     return fail(Code::invalid,
                 window_time_text(time) + " is in the future; it is now " + window_time_text(now));

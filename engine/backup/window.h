@@ -37,6 +37,8 @@ Result<void> put_timed_point(Repository& repository, const Keys& keys, const Tim
 // `name` is a key without Keys::window().
 bool is_garbage_timed_point(const Catalog& catalog, std::string_view name);
 
+// Checks only the spelling. Error: invalid.
+Result<void> check_point_or_time(std::string_view wanted);
 // Parks. `wanted` is a time or CLUSTER@TIME, or else as for choose_point(). Errors: those of
 // choose_point() and of the repository.
 Result<Choice> choose_point_or_time(Repository& repository, const std::vector<History>& histories,

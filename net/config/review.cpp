@@ -5,6 +5,7 @@
 #include <set>
 #include <sstream>
 
+#include "engine/backup/window.h"
 #include "engine/wire/values.h"
 #include "host/input/variables.h"
 #include "net/config/addresses.h"
@@ -176,6 +177,9 @@ std::vector<std::string> warnings_about(const Serve& serve) {
     warnings.push_back("the '~' in the data directory '" + serve.settings.process.data_dir +
                        "' is not expanded; write the full path");
   }
+  // Only a warning, because a node that has data ignores the setting.
+  if (const Result<void> spelled = backup::check_point_or_time(node.backup.restore_to); !spelled)
+    warnings.push_back("a restore would refuse 'restore-to': " + spelled.error().detail);
   const wire::EffectiveOptions& invocations = node.invocation_defaults;
   if (invocations.retry_initial_interval > invocations.retry_max_interval) {
     warnings.emplace_back(

@@ -67,6 +67,11 @@ def damaged_exports(binary, folder):
             result = site.perdure("export", *arguments)
             yield f"the export says: {words}; {result}", result[0] == code and words in result[2]
         yield "--repartition needs a backup", "needs --restore-from" in site.refusal("--repartition")[1]
+        for wanted, is_wrong in (("yesterday", True), ("25:61", True), ("x@2027-01-05T09:30:00Z", True), ("7", False),
+                                 ("Latest", False), ("2027-01-05T09:30:00Z", False)):
+            result = site.perdure("config", "check", "--restore-from", folder, "--restore-to", wanted)
+            yield f"the spelling of a restore point is checked: {wanted}; {result}", \
+                result[0] == 0 and ("would refuse" in result[1]) == is_wrong
         yield "there is one source", "not both" in site.refusal("--restore-from", folder, "--import-from", folder)[1]
 
 
