@@ -26,6 +26,16 @@ std::unexpected<admin::Refused> store_refusal(const Error& error) {
   return refusal(503, "The metadata store is not available: " + error.detail);
 }
 
+admin::OrRefused<std::string> checked_condition(const Service::Parts& parts,
+                                                std::string_view filter) {
+  Result<std::string> condition = condition_in(filter);
+  if (!condition) return filter_refusal(condition.error());
+  const std::string name = parts.unknown_name_in ? parts.unknown_name_in(*condition) : "";
+  if (name.empty()) return std::move(*condition);
+  return refusal(409, "A filter with '" + name +
+                          "' needs feature level 12; upgrade every node, then try again");
+}
+
 void try_actions(const Service::Parts& parts, const admin::JobRequest& request,
                  const std::vector<Match>& matches, admin::JobPreview& preview) {
   io::Fibers& fibers = parts.world.fibers;
@@ -51,8 +61,8 @@ void try_actions(const Service::Parts& parts, const admin::JobRequest& request,
 }  // namespace
 
 admin::OrRefused<admin::JobPreview> Service::preview(const admin::JobRequest& request) {
-  const Result<std::string> condition = condition_in(request.filter);
-  if (!condition) return filter_refusal(condition.error());
+  const admin::OrRefused<std::string> condition = checked_condition(parts_, request.filter);
+  if (!condition) return std::unexpected(condition.error());
   Selection selection(parts_.world, parts_.queries, request.action, *condition,
                       request.permissions);
   const Result<Census> census = selection.count();
@@ -71,8 +81,8 @@ admin::OrRefused<admin::Job> Service::create(const admin::JobRequest& request) {
   if (!parts_.is_enabled()) {
     return refusal(409, "Jobs are available once every node of the cluster has been upgraded.");
   }
-  const Result<std::string> condition = condition_in(request.filter);
-  if (!condition) return filter_refusal(condition.error());
+  const admin::OrRefused<std::string> condition = checked_condition(parts_, request.filter);
+  if (!condition) return std::unexpected(condition.error());
   const Result<Census> census =
       Selection(parts_.world, parts_.queries, request.action, *condition, request.permissions)
           .count();

@@ -19,6 +19,8 @@ class Service final : public admin::Jobs {
     // For the dry run of an action. If it is empty, a preview only counts.
     std::function<admin::ActionResult(const admin::JobRequest&, const wire::InvocationId&)>
         try_action = {};
+    // Returns a name in the filter that a node which may run the job does not know, or "".
+    std::function<std::string(std::string_view)> unknown_name_in = {};
   };
 
   explicit Service(Parts parts) : parts_(std::move(parts)), store_(parts_.world, parts_.metadata) {}

@@ -29,6 +29,7 @@
 #include "engine/node/rollback_watch.h"
 #include "engine/node/rooms.h"
 #include "engine/node/vote_gate.h"
+#include "engine/query/new_names.h"
 #include "engine/reshard/reshard.h"
 #include "engine/wal/storage_marker.h"
 
@@ -567,6 +568,11 @@ void open_administration(Rooms& r) {
             admin::FixedRequest unused;
             return admin::act(needs, options, job.action, id, unused, job.options,
                               /*is_dry_run=*/true);
+          },
+      .unknown_name_in =
+          [&r](std::string_view filter) {
+            return r.state->nodes().features >= wire::repairs ? std::string()
+                                                              : query::name_of_level_12_in(filter);
           }});
   needs.jobs = r.jobs.get();
   if (r.store_of_metadata) {

@@ -54,6 +54,14 @@ def build_of(binary):
     return version, commit + ("-modified" if modified else "")
 
 
+def status_of_dry_run(node, condition):
+    job = {"action": "kill", "filter": condition, "dry_run": True}
+    until = time.monotonic() + 60
+    while (status := Client([node]).request("admin", "POST", "/jobs", job)[0]) == 503 and time.monotonic() < until:
+        time.sleep(0.1)
+    return status
+
+
 def checks(nodes, old, new, chance, endpoint):
     """Yields (what, actual, expected)."""
     client = Client(nodes)
@@ -89,9 +97,13 @@ def checks(nodes, old, new, chance, endpoint):
         if any(each.binary == old for each in nodes):
             yield "the status of a call with a label", Client([first]).request(
                 "ingress", "POST", "/List/labelled/append", 1, {"x-perdure-label": "a=b"})[0], 409
+            for condition in ("LABEL('a') = 'b'", '"retries_in_place" > 0'):
+                yield f"the status of a job for {condition}", status_of_dry_run(first, condition), 409
+            yield "the status of a job that only quotes a new name", status_of_dry_run(first, "target = 'labels'"), 200
     yield "a warning about the new setting", log_says(first, "settings.warning", "failure-retention"), True
     wait_until(lambda: (status := client.succeed("node", "GET", "/cluster/status"))["feature_level"]
                == status["nodes"][0]["feature_level"], 30, "the cluster uses the new release's feature level")
+    wait_until(lambda: status_of_dry_run(first, "label('a') = 'b'") == 200, 30, "a job may filter by label")
 
     for writer in writers:
         writer.stopping.set()
