@@ -47,8 +47,12 @@ std::vector<membership::NodeEntry> nodes_with_compared_clocks(const membership::
   return nodes;
 }
 
-// Releases before 0.4.0 respond with this text.
-bool is_unknown_rpc(const Error& error) { return error.detail.contains("does not serve this RPC"); }
+// Releases before 0.4.0 cannot report their clock. They respond with the code of a lost connection,
+// so only the text tells the two apart: the first is that of 0.1.0, the second that of the others.
+bool is_unknown_rpc(const Error& error) {
+  return error.detail.contains("shard does not serve this yet") ||
+         error.detail.contains("the shard does not serve this RPC yet");
+}
 
 // The other node has read its clock between these two uptimes.
 void add_reading(cluster::ClockSurvey& survey, const ClockReply& reply, milliseconds sent,

@@ -50,8 +50,8 @@ class Writer(threading.Thread):
 def build_of(binary):
     """The version and the commit that the program prints."""
     printed = subprocess.run([binary, "--version"], capture_output=True, text=True, check=True).stdout
-    version, commit, modified = re.search(r"(\d+\.\d+\.\d+) \(commit (\w+)(, modified)?", printed).groups()
-    return version, commit + ("-modified" if modified else "")
+    version, commit, modified = re.search(r"(\d+\.\d+\.\d+)(?: \(commit (\w+)(, modified)?)?", printed).groups()
+    return version, (commit or "") + ("-modified" if modified else "")
 
 
 def status_of_dry_run(node, condition):
@@ -69,11 +69,13 @@ def checks(nodes, old, new, chance, endpoint):
     start_all(nodes)
     client.succeed("admin", "POST", "/deployments", {"uri": endpoint.url, "use_http_11": True})
     writers = [Writer(nodes, f"/List/load-{number}") for number in range(4)]
-    writers.append(Writer(nodes, "/restate/scope/load/call/List/load"))
-    ids = level_6.begin(client, "old")
-    newer_ids = level_10.begin(client, "old")
+    old_level = client.succeed("node", "GET", "/cluster/status").get("feature_level", 2)
+    if old_level >= 6:
+        writers.append(Writer(nodes, "/restate/scope/load/call/List/load"))
+    begun = [(module, module.begin(client, "old")) for level, module in ((6, level_6), (10, level_10))
+             if old_level >= level]
     now_ms = int(time.time() * 1000)
-    older_ids = workload.begin(client, "old", now_ms, now_ms + 30_000)
+    workload_ids = workload.begin(client, "old", now_ms, now_ms + 30_000)
     for writer in writers:
         writer.start()
 
@@ -110,9 +112,9 @@ def checks(nodes, old, new, chance, endpoint):
         writer.join(60)
         yield f"each write to {writer.path} once", client.call(f"{writer.path}/read", "items"), \
             list(range(1, writer.acknowledged + 1))
-    yield from workload.finish(client, "old", older_ids)
-    yield from level_6.finish(client, "old", ids)
-    yield from level_10.finish(client, "old", newer_ids)
+    yield from workload.finish(client, "old", workload_ids)
+    for module, ids in begun:
+        yield from module.finish(client, "old", ids)
 
 
 def main():

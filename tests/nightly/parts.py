@@ -16,7 +16,7 @@ import kubernetes_part
 from arm64 import arm64
 from clouds_part import clouds
 from line_coverage import coverage, probes
-from releases import FIRST_RELEASE, PREVIOUS_RELEASE, checkout_of, server_of
+from releases import FIRST_RELEASE, RELEASES, checkout_of, server_of
 from replay_tokens import tokens
 from run import ROOT, Failure, Part, Run
 from telemetry import metrics, traces
@@ -323,17 +323,18 @@ def kafka(run: Run) -> str:
 
 
 def upgrade(run: Run) -> str:
-    """Upgrade three nodes under load from the previous release's binary, one at a time, with a rollback."""
-    old = server_of(run, PREVIOUS_RELEASE)
-    summaries = []
+    """Upgrade three nodes under load from the binary of each earlier release, one at a time, with a rollback."""
+    servers = {release[:7]: server_of(run, release) for release in RELEASES}
+    summaries = {}
     for seed in itertools.count(run.seed):
-        output = run.require("upgrade", "env", f"PYTHONPATH={ROOT}/tests/cluster", sys.executable,
-                             ROOT / "tests/compat/rolling_upgrade.py", old, run.build / "perdure", "--seed", seed,
-                             limit=UPGRADE_HUNG_SECONDS)
-        summaries.append(output.splitlines()[-1])
+        for name, old in servers.items():
+            summaries[name] = run.require(
+                f"from-{name}", "env", f"PYTHONPATH={ROOT}/tests/cluster", sys.executable,
+                ROOT / "tests/compat/rolling_upgrade.py", old, run.build / "perdure", "--seed", seed,
+                limit=UPGRADE_HUNG_SECONDS).splitlines()[-1]
         if run.seconds_left() == 0:
             break
-    return f"{len(summaries)} upgrades from {PREVIOUS_RELEASE[:7]}, each with {summaries[-1]}"
+    return f"{seed - run.seed + 1} rounds" + "".join(f"\n  from {name}: {last}" for name, last in summaries.items())
 
 
 def package(run: Run) -> str:

@@ -5,6 +5,8 @@ from run import ROOT, Run
 
 FIRST_RELEASE = "82e8e19b7d186a2b12cac20e659d7ea6e8a12f4e"
 PREVIOUS_RELEASE = "36d66fd967e71305cb13d6982968ec491863b848"
+RELEASES = (PREVIOUS_RELEASE, "f06743544447b09b62b0671a7f13bf58c5405ead", "2080037e6d4ad6cf777c06f56ad8e513a5181cd2",
+            FIRST_RELEASE)
 
 
 def checkout_of(run: Run, commit: str) -> Path:
