@@ -34,8 +34,10 @@ std::optional<WallTime> first_time(const ClockSurvey& survey, WallTime own,
   const bool is_complete = survey.readings.size() == survey.clocks;
   if (!is_complete && !has_waited) return std::nullopt;
   if (survey.readings.empty()) return own;
-  if (!bounds)
-    bounds = bounds_of_majority({.clocks = survey.readings.size(), .readings = survey.readings});
+  if (!bounds) {  // The readings are a minority, so they cannot outvote any one of them.
+    bounds = {.earliest = std::ranges::min(survey.readings, {}, &TimeRange::earliest).earliest,
+              .latest = std::ranges::max(survey.readings, {}, &TimeRange::latest).latest};
+  }
   // Either guess may be wrong by this much, and the absent nodes can rule that out. A time that is
   // too early is no safer, because its correction fires the timers that were set by it.
   if (!is_complete && bounds.value().width() > 2 * tolerance) return std::nullopt;
