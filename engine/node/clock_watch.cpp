@@ -48,7 +48,7 @@ std::vector<membership::NodeEntry> nodes_with_compared_clocks(const membership::
 }
 
 // Releases before 0.4.0 cannot report their clock. They respond with the code of a lost connection,
-// so only the text tells the two apart: the first is that of 0.1.0, the second that of the others.
+// so only the text tells the two apart: the first is that of 82e8e19, the second that of the rest.
 bool is_unknown_rpc(const Error& error) {
   return error.detail.contains("shard does not serve this yet") ||
          error.detail.contains("the shard does not serve this RPC yet");

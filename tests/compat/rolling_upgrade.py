@@ -48,10 +48,10 @@ class Writer(threading.Thread):
 
 
 def build_of(binary):
-    """The version and the commit that the program prints."""
+    """The version and the commit that the program prints. Nodes of 0.1.0 do not report a commit to the cluster."""
     printed = subprocess.run([binary, "--version"], capture_output=True, text=True, check=True).stdout
     version, commit, modified = re.search(r"(\d+\.\d+\.\d+)(?: \(commit (\w+)(, modified)?)?", printed).groups()
-    return version, (commit or "") + ("-modified" if modified else "")
+    return version, "" if version == "0.1.0" else commit + ("-modified" if modified else "")
 
 
 def status_of_dry_run(node, condition):
