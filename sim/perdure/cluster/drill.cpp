@@ -458,6 +458,7 @@ class Drill {
 
   Result<void> end_outage_by_lower_replication(Duration outage) {
     const FleetShape& shape = parts_.shape;
+    stored_bytes_ = snapshot_bytes_of_leaders(parts_.fleet);
     TRY_VOID(set_replication(shape.copies_max()));
     TRY_VOID(sleep(quiet_before_drill));
     inject_faults();
