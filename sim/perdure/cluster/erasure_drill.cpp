@@ -1,6 +1,8 @@
 #include "sim/perdure/cluster/erasure_drill.h"
 
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "engine/io/fibers.h"
@@ -17,27 +19,49 @@ namespace {
 constexpr std::string_view erased_input = "q7Zk2VxN9bTfLw4RmYc8";
 constexpr Duration drilled_erasure_max = std::chrono::minutes(2);
 
-std::string first_file_with_input(const Fleet& fleet, std::string_view except_in = "") {
-  for (Host* node : fleet.hosts()) {
-    for (const DiskStore::Entry& entry : node->disk().all_entries()) {
-      if (!except_in.empty() && entry.path.starts_with(except_in)) continue;
-      if (!entry.is_folder && node->disk().bytes(entry.path).value_or("").contains(erased_input))
-        return node->name() + ":" + entry.path;
-    }
+std::string first_file_with_input(Host& node, std::string_view except_in = "") {
+  for (const DiskStore::Entry& entry : node.disk().all_entries()) {
+    if (!except_in.empty() && entry.path.starts_with(except_in)) continue;
+    if (!entry.is_folder && node.disk().bytes(entry.path).value_or("").contains(erased_input))
+      return node.name() + ":" + entry.path;
   }
   return "";
 }
 
-// A snapshot stays while the backup uploads it at the set bandwidth, and until the next checkpoint.
-void wait_for_uploaded_snapshot(Universe& universe, const Fleet& fleet,
-                                Duration checkpoint_interval) {
-  const Nanos upload = longest_snapshot_upload(fleet.hosts());
-  if (upload == 0) return;
-  const Nanos deadline = universe.loop.now() + upload + nanos(checkpoint_interval);
+std::string first_file_with_input(const Fleet& fleet, std::string_view except_in = "") {
+  for (Host* node : fleet.hosts()) {
+    if (std::string file = first_file_with_input(*node, except_in); !file.empty()) return file;
+  }
+  return "";
+}
+
+// Waits for `within`, and returns a file that has kept the input for longer, or "". A snapshot may
+// stay while the backup uploads it at the set bandwidth, and until the next checkpoint.
+std::string file_erased_late(Universe& universe, const Fleet& fleet, Duration within,
+                             Duration checkpoint_interval) {
+  const Nanos due = universe.loop.now() + nanos(within);
+  const Nanos checkpoint = nanos(checkpoint_interval);
+  const auto late_uploaders = std::make_shared<std::set<std::string>>();
+  universe.recorder.observe([late_uploaders, due, checkpoint](const TraceEvent& event) {
+    if (event.name == "backup.snapshot.uploaded" && event.at + checkpoint >= due)
+      late_uploaders->emplace(event.host);
+  });
+  (void)universe.run_until(due, [] { return false; });
+  if (std::string file = first_file_with_input(fleet, /*except_in=*/"snapshots/"); !file.empty())
+    return file;
+  std::map<std::string, std::string> snapshots_by_node;
+  for (Host* node : fleet.hosts()) {
+    if (std::string file = first_file_with_input(*node); !file.empty())
+      snapshots_by_node[node->name()] = std::move(file);
+  }
+  const Nanos deadline = due + longest_snapshot_upload(fleet.hosts()) + checkpoint;
   while (!universe.loop.stopped() && universe.loop.now() < deadline &&
-         !first_file_with_input(fleet).empty() &&
-         first_file_with_input(fleet, /*except_in=*/"snapshots/").empty())
+         !first_file_with_input(fleet).empty())
     (void)universe.run_until(universe.loop.now() + second, [] { return false; });
+  for (const auto& [node, file] : snapshots_by_node) {
+    if (!late_uploaders->contains(node)) return file;
+  }
+  return first_file_with_input(fleet);
 }
 
 // Returns once the input is purged.
@@ -86,10 +110,8 @@ bool erases_purged_input(Experiment& experiment, const Fleet& fleet) {
                    [&] { return *is_purged ? "" : "a call or its purge fails"; }))
     return false;
   if (!first_file_with_input(fleet).empty()) universe.recorder.count("check.erasures", 1);
-  (void)universe.run_until(universe.loop.now() + nanos(within), [] { return false; });
-  wait_for_uploaded_snapshot(universe, fleet, options.checkpoint_every);
+  const std::string file = file_erased_late(universe, fleet, within, options.checkpoint_every);
   if (universe.loop.stopped()) return false;
-  const std::string file = first_file_with_input(fleet);
   if (file.empty()) return comes_to_rest(experiment, fleet);
   experiment.report(
       {.check = "erased", .subject = "disk", .detail = "a purged input is still in " + file});
