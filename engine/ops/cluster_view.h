@@ -68,7 +68,7 @@ struct PartitionView {
 struct StreamView {  // of the write-ahead log
   std::uint64_t id = 0, durable = 0, segments = 0;
   bool syncing = false;
-  std::chrono::milliseconds write_age{0};  // of the write in flight
+  std::chrono::milliseconds write_age{0};  // Wal::write_age()
   static constexpr auto fields = wire::list(wire::field(1, "id", &StreamView::id),
                                             wire::field(2, "durable", &StreamView::durable),
                                             wire::field(3, "segments", &StreamView::segments),

@@ -116,6 +116,11 @@ Result<void> Wal::write(Segment& segment, std::uint32_t at, std::span<const std:
   return written;
 }
 
+Duration Wal::write_age() const {
+  const Instant now = fibers_.now();
+  return now - std::min(write_begun_.value_or(now), segment_awaited_since_.value_or(now));
+}
+
 // The first write to an allocated block also changes the file's metadata, which makes the sync of
 // a small batch much slower. Zeros ahead of the log pay that cost once for many batches. Only the
 // flusher writes to a segment in use, so the zeros cannot overtake a batch.

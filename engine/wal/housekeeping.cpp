@@ -30,9 +30,12 @@ void Wal::keep_house_forever() {
   prepare_pause_ = options_.retry_prepare;
   while (!stopping_ && !failure_) {
     const auto before = std::pair(segments_.at(0).number, segments_.current().number);
+    is_keeping_house_ = true;
     // A full disk is freed a file at a time, and a move ends when it needs the next segment.
     const bool went_well =
         keep_house() || before != std::pair(segments_.at(0).number, segments_.current().number);
+    is_keeping_house_ = false;
+    segment_awaited_since_.reset();
     Instant again = next_spare_expiry();
     if (!went_well) {
       again = fibers_.now() + prepare_pause_;
@@ -101,6 +104,7 @@ Result<void> Wal::prepare_next() {
 void Wal::note_next_ready() {
   if (no_next_) trace_.event(io::Level::info, "wal.room_again", {{"folder", options_.folder}});
   no_next_.reset();
+  segment_awaited_since_.reset();
 }
 
 void Wal::no_whole_one(const Error& why) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/probe.h"
 
 namespace perdure::wal {
 namespace {
@@ -181,6 +182,10 @@ Result<void> Wal::admit(std::size_t bytes, Admission admission) const {
 std::unexpected<Error> Wal::no_room() const {
   want_whole_segments();
   if (!no_next_ && (is_tight_ || next_capacity() > options_.segment_bytes)) house_.notify_all();
+  if (!no_next_ && is_keeping_house_ && !segment_awaited_since_) {
+    PROBE("wal.append_awaits_segment");
+    segment_awaited_since_ = fibers_.now();
+  }
   if (!no_next_) return fail(Code::retry_later, "the next segment is still being created");
   if (no_next_->code == Code::full) return fail(Code::full, no_next_->detail);
   return fail(Code::retry_later, "cannot create the next segment: " + no_next_->detail);

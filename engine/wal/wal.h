@@ -170,8 +170,9 @@ class Wal {
   void listen(LogletId loglet, Listener& listener) { listeners_[loglet] = &listener; }
   void unlisten(LogletId loglet) { listeners_.erase(loglet); }
   bool is_syncing() const { return !batches_.empty(); }  // some frames are not durable yet
-  // How long the write in flight has been waiting for the disk; zero if there is none.
-  Duration write_age() const { return write_begun_ ? fibers_.now() - *write_begun_ : Duration(); }
+  // How long the write in flight has been waiting for the disk, or appends for the creation of the
+  // next segment. Zero if nothing waits.
+  Duration write_age() const;
   bool cannot_create_segment() const { return no_next_.has_value(); }
   bool failed() const { return failure_.has_value(); }
   // The next segment could not be made for want of room.  What is ready is still used.
@@ -363,7 +364,9 @@ class Wal {
   Duration prepare_pause_{};      // before that is tried again
   Instant segment_begun_;
   std::optional<Instant> write_begun_;
-  Duration fastest_sync_ = {};  // of recent small batches
+  bool is_keeping_house_ = false;
+  mutable std::optional<Instant> segment_awaited_since_;  // only while `is_keeping_house_`
+  Duration fastest_sync_ = {};                            // of recent small batches
   Instant synced_at_;
   std::uint64_t records_expected_ = 0;  // as `records_appended_`, after that batch's follow-ups
   // admit() changes nothing that is stored, but a record that it sees may call for a whole segment.

@@ -167,6 +167,21 @@ TEST_F(WalSizing, ASegmentEndsAfterTheSegmentSizeWasLowered) {
   EXPECT_EQ(files(".segment", whole_bytes), 0);
 }
 
+TEST_F(WalSizing, AnAppendThatWaitsForAHungSegmentCountsAsAWaitingWrite) {
+  constexpr std::size_t needs_whole_segment = 2 * small_bytes;
+  node_.disk.slow_down(std::chrono::minutes(1));
+  EXPECT_FALSE(node_.wal->admit(needs_whole_segment, Admission::ordinary));
+  node_.loop->run_for(std::chrono::seconds(1));
+  node_.disk.slow_down({});  // Only the call that has begun hangs.
+  EXPECT_FALSE(node_.wal->admit(needs_whole_segment, Admission::ordinary));
+  node_.loop->run_for(std::chrono::seconds(5));
+  EXPECT_GE(node_.wal->write_age(), std::chrono::seconds(5));
+
+  node_.loop->run_for(std::chrono::minutes(1));
+  EXPECT_EQ(node_.wal->write_age(), Duration());
+  write(1, needs_whole_segment, fast_pace);
+}
+
 TEST_F(WalSizing, OneOldRecordDoesNotKeepDeadSegmentsAheadOfLiveOnes) {
   ASSERT_TRUE(node_.run([&] { ASSERT_TRUE(node_.write(2, 1, "old")); }));
   for (int round = 0; round < 20; ++round) {
