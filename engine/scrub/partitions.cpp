@@ -45,8 +45,17 @@ Result<void> Scrubber::scrub_partition(Target target) {
       trouble != troubles_.end() && applied < trouble->second.applied) {
     return fail(Code::retry_later, "the rebuilt tables have not caught up");
   }
+  // Another snapshot may share the corrupt file, with a checksum of the corrupt bytes.
+  const std::vector<tables::SnapshotManifest>& kept = replica->snapshots()->kept();
   if (snapshots.corruption) {
     report(target, "snapshot", *snapshots.corruption);
+    if (troubles_.at(target).suspects.empty()) troubles_.at(target).suspects = kept;
+  }
+  const bool has_suspects =
+      troubles_.contains(target) &&
+      std::ranges::find_first_of(kept, troubles_.at(target).suspects) != kept.end();
+  if (snapshots.corruption || has_suspects) {
+    if (!snapshots.corruption) PROBE("scrub.suspect_snapshot_replaced");
     needs_.checkpointer.ask(partition);
     return fail(Code::retry_later, "a corrupt snapshot is kept until two newer ones exist");
   }

@@ -27,6 +27,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/cluster/cluster_state.h"
 #include "engine/io/world.h"
@@ -35,6 +36,7 @@
 #include "engine/replica/replicas.h"
 #include "engine/rpc/rpc.h"
 #include "engine/scrub/throttle.h"
+#include "engine/tables/snapshots.h"
 #include "engine/wal/wal.h"
 
 namespace perdure::scrub {
@@ -75,6 +77,7 @@ class Scrubber {
     Duration pause = {};
     bool corrupt = false;
     Lsn applied;  // by the replica, when its tables were found corrupt
+    std::vector<tables::SnapshotManifest> suspects;  // all snapshots, when one was found corrupt
   };
   // The first error of each kind among the files of a target.
   struct Findings {
