@@ -47,6 +47,15 @@ bool is_reported_as_flapping(const HealthFacts& facts, NodeId node) {
   return reports > 0 && 2 * reports >= others;
 }
 
+// Whether the links that made `node` sick are still broken, but now blamed on their other ends.
+bool has_lost_blame(NodeId node, const NodeVerdict& before, const NodeVerdicts& evidence) {
+  return before.defect == Defect::unreachable &&
+         std::ranges::all_of(before.peers, [&](NodeId peer) {
+           const auto found = evidence.find(peer);
+           return found != evidence.end() && found->second.peers.contains(node);
+         });
+}
+
 }  // namespace
 
 std::string_view name_of(Defect defect) {
@@ -113,6 +122,8 @@ NodeVerdicts HealthTracker::observe(const HealthFacts& facts, Instant now) {
     // The reporters already wait until the node is stable, so this defect has no probation.
     if (defect == Defect::flapping) defect.reset();
     const auto found = evidence.find(node);
+    // With a probation, both ends of a link would be sick for as long as the blame keeps moving.
+    if (found == evidence.end() && has_lost_blame(node, history.verdict, evidence)) defect.reset();
     update_defect(history, found == evidence.end() ? nullptr : &found->second, now);
     const bool is_otherwise_usable = !defect || only_avoids_leading(*defect);
     if (is_otherwise_usable && is_reported_as_flapping(facts, node)) defect = Defect::flapping;
@@ -219,6 +230,11 @@ void HealthTracker::blame_links(const HealthFacts& facts, Instant now, NodeVerdi
     }
   }
   down_since_ = std::move(down);
+  // Counted as absent throughout, or the blame would move each time that one of them returns.
+  std::set<NodeId> flapping;
+  for (const auto& [node, report] : facts.alive) {
+    if (!down_since_.empty() && is_reported_as_flapping(facts, node)) flapping.insert(node);
+  }
   while (true) {
     std::map<NodeId, std::set<NodeId>> broken;
     for (const auto& [link, since] : down_since_) {
@@ -230,7 +246,8 @@ void HealthTracker::blame_links(const HealthFacts& facts, Instant now, NodeVerdi
     if (broken.empty()) return;
     const auto& [blamed, peers] = *std::ranges::max_element(broken, {}, [&](const auto& each) {
       const NodeId node = each.first;
-      std::set<NodeId> absent = {node};
+      std::set<NodeId> absent = flapping;
+      absent.insert(node);
       for (const auto& [sick, verdict] : evidence) absent.insert(sick);
       const NodeEntry& entry = *facts.nodes.find(node);
       const bool has_only_copies =
