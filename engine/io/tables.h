@@ -113,6 +113,8 @@ class Tables {
   // Reads all of an exported folder.  `corrupt`: import_family() would say so, too.  Its files may
   // have rotted before they were exported, so no checksum that was taken of them later can tell.
   virtual Result<void> verify_export(std::string_view folder) = 0;
+  // The same for one of its files. Returns whether the file has checksums of its own to check.
+  virtual Result<bool> verify_exported_file(std::string_view /*path*/) { return false; }
   virtual Result<std::vector<std::string>> list() = 0;
 };
 

@@ -62,6 +62,7 @@ class Core {
   Result<void> export_family(Handle family, std::string_view folder);
   Result<void> import_family(std::string_view name, std::string_view folder);
   Result<void> verify_export(std::string_view folder);
+  Result<bool> verify_exported_file(std::string_view path);
   std::map<std::string, std::uint64_t> live_files(Handle family);  // sizes by name
   Result<std::uint64_t> verify_file(Handle family, const std::string& name);
   Result<std::vector<std::pair<std::string, std::string>>> tombstone_spans(Handle family);

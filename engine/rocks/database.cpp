@@ -214,6 +214,9 @@ class RocksTables : public io::Tables {
   Result<void> verify_export(std::string_view folder) override {
     return away(offload_, [&] { return core_.verify_export(folder); });
   }
+  Result<bool> verify_exported_file(std::string_view path) override {
+    return away(offload_, [&] { return core_.verify_exported_file(path); });
+  }
   Result<std::vector<std::string>> list() override { return core_.families(); }
 
  private:

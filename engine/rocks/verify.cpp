@@ -40,4 +40,10 @@ Result<std::uint64_t> Core::verify_file(Handle family, const std::string& name) 
   return file->second;
 }
 
+Result<bool> Core::verify_exported_file(std::string_view path) {
+  if (!path.ends_with(".sst")) return false;
+  TRY_VOID(verify_sst(options_.data_folder + "/" + std::string(path)));
+  return true;
+}
+
 }  // namespace perdure::rocks

@@ -3,6 +3,7 @@
 // A replica may close its tables or leave the node whenever the scrubber parks. The scrubber
 // therefore looks the replica up again after each file, and holds nothing of it while it sleeps.
 #include <algorithm>
+#include <set>
 
 #include "engine/base/probe.h"
 #include "engine/cluster/progress.h"
@@ -45,17 +46,8 @@ Result<void> Scrubber::scrub_partition(Target target) {
       trouble != troubles_.end() && applied < trouble->second.applied) {
     return fail(Code::retry_later, "the rebuilt tables have not caught up");
   }
-  // Another snapshot may share the corrupt file, with a checksum of the corrupt bytes.
-  const std::vector<tables::SnapshotManifest>& kept = replica->snapshots()->kept();
   if (snapshots.corruption) {
     report(target, "snapshot", *snapshots.corruption);
-    if (troubles_.at(target).suspects.empty()) troubles_.at(target).suspects = kept;
-  }
-  const bool has_suspects =
-      troubles_.contains(target) &&
-      std::ranges::find_first_of(kept, troubles_.at(target).suspects) != kept.end();
-  if (snapshots.corruption || has_suspects) {
-    if (!snapshots.corruption) PROBE("scrub.suspect_snapshot_replaced");
     needs_.checkpointer.ask(partition);
     return fail(Code::retry_later, "a corrupt snapshot is kept until two newer ones exist");
   }
@@ -73,6 +65,7 @@ Result<Scrubber::Findings> Scrubber::verify_snapshots(PartitionId partition) {
     const auto read = [&]() -> Result<void> {
       Result<void> verified = reader.verify_manifest(snapshot);
       if (verified) verified = reader.verify(snapshot);
+      if (verified) verified = verify_blocks(snapshot, reader.folder_of(snapshot));
       if (verified) return {};
       const replica::Replica* const replica = open_replica(partition);
       if (replica == nullptr) return tables_closed();
@@ -84,6 +77,25 @@ Result<Scrubber::Findings> Scrubber::verify_snapshots(PartitionId partition) {
     TRY_VOID(is_corrupt(findings, read));
   }
   return findings;
+}
+
+// After a restart, a snapshot takes the checksums of older files from bytes that may be corrupt.
+// verify_tables() checks the blocks of the files that the tables still have.
+Result<void> Scrubber::verify_blocks(const tables::SnapshotManifest& snapshot,
+                                     const std::string& folder) {
+  const replica::Replica* const replica = open_replica(snapshot.partition);
+  if (replica == nullptr) return tables_closed();
+  TRY(files, replica->family()->files());
+  const std::set<std::string> in_tables(files.begin(), files.end());
+  for (const tables::SnapshotFile& file : snapshot.files) {
+    if (in_tables.contains(file.name)) continue;
+    const Result<bool> was_read =
+        needs_.world.tables.verify_exported_file(folder + "/rows/" + file.name);
+    PROBE_IF(!was_read && was_read.error().code == Code::corrupt, "scrub.snapshot_block_corrupt");
+    if (!was_read) return std::unexpected(was_read.error());
+    if (*was_read) TRY_VOID(throttle_.spend(file.size));
+  }
+  return {};
 }
 
 Result<Scrubber::Findings> Scrubber::verify_tables(PartitionId partition) {

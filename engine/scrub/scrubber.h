@@ -27,7 +27,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "engine/cluster/cluster_state.h"
 #include "engine/io/world.h"
@@ -77,7 +76,6 @@ class Scrubber {
     Duration pause = {};
     bool corrupt = false;
     Lsn applied;  // by the replica, when its tables were found corrupt
-    std::vector<tables::SnapshotManifest> suspects;  // all snapshots, when one was found corrupt
   };
   // The first error of each kind among the files of a target.
   struct Findings {
@@ -99,6 +97,7 @@ class Scrubber {
   // partitions.cpp
   Result<void> scrub_partition(Target target);
   Result<Findings> verify_snapshots(PartitionId partition);
+  Result<void> verify_blocks(const tables::SnapshotManifest& snapshot, const std::string& folder);
   Result<Findings> verify_tables(PartitionId partition);
   Result<void> repair_tables(PartitionId partition, Lsn applied);
   replica::Replica* open_replica(PartitionId partition) const;

@@ -162,6 +162,10 @@ class RocksMachine::Front final : public io::Tables {
     TRY_VOID(ready());
     return tables_->verify_export(folder);
   }
+  Result<bool> verify_exported_file(std::string_view path) override {
+    TRY_VOID(ready());
+    return tables_->verify_exported_file(path);
+  }
   Result<std::vector<std::string>> list() override {
     TRY_VOID(ready());
     return tables_->list();

@@ -346,6 +346,7 @@ TEST(RocksDatabase, VerificationFindsEveryCorruptByteBehindTheCaches) {
       flip(at);
       EXPECT_TRUE(is_corrupt(family->verify_file(name))) << "byte " << at;
       EXPECT_TRUE(is_corrupt(host.tables().verify_export("export"))) << "byte " << at;
+      EXPECT_TRUE(is_corrupt(host.tables().verify_exported_file("export/" + name))) << at;
       EXPECT_EQ(family->get("a").value(), "value");
       flip(at);
     }
