@@ -137,8 +137,18 @@ Result<bool> Controller::improve_plan() {
   return true;
 }
 
-// Takes back each change of a working leader whose steps still run, and all of them if another
-// partition needs a failover, which cannot wait for the responses. Returns whether there was one.
+// Whether `nodes` shows the node's health. The verdict on a node that returns follows its gossip by
+// a moment, and may have come while the controller waited for responses.
+bool Controller::is_verdict_current(NodeId node, const std::vector<PlacedNode>& nodes) const {
+  const auto placed = std::ranges::find(nodes, node, &PlacedNode::id);
+  return placed != nodes.end() && judged_.contains(node) &&
+         placed->is_sick == pulse_.is_excluded(node) &&
+         placed->avoids_leading == avoiding_lead_.contains(node);
+}
+
+// Takes back each change of a working leader whose steps still run, or whose successor may be sick,
+// and all of them if another partition needs a failover, which cannot wait for the responses.
+// Returns whether there was one.
 bool Controller::postpone_handovers(const Plan& before, Plan& next,
                                     const std::vector<PlacedNode>& nodes) {
   const auto is_working = [&](NodeId node) {
@@ -164,7 +174,11 @@ bool Controller::postpone_handovers(const Plan& before, Plan& next,
     asking.start("controller.handover", [&, index] {
       const PlanLine& line = before.lines[index];
       const auto leader = state_.shard_of(*line.leader, line.partition);
-      if (!has_failover && (!leader || ask_to_hand_over(rpc_, *leader, line.partition, deadline)))
+      const std::optional<NodeId> successor = next.lines[index].leader;
+      const bool awaits_verdict = successor && !is_verdict_current(*successor, nodes);
+      PROBE_IF(awaits_verdict, "cluster.handover_awaits_verdict");
+      if (!has_failover && !awaits_verdict &&
+          (!leader || ask_to_hand_over(rpc_, *leader, line.partition, deadline)))
         return;
       next.lines[index].leader = line.leader;  // doable() has kept its replica.
       is_any_postponed = true;

@@ -41,6 +41,8 @@ class Controller {
   void stop();                               // parks
   void look() { changed_.notify_all(); }     // something changed
   void set_overdue(std::set<NodeId> nodes);  // see node_health.h
+  // The live nodes whose reports the verdicts cover.
+  void set_judged(std::set<NodeId> nodes) { judged_ = std::move(nodes); }
   void set_avoiding_lead(std::set<NodeId> nodes) { avoiding_lead_ = std::move(nodes); }
   void set_unable_to_invoke(std::set<NodeId> nodes) { unable_to_invoke_ = std::move(nodes); }
 
@@ -50,6 +52,7 @@ class Controller {
   void hand_over_group();
   Result<void> tend_group();
   Result<void> tend_features();
+  bool is_verdict_current(NodeId, const std::vector<PlacedNode>&) const;
   bool postpone_handovers(const Plan& before, Plan& next, const std::vector<PlacedNode>&);
   Heirs heirs_in(const Plan&, const std::vector<PlacedNode>&);
   bool may_let_go(const PlanLine& before, const PlanLine& after, const membership::Nodes&);
@@ -63,7 +66,7 @@ class Controller {
   const membership::Pulse& pulse_;
   const Layout& layout_;
   rpc::Rpc& rpc_;
-  std::set<NodeId> overdue_, avoiding_lead_, unable_to_invoke_;
+  std::set<NodeId> judged_, overdue_, avoiding_lead_, unable_to_invoke_;
   io::Event changed_;
   io::Group group_;
 };

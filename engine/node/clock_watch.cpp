@@ -99,6 +99,9 @@ Result<void> ClockWatch::start() {
   if (clock_.tolerance() == milliseconds(0)) return {};
   if (!r_.first()) return fetch_from_first_shard();
   TRY_VOID(agree_on_first_time());
+  // Before the replicas open, or the controller would give this node the lead and take it back.
+  if (!clock_.is_provisional() && clock_.is_host_wrong()) compare_again(/*was_wrong=*/true);
+  PROBE_IF(confirmed_error_ != milliseconds(0), "node.clock_overruled_at_start");
   r_.errands.start("node.clock_watch", [this] {
     if (!clock_.is_provisional() || agree_on_first_time()) (void)run();
   });
@@ -216,18 +219,21 @@ Result<void> ClockWatch::run() {
         r_.state->nodes_version();  // A new node may tip the majority.
     while (clock_.steady() < due && !has_jumped() && r_.state->nodes_version() == nodes_version)
       TRY_VOID(r_.world.fibers.sleep_until(clock_.steady() + clock_jump_poll));
-    const Readings readings = read_clocks();
-    const WallTime agreed = clock_.agreed_origin().value();
-    // A node without data has no clock to go by while all others run an earlier release.
-    publish(readings.survey.clocks == 0 ? clock_.host_origin()
-                                        : cluster::corrected_time(readings.survey, agreed));
-    report_jump(
-        r_.world.trace, clock_.agreed_origin().value() - agreed, clock_.tolerance(),
-        "the cluster follows most of its clocks, so timers and expiry have moved with them");
-    const bool is_confirmed = was_wrong && clock_.is_host_wrong();
-    PROBE_IF(is_confirmed, "node.clock_overruled");
-    confirmed_error_ = is_confirmed ? clock_.host_error() : milliseconds(0);
+    compare_again(was_wrong);
   }
+}
+
+void ClockWatch::compare_again(bool was_wrong) {
+  const Readings readings = read_clocks();
+  const WallTime agreed = clock_.agreed_origin().value();
+  // A node without data has no clock to go by while all others run an earlier release.
+  publish(readings.survey.clocks == 0 ? clock_.host_origin()
+                                      : cluster::corrected_time(readings.survey, agreed));
+  report_jump(r_.world.trace, clock_.agreed_origin().value() - agreed, clock_.tolerance(),
+              "the cluster follows most of its clocks, so timers and expiry have moved with them");
+  const bool is_confirmed = was_wrong && clock_.is_host_wrong();
+  PROBE_IF(is_confirmed, "node.clock_overruled");
+  confirmed_error_ = is_confirmed ? clock_.host_error() : milliseconds(0);
 }
 
 // Returns once the node is not alone, with an agreed time.

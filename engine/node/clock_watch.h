@@ -37,6 +37,7 @@ class ClockWatch {
   Result<void> fetch_from_first_shard();
   void publish(std::optional<WallTime> origin);
   Result<void> run();
+  void compare_again(bool was_wrong);
   Result<void> report_jumps_while_alone();
 
   Shard::Rooms& r_;

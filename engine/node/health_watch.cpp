@@ -147,8 +147,9 @@ void HealthWatch::judge() {
   cluster::NodeVerdicts verdicts = tracker_.observe(facts, r_.world.fibers.now());
   log_changes(verdicts);
   verdicts_ = std::move(verdicts);
-  std::set<NodeId> excluded, overdue, avoiding_lead, unable_to_invoke;
+  std::set<NodeId> judged, excluded, overdue, avoiding_lead, unable_to_invoke;
   for (const auto& [node, verdict] : verdicts_) {
+    if (facts.alive.contains(node)) judged.insert(node);
     if (verdict.is_excluded) excluded.insert(node);
     if (verdict.is_overdue) overdue.insert(node);
     if (verdict.defect && cluster::only_avoids_leading(*verdict.defect)) avoiding_lead.insert(node);
@@ -157,6 +158,7 @@ void HealthWatch::judge() {
   // With one copy, requests have nowhere else to go.
   r_.pulse->exclude(std::move(excluded), /*are_silent=*/facts.replication.copies > 1);
   if (!r_.controller) return;
+  r_.controller->set_judged(std::move(judged));
   r_.controller->set_overdue(std::move(overdue));
   r_.controller->set_avoiding_lead(std::move(avoiding_lead));
   r_.controller->set_unable_to_invoke(std::move(unable_to_invoke));
