@@ -101,7 +101,10 @@ void Nemesis::begin() {
 void Nemesis::inject(const faults::Fault& fault) { happen(fault); }
 
 void Nemesis::marked(std::string_view host, std::string_view mark) {
-  if (!universe_.helpers_trigger_faults && universe_.host(host).helper()) return;
+  // A client reaches the probes of code that it shares with the nodes. It keeps the history of its
+  // operations in memory, and would repeat them after a crash.
+  const bool is_for_nodes = !universe_.helpers_trigger_faults || mark.starts_with("probe.");
+  if (is_for_nodes && universe_.host(host).helper()) return;
   for (Waiting& waiting : on_marks_) {
     if (waiting.misfortune->on_mark != mark || waiting.hits_left == 0) continue;
     if (--waiting.hits_left > 0) continue;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "engine/base/bytes.h"
+#include "engine/base/probe.h"
 #include "engine/io/disk.h"
 #include "sim/framework/disk/disk_store.h"
 #include "sim/framework/network/network.h"
@@ -197,6 +198,22 @@ TEST(Nemesis, WaitsForAnEventOrForAMark) {
   EXPECT_EQ(three.nemesis->inflicted(), 2U);
   EXPECT_FALSE(three.universe.host("n2").up());
   EXPECT_TRUE(three.universe.host("n3").up());
+}
+
+TEST(Nemesis, AProbeTriggersAFaultOnlyOnANode) {
+  Three three;
+  three.nemesis = std::make_unique<Nemesis>(
+      three.universe, three.budget,
+      faults::Schedule{{.on_mark = "probe.test.shared_with_clients",
+                        .fault = faults::PowerLoss{.host = "$self", .restart_after = seconds(9)}}});
+  three.nemesis->begin();
+  const auto reach_probe = on_shard_0([](io::World&) { PROBE("test.shared_with_clients"); });
+  three.universe.add_host({.name = "client", .helper = true}).start(reach_probe);
+  three.run(milliseconds(100));
+  EXPECT_TRUE(three.universe.host("client").up());
+  three.universe.add_host({.name = "n4"}).start(reach_probe);
+  three.run(milliseconds(100));
+  EXPECT_FALSE(three.universe.host("n4").up());
 }
 
 TEST(Nemesis, HealsNoFaultThatLastsForEver) {

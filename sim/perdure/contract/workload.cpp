@@ -122,7 +122,7 @@ class ContractWorkload final : public ClusterWorkload {
   void deploy(const SimulatedCluster& cluster) override {
     cluster_.emplace(cluster);
     setup_.nodes = cluster.fleet.names();
-    // The client keeps the state of all cases, and reaches probes of HTTP as the nodes do.
+    // The client keeps the state of all cases.
     cluster.experiment.universe().helpers_trigger_faults = false;
     cluster.experiment.universe()
         .add_host({.name = "contract", .helper = true})
