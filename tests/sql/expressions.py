@@ -1,7 +1,8 @@
 """Generates typed SQL expressions from a grammar.
 
 A template names its operands in braces: `{int}` is any integer expression, and `{=sign}` is one of
-the words in WORDS["sign"]. `{T}` is one type, chosen once for the whole template.
+the words in WORDS["sign"]. `{T}` is one type, chosen once for the whole template. `@opaque` marks an
+expression that a rewrite for Restate hides from its optimizer.
 """
 import random
 import re
@@ -68,8 +69,8 @@ TEMPLATES = {name: split(text) for name, text in {
         ({number} {=sign} {=number_text}) ; ({duration} {=sign} {interval}) ; ({text} {=sign} {int})
         ({T} IS {=not} NULL) ; ({bool} IS {=not} TRUE) ; ({T} IS {=not} DISTINCT FROM {T})
         ({T} {=not} BETWEEN {T} AND {T}) ; ({time} BETWEEN {=time_text} AND {=time_text})
-        ({T} {=not} IN ({T}, {T})) ; ({number} {=not} IN ({number}, {number}, NULL))
-        ({int} IN ({=number_text}, {int})) ; ({bool} AND {bool}) ; ({bool} OR {bool}) ; (NOT {bool})
+        @opaque({T} {=not} IN ({T}, {T})) ; @opaque({number} {=not} IN ({number}, {number}, NULL))
+        @opaque({int} IN ({=number_text}, {int})) ; ({bool} AND {bool}) ; ({bool} OR {bool}) ; (NOT {bool})
         ({text} {=not} LIKE {=pattern}) ; ({text} {=not} ILIKE {=pattern}) ; starts_with({text}, {text})
         ends_with({text}, {text}) ; contains({text}, {text}) ; TRY_CAST({text} AS BOOLEAN) ; CAST({int} AS BOOLEAN)
         (({text}, {int}) {=sign} ({text}, {int})) ; (({text}, {int}) {=not} IN (('a', 1), ('n', 3)))

@@ -31,7 +31,8 @@ class IndexedQueries:
         value, other = pick(VALUES[name]), pick([*VALUES[name], "NULL"])
         sign, negation = pick(SIGNS), pick(["", "NOT "])
         forms = [f"{name} {sign} {value}", f"{name} = {value}", f"{value} {sign} {name}",
-                 f"{name} {negation}IN ({value}, {other})", f"({name} IS {negation}DISTINCT FROM {other})",
+                 f"@opaque({name} {negation}IN ({value}, {other}))",
+                 f"({name} IS {negation}DISTINCT FROM {other})",
                  f"{pick([name, 'pinned_deployment_id', *TIMES])} IS {negation}NULL",
                  f"{pick(TIMES)} {sign} {self.moment()}", f"{self.moment()} {sign} {pick(TIMES)}",
                  f"{pick(TIMES)} {negation}BETWEEN {self.moment()} AND {self.moment()}",

@@ -87,12 +87,26 @@ def moment_near_now(choices: random.Random) -> str:
 
 
 def with_explicit_null_test(sql: str) -> str:
-    """Return an equivalent of a query that ends in NOT IN over a whole source, or else the empty string.
+    """Add a test for NULL to a query that ends in NOT IN over a whole source.
 
     No source is empty, so NULL never passes that test. Restate lets it pass if it simplifies the value to NULL.
     """
     test = re.fullmatch(r".* FROM @from WHERE (.*) NOT IN \(SELECT .* FROM @from\)", sql, re.DOTALL)
-    return f"{sql} AND ({test[1]}) IS NOT NULL" if test else ""
+    return f"{sql} AND ({test[1]}) IS NOT NULL" if test else sql
+
+
+def without_sliding_sum(sql: str) -> str:
+    """Add up each window anew. Restate subtracts the row that leaves it, and so loses 10 after 1e20."""
+    return re.sub(r"sum\((.*)\) OVER \((.*) ROWS 2 PRECEDING\)",
+                  r"CASE WHEN count(\1) OVER (\2 ROWS 2 PRECEDING) > 0 THEN coalesce(lag(\1, 2) OVER (\2), 0)"
+                  r" + coalesce(lag(\1) OVER (\2), 0) + coalesce(\1, 0) END", sql, flags=re.DOTALL)
+
+
+def query_of(template: str, is_ordered: bool, relation: str = "") -> Query:
+    # Restate merges two IN lists as if NULL were a value, unless they are inside a function.
+    equivalent = without_sliding_sum(with_explicit_null_test(template)).replace("@opaque", "greatest")
+    return Query(template.replace("@opaque", "").replace("@from", relation), is_ordered,
+                 equivalent.replace("@from", relation))
 
 
 def generate(seed: int) -> Iterator[Query]:
@@ -100,7 +114,7 @@ def generate(seed: int) -> Iterator[Query]:
     indexed = IndexedQueries(choices, lambda: moment_near_now(choices))
     while True:
         if choices.random() < 0.2:
-            yield Query(*indexed.query())
+            yield query_of(*indexed.query())
             continue
         if choices.random() < 0.03:
             column = choices.choice(["created_at", "completed_at", "to_timestamp(modified_at)"])
@@ -109,5 +123,4 @@ def generate(seed: int) -> Iterator[Query]:
             continue
         source, shape = choices.choice(SOURCES), choices.choice(SHAPES)
         sql = Expressions(choices, source.columns, source.key).expand(shape, choices.choice([0, 1, 1, 1, 2, 2]))
-        yield Query(sql.replace("@from", source.relation), "@from ORDER BY" in shape,
-                    with_explicit_null_test(sql).replace("@from", source.relation))
+        yield query_of(sql, "@from ORDER BY" in shape, source.relation)

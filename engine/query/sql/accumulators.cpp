@@ -1,8 +1,11 @@
 #include "engine/query/sql/accumulators.h"
 
 #include <algorithm>
+#include <cmath>
 #include <deque>
+#include <limits>
 
+#include "engine/query/sql/exact_sum.h"
 #include "engine/query/sql/numbers.h"
 #include "engine/query/sql/refusal.h"
 
@@ -27,16 +30,24 @@ class Totalling final : public Accumulator {
   explicit Totalling(std::function<Datum(const Totals&)> finish) : finish_(std::move(finish)) {}
 
   void add(Arguments a) override { update(a[0], 1); }
-  void remove(Arguments a) override { update(a[0], -1); }
-  Datum result() override { return totals_.count == 0 ? Datum() : finish_(totals_); }
+  void remove(Arguments a) override {
+    update(a[0], -1);
+    has_moved_ = true;
+  }
+  Datum result() override {
+    if (totals_.count == 0) return {};
+    if (has_moved_ && totals_.real_count > 0) take_exact_totals();
+    return finish_(totals_);
+  }
 
  private:
-  // The mean and the deviations follow Welford's method, which also works in reverse.
+  // The mean and the deviations follow Welford's method.
   void update(const Datum& value, int sign) {
     if (value.is_null) return;
     totals_.count += sign;
     if (totals_.count == 0) {
       totals_ = {};
+      sum_ = squares_ = {};
     } else if (value.held != Kind::real) {
       totals_.exact = checked_add(totals_.exact, sign * value.integer);
     } else {
@@ -45,11 +56,30 @@ class Totalling final : public Accumulator {
       const double deviation = sign * (value.real - totals_.mean);
       totals_.mean += deviation / static_cast<double>(totals_.count);
       totals_.squared_deviations += deviation * (value.real - totals_.mean);
+      sum_.add(value.real, sign);
+      squares_.add_product(value.real, value.real, sign);
     }
+  }
+
+  // Rounded totals are wrong once a large value has left the frame: 1e20 + 10 - 1e20 is 0.
+  void take_exact_totals() {
+    const auto count = static_cast<double>(totals_.real_count);
+    totals_.real = sum_.value();
+    totals_.mean = totals_.real / count;
+    ExactSum scaled;  // count * sum of squares - square of sum
+    for (const double part : squares_.parts()) scaled.add_product(count, part);
+    for (const double left : sum_.parts()) {
+      for (const double right : sum_.parts()) scaled.add_product(-left, right);
+    }
+    totals_.squared_deviations = std::isfinite(squares_.value())
+                                     ? std::max(scaled.value(), 0.0) / count
+                                     : std::numeric_limits<double>::quiet_NaN();
   }
 
   const std::function<Datum(const Totals&)> finish_;
   Totals totals_;
+  ExactSum sum_, squares_;  // of the reals
+  bool has_moved_ = false;
 };
 
 class Selecting final : public Accumulator {

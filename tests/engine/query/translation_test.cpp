@@ -140,6 +140,19 @@ TEST_F(Translation, ComparesDurationsAndIntervalsByLength) {
   expect_values({{"i", R"("30 hours")"}}, spans + " ORDER BY i DESC LIMIT 1");
 }
 
+TEST_F(Translation, ForgetsAValueThatHasLeftAMovingFrame) {
+  for (const std::string first : {"1e20", "-1e200", "'inf'::double", "'nan'::double"}) {
+    expect_values(
+        {{"sum(x) OVER w", "6.0"},
+         {"avg(x) OVER w", "2.0"},
+         {"var_samp(x) OVER w", "1.0"},
+         {"stddev(x + 1e9) OVER w", "1.0"}},
+        " FROM (SELECT 0 AS n, " + first +
+            " AS x UNION ALL SELECT 1, 1e0 UNION ALL SELECT 2, 2e0 UNION ALL SELECT 3, 3e0)"
+            " WINDOW w AS (ORDER BY n ROWS 2 PRECEDING) ORDER BY n DESC LIMIT 1");
+  }
+}
+
 TEST_F(Translation, ComputesWithTimes) {
   expect_values({
       {"TIMESTAMP '2031-01-05 10:07:01.5' - TIMESTAMP '2031-01-05 09:00:00'", R"("PT4021.5S")"},
