@@ -20,6 +20,8 @@ WORDS = {name: split(text) for name, text in {
     "unit": "'year' ; 'quarter' ; 'month' ; 'week' ; 'day' ; 'hour' ; 'minute' ; 'second' ; 'millisecond' ; 'DAY'",
     "part": "year ; quarter ; month ; week ; day ; hour ; minute ; second ; millisecond ; dow ; doy ; isodow",
     "span_part": "day ; hour ; minute ; second ; millisecond",
+    "period_part": "day ; hour ; minute ; second",
+    "short_period": "'1.5 seconds' ; '-1 minute -0.25 seconds' ; '2 days 58 seconds'",
     "small": "0 ; 1 ; 2 ; 3 ; -1 ; -2 ; 5",
     "pattern": r"'%' ; 'a%' ; '%A%' ; '_' ; '%\_%' ; '50\%%' ; '%é%' ; '%1' ; '_o%' ; '' ; '%e_' ; 'Store/%'",
     "key": "'n' ; 's' ; 'items' ; 'o' ; 'f' ; 'missing' ; 0 ; 1 ; 2",
@@ -61,7 +63,8 @@ GENERIC = split("""
     coalesce({T}, {T}) ; nullif({T}, {T}) ; greatest({T}, {T}) ; least({T}, {T}, NULL)
     CASE WHEN {bool} THEN {T} ELSE {T} END ; CASE {int} WHEN {int} THEN {T} END""")
 
-# The rounded decimal is cast, because Restate joins it wrongly otherwise.
+# The rounded decimal is cast, because Restate joins it wrongly otherwise. Milliseconds are taken only of
+# short periods, because Restate drops the fraction of more than 2.147 seconds.
 TEMPLATES = {name: split(text) for name, text in {
     "bool": """
         ({T} {=sign} {T}) ; ({T} {=sign} {T}) ; ({number} {=sign} {number}) ; ({any} {=sign} {any})
@@ -80,7 +83,8 @@ TEMPLATES = {name: split(text) for name, text in {
         abs({int}) ; ({int} & {int}) ; CAST({number} AS {=int_type}) ; TRY_CAST({any} AS {=int_type})
         {bool}::int ; CAST({time} AS BIGINT) ; CAST({duration} AS BIGINT) ; length({text}) ; octet_length({text})
         strpos({text}, {text}) ; ascii({text}) ; date_part('{=part}', {time}) ; date_part('{=part}', {date})
-        date_part('{=span_part}', {duration}) ; date_part('{=span_part}', {period}) ; to_unixtime({time})
+        date_part('{=span_part}', {duration}) ; date_part('{=period_part}', {period}) ; to_unixtime({time})
+        date_part('millisecond', INTERVAL {=short_period})
         json_get_int({json}, {=key}) ; json_length({json}) ; cardinality({list}) ; array_length({list})
         array_element({list}, {=small}) ; ({date} - {date})""",
     "real": """

@@ -30,7 +30,7 @@ class IndexedQueries:
         name = pick(list(VALUES))
         value, other = pick(VALUES[name]), pick([*VALUES[name], "NULL"])
         sign, negation = pick(SIGNS), pick(["", "NOT "])
-        forms = [f"{name} {sign} {value}", f"{name} = {value}", f"{value} {sign} {name}",
+        forms = [f"{name} {sign} {value}", f"{name} = {value}", f"@opaque({value} {sign} {name})",
                  f"@opaque({name} {negation}IN ({value}, {other}))",
                  f"({name} IS {negation}DISTINCT FROM {other})",
                  f"{pick([name, 'pinned_deployment_id', *TIMES])} IS {negation}NULL",

@@ -103,8 +103,10 @@ def without_sliding_sum(sql: str) -> str:
 
 
 def query_of(template: str, is_ordered: bool, relation: str = "") -> Query:
-    # Restate merges two IN lists as if NULL were a value, unless they are inside a function.
+    # Restate combines two conditions on one value wrongly, unless they are inside a function.
     equivalent = without_sliding_sum(with_explicit_null_test(template)).replace("@opaque", "greatest")
+    # Beside a binary value, its concat takes the bytes of an integer instead of the digits.
+    equivalent = re.sub(r"\bconcat\(", "concat_ws('', ", equivalent)
     return Query(template.replace("@opaque", "").replace("@from", relation), is_ordered,
                  equivalent.replace("@from", relation))
 

@@ -101,9 +101,12 @@ Term shift_instant(Builder& builder, char sign, const Term& instant, const Term&
   // SQLite's date functions return text.
   const DataType type = is_instant(instant.type) ? instant.type : timestamp_type(9, 0);
   const Terms operands = {builder.cast(instant, type), builder.cast(span, interval_type)};
-  return builder.call(label_of(sign), type, operands, [=](Arguments a) {
+  // DataFusion truncates a duration to the instant's unit before it adds it.
+  const bool truncates = type.is(Kind::date) || span.type.is(Kind::duration);
+  const std::string label = std::string(label_of(sign)) + (truncates ? " whole units" : "");
+  return builder.call(label, type, operands, [=](Arguments a) {
     Interval interval = scale_interval(a[1].interval, sign == '+' ? 1 : -1);
-    if (type.is(Kind::date)) interval.nanos -= interval.nanos % nanos_per_day;
+    if (truncates) interval.nanos -= interval.nanos % tick_of(type);
     const Wide local = add_interval(a[0].integer * tick_of(type) + offset_of(type), interval);
     return in_range(divide_down(local - offset_of(type), tick_of(type)), type);
   });

@@ -96,8 +96,9 @@ void make_comparable(Builder& builder, Terms& terms) {
   }
   const auto variable =
       std::ranges::find_if(terms, [](const Term& term) { return !term.constant; });
-  const DataType target = (variable == terms.end() ? terms.front() : *variable).type;
-  for (Term& term : terms) narrow_constant(builder, term, target);
+  if (variable != terms.end()) {
+    for (Term& term : terms) narrow_constant(builder, term, variable->type);
+  }
   if (std::ranges::any_of(terms, [](const Term& term) { return term.type.is(Kind::list); })) {
     for (Term& term : terms) {  // SQLite's dialect compares a list with its JSON text.
       if (term.type.is(Kind::text)) term = builder.plain(term);

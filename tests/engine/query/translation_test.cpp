@@ -157,6 +157,9 @@ TEST_F(Translation, ComputesWithTimes) {
   expect_values({
       {"TIMESTAMP '2031-01-05 10:07:01.5' - TIMESTAMP '2031-01-05 09:00:00'", R"("PT4021.5S")"},
       {"DATE '2024-01-31' + INTERVAL '1 month'", R"("2024-02-29")"},
+      {"to_timestamp_millis(5) - (TIMESTAMP '2020-01-01 00:00:00.0004' - TIMESTAMP '2020-01-01')",
+       R"("1970-01-01T00:00:00.005")"},
+      {"to_timestamp_seconds(1) = '1970-01-01T00:00:01.5'", "false"},
       {"TIMESTAMP '2031-01-05 10:07:01.5' AT TIME ZONE '+02:00'",
        R"("2031-01-05T10:07:01.500+02:00")"},
       {"'2031-01-05T12:00:00+02:00'::timestamp", R"("2031-01-05T10:00:00")"},
