@@ -4,12 +4,14 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "engine/base/knob.h"
 #include "engine/base/probe.h"
 #include "engine/io/trace.h"
 #include "engine/log/reach.h"
 #include "engine/replica/family.h"
+#include "engine/replica/snapshot_fetch.h"
 #include "engine/replica/table_recovery.h"
 
 namespace perdure::replica {
@@ -32,11 +34,17 @@ Result<void> look_over(io::Family& family, bool in_full) {
   }
 }
 
-bool has_other_replicas(const ReplicaNeeds& needs, PartitionId partition) {
+std::vector<NodeId> other_replicas(const ReplicaNeeds& needs, PartitionId partition) {
   const cluster::PlanLine* const line = needs.state.line_of(partition);
-  return line != nullptr && std::ranges::any_of(line->replicas, [&](NodeId node) {
-           return node != needs.layout.node && needs.state.shard_of(node, partition).has_value();
-         });
+  std::vector<NodeId> nodes = line == nullptr ? std::vector<NodeId>() : line->replicas;
+  std::erase_if(nodes, [&](NodeId node) {
+    return node == needs.layout.node || !needs.state.shard_of(node, partition);
+  });
+  return nodes;
+}
+
+bool has_other_replicas(const ReplicaNeeds& needs, PartitionId partition) {
+  return !other_replicas(needs, partition).empty();
 }
 
 enum class OtherNodes { not_asked, asked };
@@ -148,11 +156,22 @@ class TableOpener {
     return TableRecovery::Surveyed::error;
   }
 
-  // The whole log, of which a partition that has moved has a part on other nodes, or the bucket.
-  // One that fails counts as having nothing, so that the readable rows stay in service.
+  // With one copy, either replica of a move may lack the data. A snapshot that reaches the log
+  // proves that the other one has it.
+  bool has_copy_on_other_replica(Lsn trimmed) {
+    if (has_fetched_) return true;
+    has_fetched_ = fetch_snapshot(needs_, partition_, other_replicas(needs_, partition_),
+                                  trimmed.prev(), snapshots_)
+                       .has_value();
+    PROBE_IF(has_fetched_, "replica.damage_repaired_during_move");
+    return has_fetched_;
+  }
+
+  // The whole log, of which a partition that has moved has a part on other nodes, another replica,
+  // or the bucket. One that fails counts as having nothing, so the readable rows stay in service.
   bool has_other_source() {
     const Result<Lsn> trimmed = find_trim_point(needs_, partition_, OtherNodes::asked);
-    if (trimmed && *trimmed == Lsn(0)) return true;
+    if (trimmed && (*trimmed == Lsn(0) || has_copy_on_other_replica(*trimmed))) return true;
     if (needs_.archive == nullptr || std::exchange(tried_bucket_, true)) return false;
 
     const Result<void> restored = trimmed
@@ -184,7 +203,7 @@ class TableOpener {
   std::unique_ptr<io::Family> family_;
   std::optional<tables::SnapshotManifest> source_;  // that the tables were just restored from
   Error error_{Code::failed, {}};                   // the latest
-  bool tried_bucket_ = false;
+  bool has_fetched_ = false, tried_bucket_ = false;
 };
 
 }  // namespace

@@ -35,7 +35,7 @@ class TableRecovery {
     restore,  // import the newest whole snapshot, if there is one
     check,    // open the tables and read them
     survey,   // find out whether a snapshot other than the one just imported is whole,
-              // or one can be made from the bucket
+              // or one can be had from another replica or the bucket
     drop,     // delete the tables, and distrust the snapshot they were just imported from
     use,      // final: the tables are readable
     keep,     // final: the tables are damaged, and used all the same
