@@ -12,7 +12,7 @@ PROBE_SEEDS = 6000
 # The default seeds hardly ever reach these probes. CI does, with the files in scenarios that name them.
 REACHED_BY_REGRESSIONS = ("probe.backup.rebuild_lacks_space",
                           "probe.backup.trimmed_records_were_archived", "probe.node.neighbour_of_backlog_admitted",
-                          "probe.replica.damage_repaired_during_move",
+                          "probe.replica.damage_repaired_during_move", "probe.replica.slow_bucket_left_for_replica",
                           "probe.replica.tables_still_closing", "probe.replica.trim_point_from_other_node",
                           "probe.rocks.compaction_widened", "probe.wal.head_repaired")
 # The least percentage of the cluster seeds that must really evaluate each property.
