@@ -106,7 +106,7 @@ Term shift_instant(Builder& builder, char sign, const Term& instant, const Term&
   const std::string label = std::string(label_of(sign)) + (truncates ? " whole units" : "");
   return builder.call(label, type, operands, [=](Arguments a) {
     Interval interval = scale_interval(a[1].interval, sign == '+' ? 1 : -1);
-    if (truncates) interval.nanos -= interval.nanos % tick_of(type);
+    if (truncates) interval.nanos -= interval.nanos % static_cast<std::int64_t>(tick_of(type));
     const Wide local = add_interval(a[0].integer * tick_of(type) + offset_of(type), interval);
     return in_range(divide_down(local - offset_of(type), tick_of(type)), type);
   });
