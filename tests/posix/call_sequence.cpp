@@ -28,6 +28,17 @@ namespace {
 
 constexpr int first_descriptor = 64, descriptor_count = 8;
 
+// Renaming the file "d/a" to "d/" is wrong in two ways, and versions of Linux differ in which one
+// they report.
+int rename_on_any_kernel(const char* from, const char* to) {
+  struct stat status = {};
+  const bool is_file = ::stat(from, &status) == 0 && S_ISREG(status.st_mode);
+  const int result = ::rename(from, to);
+  if (result < 0 && errno == ENOTEMPTY && is_file && std::string_view(to).ends_with('/'))
+    errno = ENOTDIR;
+  return result;
+}
+
 class Sequence {
  public:
   Sequence(std::uint64_t seed, unsigned settle_us) : random_(seed), settle_us_(settle_us) {}
@@ -102,7 +113,7 @@ void Sequence::path_call() {
     case 0: note(::mkdirat(base, path, 0777), "mkdirat", base, path); break;
     case 1: note(::rmdir(path), "rmdir", path); break;
     case 2: note(::unlinkat(base, path, 0), "unlinkat", base, path); break;
-    case 3: note(::rename(path, other), "rename", path, other); break;
+    case 3: note(rename_on_any_kernel(path, other), "rename", path, other); break;
     case 4: note(::link(path, other), "link", path, other); break;
     case 5:
       note_status(note(::fstatat(base, path, &status, 0), "fstatat", base, path), status);
