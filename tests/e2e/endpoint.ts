@@ -1,11 +1,12 @@
 // SDK services that run inside the test, so that the test sees every request and connection.
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import type { AddressInfo, Server, Socket } from "node:net";
+import type { Server, Socket } from "node:net";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import * as restate from "@restatedev/restate-sdk";
 import { World } from "./harness.ts";
+import { freePort } from "./ports.ts";
 
 process.env.RESTATE_LOGGING = "ERROR";
 
@@ -20,16 +21,17 @@ export function echo(options: Options = {}) {
   return restate.createEndpointHandler({ services: [service], logger: () => {}, ...options });
 }
 
-/** Listens on loopback until the test ends, and returns the port. */
+/** Listens on loopback until the test ends, and returns the port. No earlier test had it, so the URI is not yet registered. */
 export async function listen(t: TestContext, server: Server): Promise<number> {
   const sockets = new Set<Socket>();
   server.on("connection", (socket) => sockets.add(socket.on("error", () => {})));
-  await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
+  const port = await freePort();
+  await new Promise<void>((listening) => server.listen(port, "127.0.0.1", listening));
   t.after(() => {
     sockets.forEach((socket) => socket.destroy());
     server.close();
   });
-  return (server.address() as AddressInfo).port;
+  return port;
 }
 
 /** A world that ends with the test. Its server is not started yet. */
