@@ -77,9 +77,9 @@ void CommandWatcher::update_ports() {
   std::erase_if(ports_, [this](const auto& entry) {
     const Port& port = entry.second;
     if (std::ranges::all_of(port.sockets, &ListeningSocket::is_open)) return false;
-    if (!port.registered) return true;
-    needs_.registrar.release(port.registered->uri);
-    if (last_edit(needs_.command) == port.registered_edit) return true;
+    if (port.registered) needs_.registrar.release(port.registered->uri);
+    if (!service_ports_.contains(entry.first)) return true;
+    if (last_edit(needs_.command) == port.loaded_edit) return true;
     for (const ListeningSocket& socket : port.sockets) {
       if (!socket.is_open()) old_workers_.emplace(socket.pid, Clock::now() + old_worker_grace);
     }
@@ -94,12 +94,13 @@ void CommandWatcher::update_ports() {
     Port& port = ports_[socket.port];
     // A process that a handler forks may have the socket too, and its end is no reload.
     if (port.registered || std::ranges::count(port.sockets, socket) > 0) continue;
+    if (port.sockets.empty()) port.loaded_edit = last_edit(needs_.command);
     port.sockets.push_back(std::move(socket));
     port.next_probe = Clock::now();
   }
 }
 
-// A worker that has stopped listening after an edit may wait for its open invocations, which can
+// A worker that has stopped listening after an edit may wait for its open connections, which can
 // take hours, while its reloader waits for it. Returns whether one is left.
 bool CommandWatcher::await_old_workers() {
   std::erase_if(old_workers_, [](const auto& worker) {
@@ -133,9 +134,10 @@ void CommandWatcher::probe_port(Port& port, const std::stop_token& stop) {
     added = needs_.registrar.add(*endpoint, needs_.label);
   }
   if (endpoint && added) {
+    service_ports_.insert(port.sockets.front().port);
     port = {.sockets = port.sockets,
             .registered = *endpoint,
-            .registered_edit = last_edit(needs_.command),
+            .loaded_edit = port.loaded_edit,
             .next_probe = Clock::time_point::max()};
     return end_first_start();
   }

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -42,7 +43,9 @@ class CommandWatcher {
   struct Port {
     std::vector<ListeningSocket> sockets;
     std::optional<Endpoint> registered;
-    Edit registered_edit;  // the last one before that
+    // The last one before the port opened. A worker may still respond after a later edit, until its
+    // reloader notices that.
+    Edit loaded_edit;
     Clock::time_point next_probe;
     int failed_probes = 0;
     std::string last_error;  // of a registration, which is printed once
@@ -60,6 +63,7 @@ class CommandWatcher {
 
   const Needs needs_;
   std::map<std::uint16_t, Port> ports_;
+  std::set<std::uint16_t> service_ports_;           // all that have ever been registered
   std::map<pid_t, Clock::time_point> old_workers_;  // with the end of their grace period
   bool is_running_ = false, is_first_start_ = true;
   Edit edit_at_start_, last_edit_;
