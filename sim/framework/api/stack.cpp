@@ -22,9 +22,9 @@ bool is_in_namespace(std::string_view function, std::string_view name) {
 }
 
 bool is_standard_template(const SourceFrame& frame) {
-  return frame.line.contains("/include/c++/") ||
-         (frame.library.empty() && (is_in_namespace(frame.function, "std::") ||
-                                    is_in_namespace(frame.function, "__gnu_cxx::")));
+  if (!frame.line.empty()) return frame.line.contains("/include/c++/");
+  return frame.library.empty() && (is_in_namespace(frame.function, "std::") ||
+                                   is_in_namespace(frame.function, "__gnu_cxx::"));
 }
 
 bool is_of_framework(const SourceFrame& frame) {

@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <sstream>
+#include <utility>
 
 #if __has_include(<backtrace.h>)
 #include <backtrace.h>
@@ -71,6 +72,10 @@ std::vector<SourceFrame> read_frames(std::uintptr_t address, const link_map& obj
     frames.push_back({.function = function == "??" ? "" : function,
                       .line = has_line ? line.substr(0, line.find(" (discriminator")) : ""});
   }
+  // An inlined local function, such as a lambda, gets the name of the symbol that contains it,
+  // while that symbol's own frame gets only a short name.
+  if (frames.size() > 1 && frames.front().function.contains(frames.back().function))
+    frames.back().function = std::exchange(frames.front().function, "an inlined function");
   return frames;
 }
 
