@@ -1,4 +1,4 @@
-// Bundles ui/src in memory. This file must run on Node.js 18.
+// Bundles ui/src in memory.
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";

@@ -26,10 +26,10 @@ export function GettingStarted() {
         <li>
           <h3>Write a service</h3>
           <p className="muted">
-            Any Restate SDK works. Save this as <code>greeter.mjs</code>, and start it with Node.js 22 or later.
+            Any Restate SDK works. Save this as <code>greeter.mjs</code>, and start it with Node.js 26 or later.
           </p>
           <CodeBlock label="the service" code={GREETER} />
-          <CodeBlock label="the command" code="npm install @restatedev/restate-sdk@1.17 && node greeter.mjs" />
+          <CodeBlock label="the command" code="npm install @restatedev/restate-sdk@1.18 && node greeter.mjs" />
         </li>
         <li>
           <h3>Register its address</h3>
