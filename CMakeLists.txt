@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(perdure VERSION 0.4.0 LANGUAGES C CXX)
 include(cmake/options.cmake)
 include(cmake/build.cmake)  # flags, sanitizers, libraries, room(), tests()

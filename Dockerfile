@@ -1,6 +1,8 @@
 # Builds Perdure from this source tree:  docker build -t perdure:0.4.0 .
 # `./dev package image` runs only the last stage, on the programs of the local build.
 FROM debian:13 AS build
+# With micromamba, ./dev installs the compiler and the other tools of which Debian has only older versions.
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
 WORKDIR /src
 COPY . .
 RUN UPGRADE=yes ./dev package image-root

@@ -1,8 +1,15 @@
 # How rooms, programs and tests become targets.  The map itself is CMakeLists.txt.
 
+# The compiler for arm64 is Debian's, which is older (cmake/arm64.cmake).
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16 AND NOT CMAKE_CROSSCOMPILING)
+  message(FATAL_ERROR "Perdure needs g++ 16 or later, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. "
+                      "Delete ${CMAKE_BINARY_DIR}, and configure again with a newer one on PATH or in CXX.")
+endif()
+
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # There are none, and a scanned file cannot be part of a batch.
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
@@ -11,7 +18,6 @@ endif()
 # Include roots by -iquote: our net/ must not be found by <net/if.h>.
 add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -iquote ${CMAKE_SOURCE_DIR})
 add_compile_options(-Wno-missing-field-initializers)  # designated initialisers leave defaults out
-add_compile_options(-Wno-restrict)  # g++ 12 sees overlaps in std::string that are not there (GCC bug 105651)
 if(PERDURE_FATAL_WARNINGS)
   add_compile_options(-Werror)
 endif()
@@ -35,7 +41,7 @@ set(PERDURE_SANITIZE "" CACHE STRING "address,undefined or thread")
 if(PERDURE_SANITIZE)
   add_compile_options(-fsanitize=${PERDURE_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_compile_definitions(_GLIBCXX_ASSERTIONS)  # ASan misses an empty optional, and an index below the capacity.
-  add_compile_options(-Wno-maybe-uninitialized)  # g++ 12 sees it in moved variants once they are instrumented
+  add_compile_options(-Wno-maybe-uninitialized)  # g++ sees it in moved variants once they are instrumented
   add_link_options(-fsanitize=${PERDURE_SANITIZE})
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
@@ -67,7 +73,7 @@ if(PERDURE_SIMULATOR)
 endif()
 set(LIB_xxhash "")  # header only
 set(LIB_dl ${CMAKE_DL_LIBS})
-# Debian's g++ comes with libbacktrace. Without it, reports get their source lines from addr2line.
+# Some builds of g++ come with libbacktrace. Without it, reports get their source lines from addr2line.
 include(CheckIncludeFileCXX)
 check_include_file_cxx(backtrace.h PERDURE_HAS_LIBBACKTRACE)
 set(LIB_backtrace "")

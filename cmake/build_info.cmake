@@ -16,7 +16,7 @@ if(NOT CMAKE_SCRIPT_MODE_FILE)
   return()
 endif()
 
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 # Sets `output` to what git prints, or to "" if git is missing or fails.
 function(read_git output)

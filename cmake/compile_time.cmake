@@ -3,23 +3,20 @@
 
 # The optimisation of each class of code in a release build. Sanitizer builds have -Og throughout.
 # The linker keeps one copy of an inline function, also for hot callers, so the server's cold code
-# is not compiled below -O1. Below -O2, g++ 12 reports uninitialised values and overruns in the standard
+# is not compiled below -O1. Below -O2, g++ reports uninitialised values and overruns in the standard
 # library's std::optional, std::string and <regex> that are not there.
 set(OPTIONS_hot "")
 set(OPTIONS_cold "$<$<CONFIG:Release,RelWithDebInfo>:-O1;-Wno-maybe-uninitialized;-Wno-array-bounds>")
 set(OPTIONS_cold_simulator "$<$<CONFIG:Release,RelWithDebInfo>:-Og>")
 set(OPTIONS_test "$<$<NOT:$<CONFIG:Debug>>:-Og;-Wno-maybe-uninitialized>")
 # -O2 implies these, and g++ ignores a precompiled header that was made with other settings of them.
-set(implied_x86_64_since_13 -munroll-only-small-loops -mvzeroupper)
-set(implied_aarch64_since_14 -mearly-ra=all)
-foreach(version 13 14)
-  set(implied ${implied_${CMAKE_SYSTEM_PROCESSOR}_since_${version}})
-  if(implied AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL ${version})
-    foreach(class cold test)
-      list(APPEND OPTIONS_${class} "$<$<CONFIG:Release,RelWithDebInfo>:${implied}>")
-    endforeach()
-  endif()
-endforeach()
+set(implied_x86_64 -munroll-only-small-loops -mvzeroupper)
+set(implied_aarch64 -mearly-ra=all)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 14)
+  foreach(class cold test)
+    list(APPEND OPTIONS_${class} "$<$<CONFIG:Release,RelWithDebInfo>:${implied_${CMAKE_SYSTEM_PROCESSOR}}>")
+  endforeach()
+endif()
 
 set(BATCH_FILES_MAX 20)
 

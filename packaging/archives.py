@@ -74,7 +74,7 @@ def _wheel_metadata(release: Release) -> Files:
     texts = {
         "METADATA": f"Metadata-Version: 2.1\nName: perdure\nVersion: {release.version}\n"
                     "Summary: The Perdure server and simulator, and a throw-away server for tests\n"
-                    "License: Apache-2.0\nClassifier: Typing :: Typed\nRequires-Python: >=3.9\n",
+                    "License: Apache-2.0\nClassifier: Typing :: Typed\nRequires-Python: >=3.15\n",
         "WHEEL": f"Wheel-Version: 1.0\nGenerator: perdure\nRoot-Is-Purelib: false\n{tags}",
         "entry_points.txt": "[console_scripts]\nperdure = perdure._programs:run_server\n"
                             "perdure-sim = perdure._programs:run_simulator\n",

@@ -29,7 +29,7 @@ def debian_package(release: Release, out: Path) -> Path:
     run("env", f"SOURCE_DATE_EPOCH={release.time}", "cpack", "-B", directory,
         "-D", f"CPACK_PRE_BUILD_SCRIPTS={ROOT}/cmake/package/replace_files.cmake",
         "-D", f"CPACK_PERDURE_REPLACEMENTS={directory / 'static'}",
-        "-D", "CPACK_DEBIAN_PACKAGE_SHLIBDEPS=OFF",
+        "-D", "CPACK_DEBIAN_PACKAGE_SHLIBDEPS=OFF", "-D", "CPACK_COMPONENTS_ALL=server;simulator;service;manual",
         "-D", f"CPACK_DEBIAN_PACKAGE_RELEASE={revision}", cwd=release.build)
     return Path(shutil.copy(next(directory.glob("*.deb")), out))
 

@@ -19,6 +19,11 @@ STATIC_LINKING = """
 The GNU C Library is linked statically, under the LGPL 2.1. To use a modified version of it, install
 that version and run `./dev package` in Perdure's source, which links the programs again.
 """
+GCC_RUNTIME = """
+libstdc++ and libgcc are copyright the Free Software Foundation, Inc. They are licensed under the GNU General
+Public License, version 3, with the GCC Runtime Library Exception, version 3.1:
+https://www.gnu.org/licenses/gcc-exception-3.1.html. Their code is at https://gcc.gnu.org/releases.html.
+"""
 
 
 def _section(title: str, text: str) -> str:
@@ -39,6 +44,11 @@ def debian_sources(linked_packages: Mapping[Release, Collection[str]]) -> dict[s
                 for package in sorted({*HEADER_PACKAGES, *linked}))
 
 
+def gcc_versions(releases: Collection[Release]) -> list[str]:
+    """Return the versions of the C++ runtime in these releases. A cross build has another compiler."""
+    return sorted({run(*release.tool("g++"), "-dumpfullversion").strip() for release in releases})
+
+
 def own_mimalloc_version(build: Path) -> str | None:
     """Return None if the build uses the system's mimalloc; see cmake/mimalloc.cmake."""
     return (build / "mimalloc/version").read_text().strip() if (build / "mimalloc/source").exists() else None
@@ -54,6 +64,7 @@ def notices(linked_packages: Mapping[Release, Collection[str]]) -> bytes:
     for path in sorted(COMMON_LICENSES / name for name in referenced):
         if path.exists():
             text += _section(str(path), path.read_text())
+    text += "".join(_section(f"gcc {version}", GCC_RUNTIME) for version in gcc_versions(linked_packages))
     text += _section("librdkafka", (build / "librdkafka/LICENSES.txt").read_text())
     if version := own_mimalloc_version(build):
         text += _section(f"mimalloc {version}", (build / "mimalloc/source/LICENSE").read_text())

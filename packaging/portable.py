@@ -12,7 +12,7 @@ GLUE = ROOT / "packaging/portable"
 # A static library does not name the libraries that it needs.
 DEPENDENCIES = {"rocksdb": ("gflags", "snappy", "z", "bz2", "lz4", "zstd"), "protobuf": ("z",),
                 "absl_time": ("absl_int128",), "cjose": ("jansson",)}
-RUNTIME = ("stdc++", "m", "c")
+RUNTIME = ("m", "c")  # licenses.py names the C++ runtime, which comes with the compiler.
 
 
 def link_inputs(release: Release, program: str) -> tuple[list[str], list[str]]:

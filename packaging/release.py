@@ -62,7 +62,7 @@ class Release:
     time: int    # of every file in every archive, in seconds since 1970
 
     @staticmethod
-    def of(build: Path, architecture: Architecture | None = None) -> "Release":
+    def of(build: Path, architecture: Architecture | None = None) -> Release:
         info = dict(re.findall(r'\.(\w+) = "(.*)"', (build / "build_info.cpp").read_text()))
         if "SOURCE_DATE_EPOCH" in os.environ:
             time = int(os.environ["SOURCE_DATE_EPOCH"])

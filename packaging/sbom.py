@@ -40,6 +40,10 @@ def _debian_components(releases: Sequence[Release], more_packages: Collection[st
     return components
 
 
+def _gcc_runtimes(releases: Sequence[Release]) -> list[Component]:
+    return [_library("gcc", version, _purl("generic", "gcc", version)) for version in licenses.gcc_versions(releases)]
+
+
 def _librdkafka(build: Path) -> Component:
     header = build / "librdkafka/src/rdkafka.h"
     if not (found := re.search(r"^#define RD_KAFKA_VERSION 0x(\w\w)(\w\w)(\w\w)", header.read_text(), re.M)):
@@ -60,7 +64,8 @@ def write_sbom(artifact: Path, releases: Sequence[Release], more_packages: Colle
     """`releases` are those in the artifact, and `more_packages` the Debian packages whose files it adds to them."""
     release = releases[0]
     digest = hashlib.sha256(artifact.read_bytes()).hexdigest()
-    components = [*_debian_components(releases, more_packages), _librdkafka(release.build), *_console_components()]
+    components = [*_debian_components(releases, more_packages), *_gcc_runtimes(releases), _librdkafka(release.build),
+                  *_console_components()]
     document = {
         "bomFormat": "CycloneDX",
         "specVersion": "1.6",

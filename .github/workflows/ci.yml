@@ -30,7 +30,7 @@ jobs:
     env:
       CCACHE_DIR: /var/cache/ccache
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git zstd
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates curl git zstd
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0
@@ -41,4 +41,7 @@ jobs:
           path: ${{ env.CCACHE_DIR }}
           key: ccache-${{ matrix.name }}-${{ github.sha }}
           restore-keys: ccache-${{ matrix.name }}-
+      - uses: mamba-org/setup-micromamba@v3  # for the compiler and the other tools
+        with:
+          init-shell: none
       - run: ${{ matrix.command }}

@@ -18,6 +18,7 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
+      - uses: actions/setup-python@v6  # It reads .python-version.
       - id: list
         run: echo "parts=$(INSTALL=no ./dev nightly --list)" >> "$GITHUB_OUTPUT"
 
@@ -48,8 +49,7 @@ jobs:
           path: ${{ env.CCACHE_DIR }}
           key: ccache-${{ startsWith(matrix.part, 'asan') && 'asan' || 'check' }}-${{ github.sha }}
           restore-keys: ccache-${{ startsWith(matrix.part, 'asan') && 'asan' || 'check' }}-
-      - if: matrix.part == 'package' || startsWith(matrix.part, 'kube')
-        uses: mamba-org/setup-micromamba@v3
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: UPGRADE=yes ./dev nightly "$PART"

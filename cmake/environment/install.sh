@@ -5,6 +5,8 @@
 
 # shellcheck source=cmake/environment/packages.sh
 source cmake/environment/packages.sh
+# shellcheck source=cmake/environment/toolchain.sh
+source cmake/environment/toolchain.sh
 
 conda_prefix=$PWD/build/conda-forge
 
@@ -31,12 +33,7 @@ TEXT
 missing_packages() { # PACKAGE...
   local package
   for package in "$@"; do
-    case $package in
-      # These may also have been installed without apt.
-      nodejs | npm) command -v "${package%js}" >/dev/null && continue ;;
-      golang-go) command -v go >/dev/null && continue ;;
-      cargo-web) command -v cargo >/dev/null && continue ;;
-    esac
+    is_tool "$package" && continue
     uses_conda && has_conda_equivalent "$package" && continue
     dpkg-query -W -f='${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || echo "$package"
   done
@@ -113,29 +110,37 @@ switch_to_conda() { # WHY PACKAGE...
 
 install_packages() { # PACKAGE...
   [ "${INSTALL:-}" != no ] || return 0
-  local missing obstacle
+  local missing package tools=()
   if uses_conda; then
     update_conda
   elif [ "${INSTALL:-}" = conda ]; then
     switch_to_conda "INSTALL=conda is set" "$@"
   fi
   mapfile -t missing < <(missing_packages "$@")
-  ((${#missing[@]})) || return 0
-  obstacle=$(apt_obstacle "${missing[@]}")
+  ((${#missing[@]} == 0)) || install_missing_packages "${missing[@]}"
+  for package in "$@"; do
+    if is_tool "$package"; then tools+=("$package"); fi
+  done
+  install_tools "${tools[@]}"
+}
+
+install_missing_packages() { # PACKAGE...
+  local obstacle
+  obstacle=$(apt_obstacle "$@")
   if [ -z "$obstacle" ]; then
-    say "installing ${missing[*]}"
-    apt_install "${missing[@]}"
-  elif has_conda_equivalent "${missing[0]}"; then
-    switch_to_conda "$obstacle" "${missing[@]}"
+    say "installing $*"
+    apt_install "$@"
+  elif has_conda_equivalent "$1"; then
+    switch_to_conda "$obstacle" "$@"
     install_packages "$@"
   else
-    refuse "$obstacle" "${missing[@]}"
+    refuse "$obstacle" "$@"
   fi
 }
 
 release_libraries() {
   local package
-  for package in libc6-dev "${simulator_packages[@]}" "${release_packages[@]}"; do
+  for package in "${simulator_packages[@]}" "${release_packages[@]}"; do
     case $package in lib*-dev | zlib1g-dev | nlohmann-json3-dev) echo "$package" ;; esac
   done
 }

@@ -64,8 +64,7 @@ inline std::string_view name_of(Code code) {
 
 }  // namespace perdure
 
-// Unwraps into `name`, or returns the error.  GCC 12's std::expected has no
-// and_then, and a straight line reads better than a chain of lambdas anyway.
+// Unwraps into `name`, or returns the error. Straight code reads better than a chain of and_then.
 #define TRY(name, expr)                                                             \
   auto name##_or_error = (expr);                                                    \
   if (!name##_or_error) return std::unexpected(std::move(name##_or_error.error())); \

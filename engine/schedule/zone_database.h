@@ -2,7 +2,11 @@
 // cmake/zones/database.cpp defines these. The simulator always uses the embedded copy.
 #pragma once
 
+// Debian's Abseil includes <ciso646>, which the standard library warns of.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wcpp"
 #include <absl/time/time.h>
+#pragma GCC diagnostic pop
 
 #include <string>
 #include <string_view>

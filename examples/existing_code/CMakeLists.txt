@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(existing_code LANGUAGES C CXX)
 
 # An installed Perdure is used if there is one. Otherwise CMake fetches it, and builds only the framework.

@@ -3,7 +3,7 @@
 #     cmake -S . -B build -DCMAKE_PREFIX_PATH=/where/perdure/is/installed && cmake --build build
 #     build/bank                      serves on port 9080
 #     build/bank_simulation run --seeds 100
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(bank LANGUAGES CXX)
 find_package(Perdure REQUIRED)
 

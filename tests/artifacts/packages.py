@@ -75,7 +75,7 @@ def npm_package(place):
         const id: string = await server.register(server.ingressUrl);
         // @ts-expect-error: the URL is a string
         await server.register(9080);""")
-    run(LINT / "node_modules/.bin/node", LINT / "node_modules/typescript/bin/tsc", "--noEmit", "--strict",
+    run(LINT / "node_modules/typescript-7/bin/tsc", "--noEmit", "--strict",
         "--module", "nodenext", "--target", "es2022", "typed.mts", cwd=project)
     installs_on_a_mac(project)
 

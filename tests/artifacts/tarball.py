@@ -16,6 +16,8 @@ CA_BUNDLES = ("etc/ssl/certs/ca-certificates.crt", "etc/pki/tls/certs/ca-bundle.
 MANIFEST = {"protocolMode": "REQUEST_RESPONSE", "minProtocolVersion": 5, "maxProtocolVersion": 5,
             "services": [{"name": "Greeter", "ty": "SERVICE", "handlers": [{"name": "greet"}]}]}
 
+COMPILERS = {"x86_64": "g++", "aarch64": "aarch64-linux-gnu-g++"}
+
 
 def unpack(prefix, machine="x86_64"):
     prefix.mkdir(parents=True, exist_ok=True)
@@ -36,11 +38,11 @@ def debian_11(place):
 
 def checksums_and_licences(place):
     assert len(run("sha256sum", "--check", "SHA256SUMS", cwd=PACKAGES).splitlines()) == 14
-    gcc = f"gcc-{run('g++', '-dumpversion').strip()}"
-    for machine, compiler in (("x86_64", gcc), ("aarch64", f"{gcc}-cross")):
+    for machine, compiler in COMPILERS.items():
         notices = (unpack(place.scratch, machine) / "share/doc/perdure/THIRD-PARTY-LICENSES.txt").read_text()
-        for source in ("glibc", compiler, "rocksdb", "openssl", "protobuf", "libzstd", "cli11"):
+        for source in ("glibc", "rocksdb", "openssl", "protobuf", "libzstd", "cli11"):
             assert f"\n{source}=" in notices, (machine, source)
+        assert f"\ngcc {run(compiler, '-dumpfullversion')}" in notices, machine
         assert re.findall(r"^mimalloc[= ](\d+)\.", notices, re.MULTILINE) == ["2"], "Debian 13's is an alpha release"
         assert "GNU LESSER GENERAL PUBLIC LICENSE" in notices
 
@@ -57,7 +59,9 @@ def bills_of_materials(place):
         assert [kinds[each] for each in ("glibc", "openssl", "rocksdb", "cjose", "react")] == [*["deb"] * 4, "npm"]
         assert "librdkafka" in kinds
         assert ("ca-certificates" in kinds) == ("image" in name), name
-        assert any(each.endswith("-cross") for each in kinds) == bool(re.search("aarch64|image|tgz", name)), name
+        machines = [machine for machine in COMPILERS if re.search(f"{machine}|image|tgz", name)] or ["x86_64"]
+        assert ({package["version"] for package in read["artifacts"] if package["name"] == "gcc"} ==
+                {run(COMPILERS[machine], "-dumpfullversion").strip() for machine in machines}), name
 
 
 def tarball_in_an_empty_root(place):

@@ -64,14 +64,14 @@ def server(program: str, service: str, folder: str) -> Iterator[Node]:
         yield node
 
 
-def start_load(node: Node, paths: list[str], options: list[str]) -> "subprocess.Popen[str]":
+def start_load(node: Node, paths: list[str], options: list[str]) -> subprocess.Popen[str]:
     targets = pathlib.Path(node.folder + ".urls")
     targets.write_text("".join(node.url("ingress", path) + "\n" for path in paths))
     return subprocess.Popen(["h2load", f"--input-file={targets}", "--header=:method: POST", *options],
                             stdout=subprocess.PIPE, text=True)
 
 
-def finish_load(load: "subprocess.Popen[str]") -> None:
+def finish_load(load: subprocess.Popen[str]) -> None:
     output = load.communicate()[0]
     if not re.search(r"status codes: [1-9]\d* 2xx, 0 3xx, \d+ 4xx, 0 5xx", output):
         sys.exit(f"requests failed:\n{output}")

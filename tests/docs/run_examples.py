@@ -9,7 +9,6 @@ import functools
 import os
 import pathlib
 import re
-import shlex
 import shutil
 import subprocess
 import sys
@@ -85,7 +84,7 @@ def npm_settings() -> dict[str, str]:
 
 
 def start_shell(folder: pathlib.Path, build: pathlib.Path, actual: Substitutions) -> Shell:
-    """Provides what the README has the reader install: the programs, the packages, Node.js and the SDKs."""
+    """Provides what the README has the reader install: the programs, the packages and the SDKs."""
     packages = pathlib.Path(os.environ.get("PACKAGES", folder / ".packages"))
     if "PACKAGES" not in os.environ:
         source_packages.install(packages, build)
@@ -93,14 +92,9 @@ def start_shell(folder: pathlib.Path, build: pathlib.Path, actual: Substitutions
     (folder / ".curlrc").write_text("no-progress-meter\n")  # as on a terminal
     shutil.copytree(manual.ROOT / "examples/greeter", folder / "examples/greeter",
                     ignore=shutil.ignore_patterns("node_modules", "mail.txt"))
-    npm = folder / ".bin/npm"  # Debian's npm finds its modules only under Debian's Node.js.
-    npm.parent.mkdir()
-    npm.write_text(f'#!/bin/sh\nPATH={shlex.quote(os.environ["PATH"])}\nexec npm "$@"\n')
-    npm.chmod(0o755)
-    node = E2E / "node_modules" / ".bin"
     return Shell(folder, {
         **npm_settings(),
-        "PATH": f"{build}:{npm.parent}:{node}:{PYTHON_SDK}:{os.environ['PATH']}",
+        "PATH": f"{build}:{PYTHON_SDK}:{os.environ['PATH']}",
         "HOME": str(folder),
         "PYTHONPATH": str(packages),
         "PERDURE_SHARDS": "2",  # the pages show the output of a machine with two cores

@@ -83,9 +83,7 @@ export class World {
   }
 
   async startServices(more: Record<string, string> = {}) {
-    this.services = spawn(process.execPath,
-      ["--experimental-strip-types", "--disable-warning=ExperimentalWarning", this.servicesScript,
-        String(this.servicesPort), this.marksFile],
+    this.services = spawn(process.execPath, [this.servicesScript, String(this.servicesPort), this.marksFile],
       { stdio: ["ignore", "pipe", "inherit"], env: { ...process.env, RESTATE_LOGGING: "ERROR", ...more } });
     await new Promise<void>((up, down) => {
       this.services!.once("exit", (code) => down(new Error(`services ended with ${code}`)));

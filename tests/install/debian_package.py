@@ -79,6 +79,8 @@ def main():
         assert "librocksdb" in wanted and "libssl" in wanted, wanted
         assert "/etc/perdure/perdure.toml" in run("dpkg-deb", "--info", packages[0], "conffiles")
         run("dpkg-deb", "--extract", packages[0], scratch / "root")
+        for program in ("perdure", "perdure-sim"):  # Debian's own runtime is too old.
+            assert f"libstdc++.so.6 => {scratch}/root/" in run("ldd", scratch / "root/usr/bin" / program), program
         is_started_again(scratch / "root")
         serves(scratch / "root", scratch)
         documents_its_programs(scratch / "root")

@@ -10,7 +10,9 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-TOOLS = ("bash", "cat", "cmp", "cp", "dirname", "env", "fold", "getconf", "grep", "mkdir", "sed", "true")
+TOOLS = ("bash", "cat", "cmp", "cp", "dirname", "env", "fold", "getconf", "grep", "mkdir", "sed", "true",
+         "chmod", "rm")
+RECENT = {"g++": "16.2.0", "cmake": "cmake version 4.10.1", "python3": "Python 3.15.1", "node": "v26.0.0"}
 
 
 class Installation(unittest.TestCase):
@@ -22,6 +24,8 @@ class Installation(unittest.TestCase):
             (self.bin / tool).symlink_to(shutil.which(tool))
         shutil.copy(ROOT / "dev", self.folder)
         shutil.copytree(ROOT / "cmake/environment", self.folder / "cmake/environment")
+        for tool, version in RECENT.items():
+            self.script(tool, f"echo {version}")
         if os.geteuid() != 0:
             self.script("sudo", 'exec "$@"')
 
@@ -78,6 +82,30 @@ class Installation(unittest.TestCase):
         self.dev("install")
         self.assertEqual(len(self.calls()), 2)
 
+    def test_an_old_or_missing_tool_is_named_with_its_version(self):
+        self.add_apt()
+        self.script("g++", "echo 12.2.0")
+        self.script("python3", "echo Python 3.9.2")
+        (self.bin / "node").unlink()
+        output = self.dev("install", status=69)
+        self.assertEqual([line.strip() for line in output.splitlines() if "or later" in line],
+                         ["g++ 16 or later (found: 12.2)", "python3 3.15 or later (found: 3.9)",
+                          "node 26 or later (found: none)"])
+        self.assertIn("micromamba", output)
+        self.dev("install", INSTALL="no")
+
+    def test_only_the_old_tool_comes_from_conda_forge_and_only_once(self):
+        self.add_apt()
+        self.script("dpkg-query", "echo install ok installed")
+        self.script("g++", "echo 12.2.0")
+        self.script("micromamba", """[ "$1" = create ] || exit 0
+            echo "micromamba $*" >>calls; mkdir -p "$5/bin"
+            printf '#!/bin/sh\\necho 16.2.0' >"$5/bin/g++"; chmod +x "$5/bin/g++" """)
+        self.dev("install")
+        self.dev("install")
+        [call] = self.calls()
+        self.assertRegex(call, "^micromamba create .* --override-channels --channel conda-forge gxx>=16$")
+
     def test_a_tool_that_neither_has_is_named(self):
         self.add_micromamba()
         self.assertRegex(self.dev("install", "chromium", status=69), r"not found:\s+chromium\s+Install")
@@ -103,8 +131,7 @@ class Installation(unittest.TestCase):
     def test_packaging_upgrades_the_embedded_packages_only_on_request(self):
         self.add_apt(old="libc6")
         self.script("dpkg-query", "echo install ok installed")
-        for tool in ("cmake", "python3"):
-            self.script(tool, ":")
+        self.script("python3", f'[ "$1" != --version ] || echo {RECENT["python3"]}')
         self.assertIn("these are old: libc6\n", self.dev("package", "deb"))
         self.assertEqual(self.calls(), [])
         self.dev("package", "deb", UPGRADE="yes")

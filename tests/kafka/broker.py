@@ -55,7 +55,7 @@ class Broker:
         self._settings = folder / "server.properties"
         self._process: subprocess.Popen[bytes] | None = None
 
-    def __enter__(self) -> "Broker":
+    def __enter__(self) -> Broker:
         shutil.rmtree(self.folder, ignore_errors=True)
         self.folder.mkdir(parents=True)
         self._write_settings(self._make_key_store())

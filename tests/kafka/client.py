@@ -42,7 +42,7 @@ class Producer:
         if not self.handle:
             raise RuntimeError(why.value.decode())
 
-    def __enter__(self) -> "Producer":
+    def __enter__(self) -> Producer:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -83,7 +83,7 @@ class MockCluster:
         self._cluster = c_void_p(LIBRARY.rd_kafka_mock_cluster_new(self._owner.handle, brokers))
         self.address: str = LIBRARY.rd_kafka_mock_cluster_bootstraps(self._cluster).decode()
 
-    def __enter__(self) -> "MockCluster":
+    def __enter__(self) -> MockCluster:
         return self
 
     def __exit__(self, *_: object) -> None:

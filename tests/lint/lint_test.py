@@ -7,7 +7,7 @@ from pathlib import Path
 
 LINT = Path(__file__).with_name("lint.py")
 
-CMAKE = """cmake_minimum_required(VERSION 3.25)
+CMAKE = """cmake_minimum_required(VERSION 4.4)
 project(sample LANGUAGES CXX)
 add_library(sample STATIC src/clean.cpp)
 target_compile_options(sample PRIVATE -iquote ${CMAKE_SOURCE_DIR})
@@ -44,7 +44,7 @@ class LintTest(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
         subprocess.run(["git", "init", "--quiet", self.root], check=True)
-        self.write({"CMakeLists.txt": CMAKE, ".gitignore": "/build/\n", "go.mod": "module linted\n\ngo 1.19\n",
+        self.write({"CMakeLists.txt": CMAKE, ".gitignore": "/build/\n", "go.mod": "module linted\n\ngo 1.27.0\n",
                     "src/clean.cpp": "int one() { return FROM_THE_BUILD; }\n"})
         self.exempt()
 

@@ -1,14 +1,15 @@
 """The linters and type checkers for Python, JavaScript, TypeScript, shell and Go."""
 import functools
+import json
 import re
 from pathlib import Path
 
-from files import PROJECT, Job, execute, is_test, output_of
+from files import PROJECT, Job, execute, is_test
 
 TOOLS = PROJECT / "tests/lint"
 PYTHON = TOOLS / ".venv/bin/python"
 MODULES = TOOLS / "node_modules"
-NODE = MODULES / ".bin/node"  # Debian's Node.js is too old for eslint.
+TSC = MODULES / "typescript-7/bin/tsc"
 CONSOLE = "ui/"  # It has a tsconfig.json and packages of its own.
 
 
@@ -38,11 +39,14 @@ def python_jobs(root: Path, names: list[str]) -> list[Job]:
 
 
 def _tsc(root: Path, names: list[str]) -> str:
-    output = _findings(root, NODE, MODULES / "typescript/bin/tsc", "--noEmit", "--strict", "--pretty", "false",
-                       "--allowJs", "--checkJs", "--allowImportingTsExtensions", "--skipLibCheck",
-                       "--target", "es2023", "--module", "preserve",
-                       "--baseUrl", MODULES,  # where examples/typescript finds the SDK
-                       "--typeRoots", MODULES / "@types", "--types", "node", *names)
+    options = {"noEmit": True, "strict": True, "allowJs": True, "checkJs": True, "allowImportingTsExtensions": True,
+               "skipLibCheck": True, "target": "esnext", "module": "preserve",
+               "paths": {"*": [f"{MODULES}/*"]},  # where examples/typescript finds the SDK
+               "typeRoots": [f"{MODULES}/@types"], "types": ["node"]}
+    project = root / "build/lint/tsconfig.json"  # `paths` has no flag.
+    project.parent.mkdir(parents=True, exist_ok=True)
+    project.write_text(json.dumps({"compilerOptions": options, "files": [str(root / name) for name in names]}))
+    output = _findings(root, TSC, "--pretty", "false", "--project", project)
     # tsc also checks every imported file, and has no option to stay silent about those.
     kept = []
     for message in re.split(r"^(?=\S)", output, flags=re.MULTILINE):
@@ -55,13 +59,13 @@ def _tsc(root: Path, names: list[str]) -> str:
 
 def _console_tsc(root: Path) -> str:
     return (_findings(root, root / CONSOLE / "install")
-            or _findings(root, NODE, MODULES / "typescript/bin/tsc", "--pretty", "false", "--project", CONSOLE))
+            or _findings(root, TSC, "--pretty", "false", "--project", CONSOLE))
 
 
 def javascript_jobs(root: Path, names: list[str]) -> list[Job]:
     if not names:
         return []
-    jobs = [_job("eslint", root, NODE, MODULES / "eslint/bin/eslint.js", "--max-warnings=0",
+    jobs = [_job("eslint", root, MODULES / "eslint/bin/eslint.js", "--max-warnings=0",
                  "--config", TOOLS / "eslint.config.mjs", *names)]
     pages = [name for name in names if name.startswith(f"{CONSOLE}src/")]
     if pages:
@@ -78,12 +82,9 @@ def shell_jobs(root: Path, names: list[str]) -> list[Job]:
 
 
 def _go(root: Path, names: list[str]) -> str:
-    output_of(root, PROJECT / "tests/sdks/build", "go")  # fetches a newer toolchain if Debian's is too old
-    fetched = PROJECT / "build/sdks/go/toolchain/bin/go"
-    go = fetched if fetched.exists() else Path("go")
-    findings = execute(root, go.with_name("gofmt"), "-d", *names).stdout
+    findings = execute(root, "gofmt", "-d", *names).stdout
     for package in sorted({Path(name).parent for name in names}):
-        if found := _findings(root / package, "env", "GOTOOLCHAIN=auto", go, "vet", "."):
+        if found := _findings(root / package, "env", "GOTOOLCHAIN=auto", "go", "vet", "."):
             findings += re.sub(r"(?m)^(?:\./)?(?=\w+\.go:)", f"{package}/", found)
     return findings
 

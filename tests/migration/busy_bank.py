@@ -49,8 +49,7 @@ class Services:
             self.command = [python, TESTS / "migration/services.py"]
         else:
             subprocess.run([TESTS / "e2e/install"], check=True)
-            self.command = [TESTS / "e2e/node_modules/.bin/node", "--experimental-strip-types",
-                            TESTS / "e2e/migrated_services.ts"]
+            self.command = ["node", TESTS / "e2e/migrated_services.ts"]
 
     def __enter__(self):
         self.start("broken")

@@ -3,7 +3,7 @@ import sys
 
 from run import ROOT, Run
 
-AZURITE_VERSION = "3.37.0"
+AZURITE_VERSION = "3.38.0"
 FAKE_GCS_SERVER_VERSION = "v1.56.1"
 HUNG_SECONDS = 1200
 
@@ -12,14 +12,11 @@ def clouds(run: Run) -> str:
     """Test the object store's contract, a restore and an export against fake-gcs-server and Azurite, once."""
     google = run.directory / f"fake-gcs-server-{FAKE_GCS_SERVER_VERSION}/fake-gcs-server"
     if not google.exists():
-        go = run.require("find-go", ROOT / "tests/sdks/find_go").splitlines()[-1]
-        run.require("go-install", "env", "GOTOOLCHAIN=auto", f"GOBIN={google.parent}", go, "install",
+        run.require("go-install", "env", "GOTOOLCHAIN=auto", f"GOBIN={google.parent}", "go", "install",
                     f"github.com/fsouza/fake-gcs-server@{FAKE_GCS_SERVER_VERSION}", cwd=run.directory)
-    run.require("node", ROOT / "tests/e2e/install")  # Azurite needs its Node.js 22.
     run.require("npm", "npm", "install", "--no-save", "--ignore-scripts", "--prefix", run.directory,
                 f"azurite@{AZURITE_VERSION}")
     output = run.require("clouds", sys.executable, ROOT / "tests/backup/clouds.py", run.build / "perdure",
                          run.build / "tests/backup_bank", run.build / "tests/cloud_contract", google,
-                         ROOT / "tests/e2e/node_modules/.bin/node", run.directory / "node_modules/.bin/azurite-blob",
-                         limit=HUNG_SECONDS)
+                         "node", run.directory / "node_modules/.bin/azurite-blob", limit=HUNG_SECONDS)
     return f"fake-gcs-server {FAKE_GCS_SERVER_VERSION} and Azurite {AZURITE_VERSION}: {output.splitlines()[-1]}"

@@ -38,7 +38,7 @@ TSAN_UNIT_TESTS = "^tests/(host|net|kafka)/"
 # A network namespace with only loopback, because Restate's server makes requests to the internet.
 WITHOUT_NETWORK = ("unshare", "--map-root-user", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
 RESTATE_VERSION = "1.8.1"
-SDK_PACKAGES = ("npm", "python3-venv", "golang-go", "maven", "default-jdk-headless")
+SDK_PACKAGES = ("go", "java", "mvn")
 
 
 def run_ctest(run: Run, seconds: float, *arguments: str, environment: str = "", must_finish: bool = False) -> int:
@@ -405,27 +405,27 @@ PARTS = [
     Part("asan", "1h", "asan", ("all",), asan),
     Part("asan-ci", "10m", "asan", ("perdure-sim",), asan_check),
     Part("tsan", "10m", "tsan", ("tests_host", "tests_net", "tests_kafka", "perdure", "kafka_service"), tsan),
-    Part("fuzz", "30m", "fuzz", ("fuzzers",), fuzz, packages=("clang-19", "libclang-rt-19-dev", "llvm-19")),
+    Part("fuzz", "30m", "fuzz", ("fuzzers",), fuzz, packages=("clang-22", "libclang-rt-22-dev", "llvm-22")),
     Part("cli", "1m", "release", ("perdure",), cli),
-    Part("traces", "1m", "release", ("perdure",), traces, packages=("golang-go", "npm")),
+    Part("traces", "1m", "release", ("perdure",), traces, packages=("go",)),
     Part("metrics", "1m", "release", ("perdure",), metrics),
-    Part("sdks", "1m", "release", ("perdure",), sdks, packages=("maven", "default-jdk-headless", "cargo-web")),
+    Part("sdks", "1m", "release", ("perdure",), sdks, packages=("java", "mvn", "cargo")),
     Part("console", "5m", "release", ("perdure", "perdure-sim"), console, packages=("chromium", "nginx-light")),
     Part("mutants", "2h", "release", ("perdure-sim",), mutants),
     Part("sample", "1h", "release", ("perdure-sim",), sample),
     Part("limits", "5m", "release", ("perdure",), limits),
     Part("busy", "1m", "release", ("perdure", "backup_bank"), busy),
-    Part("chaos", "30m", "release", ("perdure",), chaos, packages=("golang-go",)),
+    Part("chaos", "30m", "release", ("perdure",), chaos, packages=("go",)),
     Part("power", "10m", "release", ("perdure", "backup_bank"), power,
          packages=("qemu-system-x86", "e2fsprogs", "xfsprogs", "iproute2")),
     Part("systemd", "5m", "release", ("perdure", "perdure-sim"), systemd, packages=("qemu-system-x86", "e2fsprogs")),
-    Part("sql", "2m", "release", ("perdure",), sql, packages=("npm", "iproute2")),
-    Part("kafka", "3m", "release", ("perdure", "kafka_service"), kafka, packages=("maven", "default-jdk-headless")),
+    Part("sql", "2m", "release", ("perdure",), sql, packages=("iproute2",)),
+    Part("kafka", "3m", "release", ("perdure", "kafka_service"), kafka, packages=("java", "mvn")),
     Part("clouds", "3m", "release", ("perdure", "backup_bank", "cloud_contract"), clouds,
-         packages=("golang-go", "npm")),
+         packages=("go",)),
     Part("upgrade", "5m", "release", ("perdure",), upgrade),
     Part("package", "30m", "release", ("perdure", "perdure-sim", "example_counter", "backup_bank"), package,
-         packages=("debootstrap", "iproute2", "skopeo", "umoci", "python3-venv", "mandoc", "zsh", "fish", "qemu-user")),
+         packages=("debootstrap", "iproute2", "skopeo", "umoci", "mandoc", "zsh", "fish", "qemu-user")),
     Part("fetch", "15m", "release", ("perdure-sim",), fetch),
     Part("tutorial", "5m", "release", ("sim_framework_api",), tutorial),
     Part("kube", "20m", "release", ("perdure",), kubernetes_part.kubernetes, packages=kubernetes_part.PACKAGES),
@@ -433,8 +433,8 @@ PARTS = [
     Part("services", "20m", "release", ("perdure", "perdure-sim"), services, packages=SDK_PACKAGES),
     Part("verdicts", "20m", "release", ("perdure", "perdure-sim"), verdicts, packages=SDK_PACKAGES),
     Part("journals", "5m", "release", ("perdure", "perdure-sim"), journals,
-         packages=(*SDK_PACKAGES, "cargo-web", "iproute2")),
-    Part("migration", "5m", "release", ("perdure", "backup_bank"), migration, packages=("python3-venv", "iproute2")),
+         packages=(*SDK_PACKAGES, "cargo", "iproute2")),
+    Part("migration", "5m", "release", ("perdure", "backup_bank"), migration, packages=("iproute2",)),
     Part("seeds", "1h", "release", ("perdure-sim",), seeds),
     Part("sweeps", "90m", "release", ("perdure-sim",), sweeps),
     Part("scenarios", "1h", "release", ("perdure-sim",), scenarios),

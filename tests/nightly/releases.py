@@ -1,4 +1,5 @@
 """Builds earlier releases from the history, for the parts that upgrade from them."""
+import os
 from pathlib import Path
 
 from run import ROOT, Run
@@ -24,5 +25,7 @@ def server_of(run: Run, commit: str) -> Path:
     checkout = checkout_of(run, commit)
     binary = checkout / "build/release/perdure"
     if not binary.exists():
-        run.require(f"build-{commit[:7]}", "env", "PRESET=release", "./dev", "build", "perdure", cwd=checkout)
+        # These releases need Debian's compiler, which their ./dev installs.
+        run.require(f"build-{commit[:7]}", "env", f"PATH=/usr/bin:{os.environ['PATH']}", "PRESET=release", "./dev",
+                    "build", "perdure", cwd=checkout)
     return binary

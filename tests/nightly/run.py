@@ -75,7 +75,7 @@ class Part:
     preset: str                     # the CMake preset to build
     targets: tuple[str, ...]        # what to build before the budget starts
     function: Callable[[Run], str]  # returns a summary of what it covered, or raises Failure
-    packages: tuple[str, ...] = ()  # Debian packages that the part needs beyond those of the build
+    packages: tuple[str, ...] = ()  # Debian packages and tools that the part needs beyond those of the build
 
     @property
     def description(self) -> str:

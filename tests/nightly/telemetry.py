@@ -4,7 +4,7 @@ import sys
 
 from run import ROOT, Run
 
-# Its go.mod asks for Go 1.19, which Debian 12 has. The Jaeger 1.31 of conda-forge cannot receive OTLP.
+# The Jaeger 1.31 of conda-forge cannot receive OTLP.
 JAEGER_VERSION = "v1.42.0"
 HUNG_SECONDS = 900
 

@@ -13,9 +13,10 @@ import sys
 import tempfile
 
 TREE = {
-    "CMakeLists.txt": """cmake_minimum_required(VERSION 3.25)
+    "CMakeLists.txt": """cmake_minimum_required(VERSION 4.4)
 project(perdure LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 add_compile_options(-Wall -Werror -iquote ${CMAKE_SOURCE_DIR})
 add_library(engine STATIC engine/sum.cpp engine/other.cpp)
 add_library(sim STATIC sim/framework/selftest/journal.cpp)

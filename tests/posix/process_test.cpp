@@ -126,7 +126,7 @@ TEST(GuestThreads, SeedsFindARaceBetweenTwoLockedSections) {
     std::mutex mutex;
     int count = 0;
     const auto increment = [&] {
-      const int seen = (std::scoped_lock(mutex), count);
+      const int seen = (void(std::scoped_lock{mutex}), count);
       const std::scoped_lock lock(mutex);
       count = seen + 1;
     };
@@ -161,11 +161,11 @@ TEST(GuestThreads, ALoopThatPollsUnderALockLetsOthersRun) {
     const std::jthread worker([&] {
       std::this_thread::sleep_for(1ms);
       ::pthread_spin_lock(&spin);
-      std::scoped_lock{mutex}, is_done = true;
+      void(std::scoped_lock{mutex}), is_done = true;
       std::this_thread::sleep_for(10ms);
       ::pthread_spin_unlock(&spin);
     });
-    while (std::scoped_lock{mutex}, !is_done) continue;
+    while (void(std::scoped_lock{mutex}), !is_done) continue;
     return ::pthread_spin_lock(&spin);
   };
   EXPECT_EQ(outputs_of(20, main), std::set<std::string>{""});
@@ -179,7 +179,7 @@ TEST(GuestThreads, AWaitForAConditionMayEndEarly) {
     std::unique_lock lock(mutex);
     const std::jthread setter([&] {
       std::this_thread::sleep_for(1s);
-      std::scoped_lock{mutex}, is_set = true;
+      void(std::scoped_lock{mutex}), is_set = true;
       changed.notify_one();
     });
     changed.wait(lock);  // NOLINT(bugprone-spuriously-wake-up-functions): the bug to be found

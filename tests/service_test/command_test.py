@@ -116,7 +116,7 @@ class Command(SimulatorCase):
         installed = shutil.copytree(sdks.ROOT / "packaging/go", self.folder / "installed")
         (self.folder / "app").mkdir()
         (self.folder / "app/app_test.go").write_text('package app\n\nimport _ "perdure/simtest"\n')
-        script = (f"go() {{ {shlex.join(sdks.go_tool())} \"$@\"; }}; printf 'module app\\ngo 1.25.0\\n' >go.mod\n"
+        script = (f"go() {{ {shlex.join(sdks.GO)} \"$@\"; }}; printf 'module app\\ngo 1.27.0\\n' >go.mod\n"
                   f"{steps.replace('/usr/local/share/perdure/go', str(installed))}rm -r {installed}; go mod tidy")
         subprocess.run(["sh", "-ec", script], cwd=self.folder / "app", check=True)
 

@@ -20,8 +20,7 @@ def run(*commands: str) -> str:
 class SeveralEndpoints(SimulatorCase):
     @classmethod
     def setUpClass(cls) -> None:
-        node, source = shlex.split(sdks.node(HERE / "shop.ts", cls.class_folder()))
-        cls.shop = shlex.join([node, "--experimental-strip-types", "--no-warnings", source])
+        cls.shop = sdks.node(HERE / "shop.ts", cls.class_folder())
         cls.bank = sdks.python(HERE / "bank.py")
         cls.both = run(cls.shop, cls.bank)
 

@@ -19,7 +19,6 @@ import source_packages
 
 HERE = pathlib.Path(__file__).resolve().parent
 E2E = sdks.ROOT / "tests/e2e"
-NODE = E2E / "node_modules/.bin/node"
 VITEST = "vitest@5.1.2"
 NODE_TESTS = ("environment.test.mjs", "simulate.test.mjs", "time.test.mjs", "verdicts.test.mjs")
 PYTHON_TESTS = ("simulate_test.py", "time_test.py", "verdicts_test.py")
@@ -31,7 +30,7 @@ def command_of(runner, project, only):
     """`only` is the start of the names of the test files."""
     if runner == "go":
         program = project / "go.test"
-        subprocess.run([*sdks.go_tool(), "-C", sdks.ROOT / "tests/sdks/go", "test", "-c", "-o", program], check=True)
+        subprocess.run([*sdks.GO, "-C", sdks.ROOT / "tests/sdks/go", "test", "-c", "-o", program], check=True)
         return [program, "-test.run", f"(?i)^Test{only.removesuffix('s')}"]
     files = [name for name in (PYTHON_TESTS if runner == "pytest" else NODE_TESTS) if name.startswith(only)]
     if runner == "pytest":
@@ -40,11 +39,11 @@ def command_of(runner, project, only):
     source_packages.link_node_modules(project, E2E)
     if runner == "node":
         # The tests mostly wait.
-        return [NODE, "--test", "--test-reporter=spec", "--test-concurrency=4", "--test-force-exit", *files]
+        return ["node", "--test", "--test-reporter=spec", "--test-concurrency=4", "--test-force-exit", *files]
     installed = sdks.BUILT / "vitest"
     subprocess.run(["npm", "install", "--silent", "--ignore-scripts", "--prefix", installed, VITEST], check=True)
     source_packages.link_node_modules(project, installed)
-    return [NODE, "node_modules/vitest/vitest.mjs", "run", "--testTimeout=0", *files]
+    return ["node", "node_modules/vitest/vitest.mjs", "run", "--testTimeout=0", *files]
 
 
 @contextlib.contextmanager
@@ -79,7 +78,7 @@ def main():
     parser.add_argument("--busy", type=int, metavar="ROUNDS", help="repeat them beside eight busy processes")
     options = parser.parse_args()
     build = options.build.resolve()
-    os.environ["PATH"] = f"{build}:{NODE.parent}:{os.environ['PATH']}"
+    os.environ["PATH"] = f"{build}:{os.environ['PATH']}"
     os.environ.setdefault("SEEDS", "3")
     with tempfile.TemporaryDirectory(prefix="perdure-runner-") as folder:
         commands = {}

@@ -6,6 +6,7 @@ import subprocess
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILT = ROOT / "build/sdks"
+GO = ("env", "GOTOOLCHAIN=auto", "go")
 
 
 def node(source: pathlib.Path, folder: pathlib.Path) -> str:
@@ -14,7 +15,7 @@ def node(source: pathlib.Path, folder: pathlib.Path) -> str:
     modules = ROOT / "tests/e2e/node_modules"
     (folder / "node_modules").symlink_to(modules)
     (folder / "package.json").write_text('{"type": "module"}')
-    return shlex.join([str(modules / ".bin/node"), shutil.copy(source, folder)])
+    return shlex.join(["node", shutil.copy(source, folder)])
 
 
 def prepare(language: str) -> list[str]:
@@ -27,15 +28,9 @@ def python(source: pathlib.Path) -> str:
     return shlex.join([prepare("python")[0], str(source)])
 
 
-def go_tool() -> list[str]:
-    prepare("go")  # fetches a newer toolchain if Debian's is too old
-    fetched = BUILT / "go/toolchain/bin/go"
-    return ["env", "GOTOOLCHAIN=auto", str(fetched) if fetched.exists() else "go"]
-
-
 def go(source: pathlib.Path) -> str:
     program = BUILT / "go/example"
-    subprocess.run([*go_tool(), "build", "-buildvcs=false", "-o", program, "."], cwd=source, check=True)
+    subprocess.run([*GO, "build", "-buildvcs=false", "-o", program, "."], cwd=source, check=True)
     return shlex.quote(str(program))
 
 

@@ -77,8 +77,7 @@ def services(folder: Path) -> Iterator[int]:
     """Run tests/e2e/sql_services.ts, and yield its port."""
     subprocess.run([E2E / "install"], check=True)
     port = free_port()
-    command = [str(E2E / "node_modules/.bin/node"), "--experimental-strip-types",
-               str(E2E / "sql_services.ts"), str(port)]
+    command = ["node", str(E2E / "sql_services.ts"), str(port)]
     with process(command, {"RESTATE_LOGGING": "ERROR"}, folder / "services.log"):
         yield port
 

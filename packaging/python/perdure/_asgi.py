@@ -1,23 +1,14 @@
 """Serves an ASGI application in the test's process, so that the test shares its fakes."""
-from __future__ import annotations
-
 import asyncio
 import concurrent.futures
 import contextlib
 import functools
 import importlib
-import logging
 import socket
 import threading
 from collections.abc import AsyncIterator, Iterator
 
 _STOP_SECONDS = 5  # A handler may hang.
-
-
-def _is_worth_logging(record: logging.LogRecord) -> bool:
-    """Hypercorn cancels its connections when it stops, which Python 3.11 logs as an error of its own callback."""
-    is_cancellation = isinstance(record.exc_info, tuple) and isinstance(record.exc_info[1], asyncio.CancelledError)
-    return not (is_cancellation and "StreamReaderProtocol.connection_made" in record.getMessage())
 
 
 def _start(app: object, loop: asyncio.AbstractEventLoop,
@@ -28,7 +19,6 @@ def _start(app: object, loop: asyncio.AbstractEventLoop,
         serve = importlib.import_module("hypercorn.asyncio").serve
     except ImportError as error:
         raise ImportError("app= needs an HTTP/2 server: pip install hypercorn, or use run=") from error
-    logging.getLogger("asyncio").addFilter(_is_worth_logging)
     listener = socket.create_server(("127.0.0.1", 0))
     listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     url = f"http://127.0.0.1:{listener.getsockname()[1]}"

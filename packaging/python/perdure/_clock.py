@@ -2,8 +2,6 @@
 
 sim/tools/service_test/clock_file.h describes the file that the simulator writes.
 """
-from __future__ import annotations
-
 import contextvars
 import mmap
 import struct

@@ -1,6 +1,4 @@
 """Makes `time`, `datetime` and the timers of Restate's SDK use the current ServiceClock, if there is one."""
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import datetime
@@ -15,7 +13,6 @@ from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from . import _clock
-from ._cluster import UTC
 
 
 class _Patch(NamedTuple):
@@ -68,7 +65,7 @@ def _datetime_patches() -> Iterator[_Patch]:
     yield _class_method_patch(datetime.date, "today", lambda real, now: real.fromtimestamp(now))
     yield _class_method_patch(datetime.datetime, "now", lambda real, now: real.fromtimestamp(now, real.tzinfo))
     yield _class_method_patch(datetime.datetime, "utcnow",
-                              lambda real, now: real.fromtimestamp(now, UTC).replace(tzinfo=None))
+                              lambda real, now: real.fromtimestamp(now, datetime.UTC).replace(tzinfo=None))
 
 
 def _timer_patch(machine: type, name: str, parameter: str) -> _Patch:

@@ -1,6 +1,4 @@
 """What a test can do with a simulated cluster."""
-from __future__ import annotations
-
 import asyncio
 import concurrent.futures
 import contextlib
@@ -11,12 +9,9 @@ import json
 import math
 import urllib.parse
 from collections.abc import Callable, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from ._server import ServerError
-
-UTC = datetime.timezone.utc  # noqa: UP017 (Python 3.9 has no datetime.UTC)
-_Result = TypeVar("_Result")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -31,7 +26,7 @@ class Simulation:
     def now(self) -> datetime.datetime:
         """Return the time on the service's clock, in UTC. The test's own clock is the real one."""
         milliseconds = int(self._request("GET", "/simulation/time", ""))
-        return datetime.datetime.fromtimestamp(milliseconds / 1000, UTC)
+        return datetime.datetime.fromtimestamp(milliseconds / 1000, datetime.UTC)
 
     def advance(self, duration: datetime.timedelta | str) -> None:
         """Let time pass, such as "3d", and wait for all that becomes due."""
@@ -75,7 +70,7 @@ def _decoded(value: bytes) -> object:
         return value
 
 
-async def in_thread(action: Callable[..., _Result], *args: object) -> _Result:
+async def in_thread[Result](action: Callable[..., Result], *args: object) -> Result:
     """Unlike asyncio.to_thread(), it does not wait for a free thread, which closures that hang may never give up."""
     executor = concurrent.futures.ThreadPoolExecutor(1)
     try:

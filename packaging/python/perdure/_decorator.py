@@ -1,17 +1,13 @@
 """Turns a function that takes a simulation into a test for pytest or unittest."""
-from __future__ import annotations
-
 import functools
 import inspect
 from collections.abc import Awaitable, Callable, Sequence
-from typing import Literal, TypeVar
+from typing import Literal
 
 from ._simulation import simulate, simulate_async
 
-_Result = TypeVar("_Result")
 
-
-def _in_place_of(test: Callable[..., object], wrapper: Callable[..., _Result]) -> Callable[..., _Result]:
+def _in_place_of[Result](test: Callable[..., object], wrapper: Callable[..., Result]) -> Callable[..., Result]:
     parameters = list(inspect.signature(test).parameters.values())
     taken = next((each for each in parameters if each.name != "self"), None)
     if taken is None:

@@ -1,6 +1,4 @@
 """The interface of the test harness in Restate's SDK, on a throw-away Perdure server without a container."""
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import importlib

@@ -1,6 +1,4 @@
 """The runs of one test, each of which is a process of `perdure-sim serve`."""
-from __future__ import annotations
-
 import contextlib
 import os
 import re

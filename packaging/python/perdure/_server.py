@@ -1,6 +1,4 @@
 """A throw-away server for tests."""
-from __future__ import annotations
-
 import atexit
 import contextlib
 import http.client

@@ -1,6 +1,4 @@
 """Runs a test against a simulated cluster for each seed."""
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Sequence

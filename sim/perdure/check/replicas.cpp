@@ -251,8 +251,7 @@ class Replicas::View final : public processor::Witness {
     return durable_->contains(record) || (set_aside_ && set_aside_->contains(record));
   }
   void set_volume_aside(const DiskStore* volume) {
-    set_aside_.reset();
-    if (volume != nullptr) set_aside_.emplace(*volume);
+    set_aside_ = volume != nullptr ? std::make_unique<DurableRecords>(*volume) : nullptr;
   }
 
  private:
@@ -330,7 +329,7 @@ class Replicas::View final : public processor::Witness {
   Host& host_;
   std::optional<DurableRecords> durable_;  // of the disk since that many wipes
   std::uint64_t wipes_ = 0;
-  std::optional<DurableRecords> set_aside_;
+  std::unique_ptr<DurableRecords> set_aside_;
   std::map<PartitionId, MirrorRows> rows_;
 };
 

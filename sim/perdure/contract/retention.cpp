@@ -80,7 +80,8 @@ class RetentionCase {
 
   std::string target() const { return s_.name + "/key/work"; }
   io::Headers headers() const {
-    return kind_ == Kind::idempotent ? io::Headers{{"idempotency-key", "once"}} : io::Headers();
+    if (kind_ != Kind::idempotent) return {};
+    return {{"idempotency-key", "once"}};
   }
   Json count_entries() {
     return s_.rows("SELECT count(*) AS n FROM sys_journal WHERE id = '" + id_ + "'").at(0).at("n");

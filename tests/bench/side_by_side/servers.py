@@ -180,8 +180,7 @@ def service(kind="native"):
     """Answers what the servers ask: `native` in about 1.5 µs, `sdk` and `sdk-rr` with the TypeScript SDK."""
     command = [program("bench-endpoint"), "--port", str(SERVICE_PORT)]
     if kind != "native":
-        command = [os.path.join(E2E, "node_modules/.bin/node"), "--experimental-strip-types",
-                   "--disable-warning=ExperimentalWarning", os.path.join(E2E, "bench_services.ts"), str(SERVICE_PORT),
+        command = ["node", os.path.join(E2E, "bench_services.ts"), str(SERVICE_PORT),
                    "bidirectional" if kind == "sdk" else "request-response"]
     process = subprocess.Popen(command, env=os.environ | (CHEAP_MALLOC if kind == "native" else {"RESTATE_LOGGING": "ERROR"}))
 

@@ -1,5 +1,5 @@
 # Builds examples/own_simulation, unchanged, with Perdure from a git repository instead of an installation.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(fetched LANGUAGES CXX)
 
 include(FetchContent)

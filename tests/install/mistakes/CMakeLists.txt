@@ -1,5 +1,5 @@
 # A user's project against the installed package. tests/install/mistakes.py builds and runs it.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(mistakes LANGUAGES CXX)
 find_package(Perdure REQUIRED)
 add_compile_options(-g1)

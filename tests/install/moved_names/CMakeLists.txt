@@ -1,5 +1,5 @@
 # A program written against the module layout of release 82e8e19.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(moved_names LANGUAGES CXX)
 find_package(Perdure 0.1 REQUIRED)  # Later releases satisfy this too.
 add_executable(moved_names main.cpp)
