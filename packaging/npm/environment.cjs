@@ -6,6 +6,8 @@ const { listen } = require("./listen.cjs");
 const { warnOfUnknownOptions } = require("./options.cjs");
 
 /** @typedef {import("./index.cjs").Serde<unknown>} Serde */
+/** @typedef {InstanceType<typeof RestateContainer>} Container */
+/** @typedef {Awaited<ReturnType<Container["start"]>>} StartedContainer */
 
 const SDK = "@restatedev/restate-sdk";
 const OPTIONS = ["services", "alwaysReplay", "disableRetries", "container", "args", "storage", "serviceEndpointAccess",
@@ -60,7 +62,7 @@ class StateProxy {
 class RestateTestEnvironment {
   #server;
 
-  /** @param {import("node:http2").Http2Server} services @param {import("./container.cjs").StartedRestateContainer} container */
+  /** @param {import("node:http2").Http2Server} services @param {StartedContainer} container */
   constructor(services, container) {
     this.startedRestateHttpServer = services;
     this.startedRestateContainer = container;
@@ -69,12 +71,12 @@ class RestateTestEnvironment {
 
   /**
    * @param {import("./index.cjs").TestEnvironmentOptions} options
-   * @param {() => RestateContainer} [factory]
+   * @param {() => Container} [factory]
    * @returns {Promise<RestateTestEnvironment>}
    */
   static async start(options, factory) {
     warnOfUnknownOptions("RestateTestEnvironment.start()", options, OPTIONS);
-    const settings = /** @type {RestateContainer} */ ((factory ?? options.container)?.() ?? new RestateContainer());
+    const settings = /** @type {Container} */ ((factory ?? options.container)?.() ?? new RestateContainer());
     if (!(settings instanceof RestateContainer)) throw new TypeError("the container must be perdure's RestateContainer");
     if (options.alwaysReplay) settings.alwaysReplay();
     if (options.disableRetries) settings.disableRetries();

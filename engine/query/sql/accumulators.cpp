@@ -20,7 +20,7 @@ bool precedes(Arguments one, Arguments other, std::span<const RowOrder> keys) {
     if (left.is_null != right.is_null) return left.is_null == key.nulls_first;
     if (left.is_null) continue;
     const std::strong_ordering order = compare(left, right, key.type);
-    if (order != 0) return (order > 0) == key.is_descending;
+    if (std::is_neq(order)) return std::is_gt(order) == key.is_descending;
   }
   return false;
 }

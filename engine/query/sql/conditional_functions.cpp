@@ -46,7 +46,7 @@ Term extreme(Builder& builder, const Call& call, const std::string& what) {
     const Datum* best = a.data();
     for (const Datum& each : a) {
       if (each.is_null) continue;
-      if (best->is_null || (compare(each, *best, type) > 0) == wants_greatest) best = &each;
+      if (best->is_null || std::is_gt(compare(each, *best, type)) == wants_greatest) best = &each;
     }
     return *best;
   };

@@ -40,7 +40,7 @@ Term list_has(Builder& builder, const Call& call) {
                       [is_in, element = *type](Arguments a) {
                         bool has_null = false;
                         for (ListReader list(a[0], element); const auto each = list.next();) {
-                          if (!each->is_null && compare(*each, a[1], element) == 0)
+                          if (!each->is_null && std::is_eq(compare(*each, a[1], element)))
                             return integer_datum(1);
                           has_null |= each->is_null;
                         }

@@ -18,7 +18,8 @@ class SameInGroup final : public Accumulator {
 
   void add(Arguments a) override {
     if (!first_) first_ = a[0];
-    if (first_->is_null != a[0].is_null || (!a[0].is_null && compare(*first_, a[0], type_) != 0)) {
+    if (first_->is_null != a[0].is_null ||
+        (!a[0].is_null && std::is_neq(compare(*first_, a[0], type_)))) {
       refuse("the column " + column_ + " must appear in GROUP BY or in an aggregate function");
     }
   }

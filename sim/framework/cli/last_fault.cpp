@@ -14,7 +14,7 @@ namespace {
 bool remove_fault(Plan& plan, std::string_view shown) {
   if (plan.branch && !plan.branch->fault.empty()) {
     if (!shown.starts_with("second fault ")) return false;
-    plan.branch.emplace();
+    plan.branch = Plan::Branch{};
     return true;
   }
   const auto is_shown = [shown](const faults::Mishap& fault) { return show(fault) == shown; };
