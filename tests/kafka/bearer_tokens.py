@@ -5,7 +5,7 @@ import os
 import time
 from pathlib import Path
 
-from broker import MSK_REGION, MSK_SECRET, PASSWORD, USER
+from broker import ISSUER, MSK_REGION, MSK_SECRET, PASSWORD, USER
 from client import Producer
 from harness import Sequences, add_cluster, eventually, request, status, subscribe
 from issuer import issuer, jwt
@@ -29,7 +29,8 @@ def claims(node, broker):
         if headers["authorization"] != "Basic " + base64.b64encode(f"{USER}:{PASSWORD}".encode()).decode():
             return 401, {"error": "invalid_client"}
         now = int(time.time())
-        issued.append(jwt({"sub": USER, "aud": target[1:], "iat": now, "exp": now + TOKEN_SECONDS}, broker.sign))
+        claims = {"iss": ISSUER, "sub": USER, "aud": target[1:], "iat": now, "exp": now + TOKEN_SECONDS}
+        issued.append(jwt(claims, broker.sign))
         return 200, {"access_token": issued[-1]}
 
     with issuer(answer) as mock, Producer(broker.address) as producer:

@@ -13,6 +13,7 @@ from issuer import base64url
 from processes import free_port
 
 USER, PASSWORD = "perdure", "correct-horse-battery"
+ISSUER = "https://issuer.example"
 MSK_REGION, MSK_SECRET = "eu-west-1", "the-secret-of-an-aws-key"
 PARTITIONS = 8  # of each topic; the first producer creates it
 START_SECONDS_MAX = 120
@@ -106,10 +107,11 @@ class Broker:
             "listener.name.oauth.oauthbearer.sasl.server.callback.handler.class":
                 f"{oauth}OAuthBearerValidatorCallbackHandler",
             "listener.name.oauth.oauthbearer.connections.max.reauth.ms": 3_600_000,  # or when the token expires
-            # The default validator of Kafka 4.1.0 accepts a token for any audience.
+            # This validator checks the audience; the default one may not.
             "listener.name.oauth.sasl.oauthbearer.jwt.validator.class": f"{oauth}BrokerJwtValidator",
             "sasl.oauthbearer.jwks.endpoint.url": self._key_set.as_uri(),
             "sasl.oauthbearer.expected.audience": "kafka",
+            "sasl.oauthbearer.expected.issuer": ISSUER,
             "sasl.oauthbearer.clock.skew.seconds": 0,
             "listener.name.msk.sasl.enabled.mechanisms": "OAUTHBEARER",
             "listener.name.msk.oauthbearer.sasl.jaas.config": f'{bearer} region="{MSK_REGION}" secret="{MSK_SECRET}";',
