@@ -18,6 +18,7 @@ function(add_stable_mimalloc)
     endif()
   endif()
   add_library(mimalloc STATIC ${source}/src/static.c)
+  set_target_properties(mimalloc PROPERTIES C_STANDARD 17)  # It uses ATOMIC_VAR_INIT, which C23 has removed.
   target_compile_options(mimalloc PRIVATE -O2 -w -fno-builtin-malloc -ftls-model=initial-exec)
   # net/allocator defines these forms of operator new and delete, so mimalloc's get other names.
   target_compile_definitions(mimalloc PRIVATE NDEBUG MI_MALLOC_OVERRIDE

@@ -24,8 +24,9 @@ LIBRARIES = {
     "fmt": SourceLibrary("libfmt-dev", ("g++",), ("src/format.cc", "src/os.cc")),
     "spdlog": SourceLibrary("libspdlog-dev", ("g++", "-DSPDLOG_COMPILED_LIB", "-DSPDLOG_FMT_EXTERNAL"),
                             ("src/spdlog.cpp", "src/async.cpp", "src/color_sinks.cpp")),
-    "mimalloc": SourceLibrary("libmimalloc-dev", ("gcc", "-Iinclude", "-DMI_MALLOC_OVERRIDE", "-fno-builtin-malloc",
-                                                  "-ftls-model=initial-exec", *WITHOUT_OPERATORS), ("src/static.c",)),
+    "mimalloc": SourceLibrary("libmimalloc-dev", ("gcc", "-std=gnu17", "-Iinclude", "-DMI_MALLOC_OVERRIDE",
+                                                  "-fno-builtin-malloc", "-ftls-model=initial-exec",
+                                                  *WITHOUT_OPERATORS), ("src/static.c",)),
 }
 
 
