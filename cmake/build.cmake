@@ -59,7 +59,8 @@ if(CCACHE)  # The settings are for precompiled headers; see with_checksum.
 endif()
 find_program(MOLD mold)
 if(MOLD AND NOT CMAKE_CROSSCOMPILING)
-  add_link_options(-fuse-ld=mold)
+  # gcc 16 links libatomic, and for C also libgcc_s, through scripts that mold 2.37 cannot read.
+  add_link_options($<$<LINK_LANGUAGE:CXX>:-fuse-ld=mold> $<$<LINK_LANG_AND_ID:CXX,GNU>:-fno-link-libatomic>)
 endif()
 
 find_package(fmt REQUIRED)
