@@ -53,15 +53,17 @@ def unit_test_names(folder: str) -> list[str]:
 def declarations(directory: Path) -> str:
     """Return the tests in and below a build directory. ctest hides a command whose program is not built yet."""
     def unit_tests(include: re.Match[str]) -> str:
-        program, discovery = include[1], Path(f"{include[1]}[1]_include.cmake").read_text()
-        names = unit_test_names(re.findall(r"TEST_PREFIX\W+([\w/]+)/", discovery)[0])
-        if (discovered := Path(f"{program}[1]_tests.cmake")).exists():  # Only it has the names of parameters.
+        # Every included file comes from gtest_discover_tests. If CMake changes its form, this must fail.
+        discovery = Path(include[1].replace("_include.cmake", "_discovery.cmake")).read_text()
+        settings = dict(re.findall(r"(\w+) \[==\[(.*?)]==]", discovery))
+        program, names = settings["TEST_EXECUTABLE"], unit_test_names(settings["TEST_PREFIX"].rstrip("/"))
+        if (discovered := Path(settings["CTEST_FILE"])).exists():  # Only it has the names of parameters.
             names += re.findall(r"add_test\(\W*(tests/[^\]\s]+)", discovered.read_text())
         return "".join(f'add_test([=[{name}]=] true "{program}")\n' for name in names)
 
     text = (directory / "CTestTestfile.cmake").read_text()
     text = re.sub(r"(?m)^(add_test\(\S+) ", r"\1 true ", text)
-    text = re.sub(r'(?m)^include\("(.+)\[1\]_include.cmake"\)', unit_tests, text)
+    text = re.sub(r'(?m)^include\("(.+)"\)', unit_tests, text)
     return re.sub(r'(?m)^subdirs\("(.+)"\)', lambda inner: declarations(directory / inner[1]), text)
 
 

@@ -30,6 +30,11 @@ class Selection(unittest.TestCase):
         self.assertLessEqual(self.names(), select_tests.matching_tests(BUILD, []).keys())
         self.assertEqual((everything["targets"], everything["tools"]), (["all"], ["go", "python", "s3", "typescript"]))
 
+    def test_unit_tests_are_known_without_asking_their_programs(self):
+        declared = select_tests.declarations(BUILD)
+        self.assertNotRegex(declared, r"(?m)^include\(")
+        self.assertIn("tests/net/Help.FitsInOneHundredColumns", declared)
+
     def test_the_everyday_suite_needs_one_sdk(self):
         everyday = plan("-E", "e2e/query")
         self.assertEqual(everyday["tools"], ["typescript"])
