@@ -54,17 +54,6 @@ std::string without_reported_step(tables::OutboxRow message) {
   return wire::encode(message);
 }
 
-// An import delivers the model's own report.
-bool is_same_report(const Invocation& model, const wire::FrameView& entry) {
-  const wire::Invoke& call = model.request;
-  if (entry.header.type != wire::MessageType::input_command || !call.trigger ||
-      call.trigger->kind != wire::hook_trigger)
-    return false;
-  const std::string stored = wire::decode<wire::InputCommand>(entry.payload).value().value.content;
-  return stored.substr(0, stored.rfind(",\"step\":")) ==
-         call.input.substr(0, call.input.rfind(",\"step\":"));
-}
-
 bool has_same_request(const tables::InvocationRow& row, const Invocation& invocation) {
   const wire::Invoke& request = invocation.request;
   return row.labels == request.labels && row.is_hook_work == request.is_hook_work &&

@@ -172,4 +172,8 @@ Message decoded(std::string_view payload) {
   return std::move(*message);
 }
 
+// Whether the entry is the input of this call to a hook, apart from the step that it names. The
+// model's reports name none. Usually the engine's arrives by the log, but not during an import.
+bool is_same_report(const Invocation& model, const wire::FrameView& entry);
+
 }  // namespace perdure::sim::reference

@@ -112,6 +112,16 @@ void Model::report_overdue(Invocation& invocation) {
   set_deadline(invocation);
 }
 
+bool is_same_report(const Invocation& model, const wire::FrameView& entry) {
+  const wire::Invoke& call = model.request;
+  if (entry.header.type != wire::MessageType::input_command || !call.trigger ||
+      call.trigger->kind != wire::hook_trigger)
+    return false;
+  const std::string stored = wire::decode<wire::InputCommand>(entry.payload).value().value.content;
+  return stored.substr(0, stored.rfind(",\"step\":")) ==
+         call.input.substr(0, call.input.rfind(",\"step\":"));
+}
+
 // --- restarts and retries ---
 
 bool Model::accept_restart(const wire::Invoke& request) {
@@ -186,13 +196,14 @@ bool Model::retry(const wire::Retry& command) {
   auto original = before.begin();
   for (std::string_view frames = command.journal; const auto frame = wire::next_frame(frames);
        ++original) {
-    original = std::find_if(original, before.end(), [&frame](const JournalEntry& entry) {
-      return entry.type == frame->header.type && entry.payload == frame->payload;
+    original = std::find_if(original, before.end(), [&](const JournalEntry& entry) {
+      return entry.type == frame->header.type &&
+             (entry.payload == frame->payload || is_same_report(invocation, *frame));
     });
     require(original != before.end(), command.id.text(),
             "is retried with an entry that it never had");
     if (original == before.end()) break;
-    append(invocation, frame->header.type, frame->payload);
+    append(invocation, original->type, original->payload);
   }
   effects_.retried.push_back(invocation);
   set_deadline(invocation);
