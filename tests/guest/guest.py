@@ -50,6 +50,9 @@ def install_program(program, root):
     """Copies it to /usr/bin below `root`, with the shared libraries that it loads on this machine."""
     listed = subprocess.run(["ldd", program], capture_output=True, text=True, check=False).stdout
     files = {library: root / library.lstrip("/") for library in re.findall(r"(/\S+) \(0x", listed)}
+    # The guest would not look for the compiler's runtime where this machine has it.
+    files |= {library: root / "usr/lib/x86_64-linux-gnu" / Path(library).name for library in files
+              if not library.startswith(("/lib", "/usr/lib/"))}
     for source, target in (files | {program: root / "usr/bin" / Path(program).name}).items():
         target.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(source, target)

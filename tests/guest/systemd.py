@@ -28,7 +28,7 @@ ExecStopPost=/usr/bin/systemctl --force --force reboot
 StandardOutput=tty
 TTYPath=/dev/ttyS0
 """
-SCRIPT = """set -eu
+SCRIPT = """set -eEu
 trap 'echo "FAILED: $BASH_COMMAND"; journalctl --no-pager -n 30 -u perdure' ERR
 ready() { until curl -sf -o /dev/null localhost:5122/health/ready; do
   [ "$(systemctl show -P SubState perdure)" = running ]; sleep 1; done; }
