@@ -2,7 +2,8 @@
 
 A template names its operands in braces: `{int}` is any integer expression, and `{=sign}` is one of
 the words in WORDS["sign"]. `{T}` is one type, chosen once for the whole template. `@opaque` marks an
-expression that a rewrite for Restate hides from its optimizer.
+expression that a rewrite for Restate hides from its optimizer. `@per_row` and `@end` enclose one that
+the rewrite makes it evaluate for each row.
 """
 import random
 import re
@@ -164,6 +165,10 @@ class Expressions:
             # In a group, Restate's minimum of infinity is the largest finite number.
             if name == "real" and template.startswith(("min(", "max(")):
                 return f"nullif(nullif({operand}, 1e999), -1e999)"
+            # Restate evaluates an IN list once without rows, and takes what a CASE then yields for a constant.
+            # These functions become a CASE too.
+            if template.startswith("@opaque") and re.search(r"CASE|coalesce|nvl|ifnull", operand):
+                operand = f"@per_row{operand}@end"
             # Adding zero turns -0.0 into 0.0. In IN and JOIN, Restate's plan decides whether they are equal.
             return f"({operand} + 0.0)" if name == "real" and re.search(" (IN|JOIN) ", template) else operand
 

@@ -107,7 +107,9 @@ def query_of(template: str, is_ordered: bool, relation: str = "") -> Query:
     equivalent = without_sliding_sum(with_explicit_null_test(template)).replace("@opaque", "greatest")
     # Beside a binary value, its concat takes the bytes of an integer instead of the digits.
     equivalent = re.sub(r"\bconcat\(", "concat_ws('', ", equivalent)
-    return Query(template.replace("@opaque", "").replace("@from", relation), is_ordered,
+    equivalent = equivalent.replace("@per_row", "array_element(make_array(")
+    equivalent = equivalent.replace("@end", "), CAST(random() AS INT) + 1)")
+    return Query(re.sub("@opaque|@per_row|@end", "", template).replace("@from", relation), is_ordered,
                  equivalent.replace("@from", relation))
 
 

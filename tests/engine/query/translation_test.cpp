@@ -220,6 +220,12 @@ TEST_F(Translation, ComparesRowsAndSubqueriesThatHoldNull) {
   });
 }
 
+TEST_F(Translation, EvaluatesACaseInAListForEachRow) {
+  EXPECT_EQ(rows("SELECT 3 IN (2, CASE x WHEN 1 THEN 3 WHEN 2 THEN 4 END) AS v "
+                 "FROM (VALUES (1), (2), (3)) t(x)"),
+            R"({"v":true},{"v":false},{})");
+}
+
 TEST_F(Translation, TreatsBothZerosAsOneValue) {
   const std::string zeros = " FROM (VALUES (0.0), (-0.0)) t(x)";
   expect_values({{"count(DISTINCT x)", "1"}}, zeros);
