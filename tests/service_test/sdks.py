@@ -1,8 +1,10 @@
 """Installs the stock SDKs, and gives the commands that start programs which use them."""
 import pathlib
+import re
 import shlex
 import shutil
 import subprocess
+import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILT = ROOT / "build/sdks"
@@ -35,6 +37,10 @@ def go(source: pathlib.Path) -> str:
 
 
 def java(source: pathlib.Path, main_class: str, folder: pathlib.Path) -> str:
-    subprocess.run(["mvn", "--quiet", "--batch-mode", f"-Doutput={folder}", "compile", "dependency:copy-dependencies"],
-                   cwd=source, check=True)
+    built = subprocess.run(["mvn", "--batch-mode", f"-Doutput={folder}", "compile", "dependency:copy-dependencies"],
+                           cwd=source, stdout=subprocess.PIPE, text=True, check=False)
+    # -Werror cannot do this, because javac always warns that the SDK's annotation processor is for Java 17.
+    has_warning_in_source = re.search(r"^\[WARNING] .*\.java:", built.stdout, re.MULTILINE)
+    if built.returncode != 0 or has_warning_in_source:
+        sys.exit(f"{built.stdout}\n{source} does not compile without warnings")
     return shlex.join(["java", "-cp", f"{folder}/classes:{folder}/dependency/*", main_class])
