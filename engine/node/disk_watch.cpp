@@ -116,7 +116,7 @@ void DiskWatch::apply(const cluster::DiskSpace& space) {
   if (r_.stopped) return;
   std::uint64_t log_bytes = 0;
   for (const auto& [stream, wal] : r_.wals) {
-    wal->share_disk(space.is_tight, space.dirty_bytes + space.floor_bytes / 2);
+    wal->share_disk(space.is_tight, space.dirty_bytes + space.floor_bytes / 2, space.is_full());
     log_bytes += wal->live_bytes();
   }
   using Pressure = replica::Checkpointer::Pressure;

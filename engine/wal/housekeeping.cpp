@@ -183,7 +183,8 @@ bool Wal::worth_moving() const {
   if (loglets_.live_in(segments_.at(0).number).frames == 0) return false;
   std::uint64_t capacity = 0;
   for (std::size_t i = 0; i < segments_.in_use(); ++i) capacity += segments_.at(i).capacity;
-  return loglets_.live().bytes * 4 <= capacity * (is_full() ? 2 : 1) || oldest_are_nearly_dead();
+  const std::uint64_t live_max = capacity / (is_full() || is_disk_full_ ? 2 : 4);
+  return loglets_.live().bytes <= live_max || oldest_are_nearly_dead();
 }
 
 // A start reads every file in use. A few frames of an idle partition or of the metadata must not
@@ -214,7 +215,10 @@ Result<void> Wal::move_survivors() {
     const bool frees_most = loglets_.live().bytes * 4 <= segments_.bytes();
     if (!fits() && (are_few || frees_most)) {
       PROBE("wal.survivors_need_the_reserve");
-      (void)segments_.prepare_from_reserve((wanted + small / 2 + small - 1) / small * small);
+      const std::uint32_t capacity = (wanted + small / 2 + small - 1) / small * small;
+      const Result<void> made = segments_.prepare_from_reserve(capacity);
+      if (!made && made.error().code == Code::full && frees_most)
+        (void)segments_.prepare_in_exchange_for_oldest(capacity);
     }
     if (!fits()) return no_room();
     moving_ = oldest;

@@ -180,6 +180,15 @@ Result<void> Segments::prepare_from_reserve(std::uint32_t capacity) {
   return make_new(capacity, reserve_bytes() / 2);
 }
 
+Result<void> Segments::prepare_in_exchange_for_oldest(std::uint32_t capacity) {
+  TRY_VOID(sweep());
+  const std::uint64_t reserve = reserve_bytes() / 2;
+  TRY_VOID(check_disk(capacity, reserve - std::min<std::uint64_t>(reserve, at(0).capacity)));
+  TRY_VOID(allocate(capacity));
+  exchanged_ = at(0).number;
+  return {};
+}
+
 // What is left to others lets the tables be checkpointed, which is what frees the log.
 std::uint64_t Segments::reserve_bytes() const {
   return std::max(options_.left_to_others_bytes, left_free_);
@@ -196,6 +205,10 @@ Result<void> Segments::check_space(std::uint64_t capacity, std::uint64_t reserve
                                 " bytes; another segment would exceed its limit of " +
                                 std::to_string(options_.bytes_max));
   }
+  return check_disk(capacity, reserve);
+}
+
+Result<void> Segments::check_disk(std::uint64_t capacity, std::uint64_t reserve) {
   if (const auto free = disk_.bytes_free(); free && *free < capacity + reserve) {
     return fail(Code::full, "the disk has " + std::to_string(*free) +
                                 " bytes free, too few for a new segment of " +
@@ -207,14 +220,18 @@ Result<void> Segments::check_space(std::uint64_t capacity, std::uint64_t reserve
 
 Result<void> Segments::make_new(std::uint32_t capacity, std::uint64_t reserve) {
   TRY_VOID(check_space(capacity, reserve));
+  return allocate(capacity);
+}
+
+Result<void> Segments::allocate(std::uint32_t capacity) {
   const std::uint32_t number = next_number_++;
   const std::string raw = path(number, ".new");
-  const auto allocate = [&]() -> Result<void> {
+  const auto create = [&]() -> Result<void> {
     TRY(file, disk_.open(raw, io::Open::create));
     TRY_VOID(file->truncate(capacity));
     return finish(std::move(file), raw, number, capacity, 0);
   };
-  return or_litter(allocate(), raw, number);
+  return or_litter(create(), raw, number);
 }
 
 Result<void> Segments::recycle() {
@@ -280,7 +297,7 @@ Result<void> Segments::retire_oldest(std::optional<Instant> surplus_until) {
                     .expires = surplus_until.value_or(Instant())};
   // One of each size: the first segments are smaller, and fit nobody who wants a whole one.
   const bool worth_keeping =
-      number > condemned_through_ &&
+      number > condemned_through_ && number != exchanged_ &&
       (surplus_until ||
        std::ranges::find(spares_, spare.capacity, &Spare::capacity) == spares_.end());
   auto gone = worth_keeping ? disk_.rename(name, path(number, ".spare")) : disk_.remove(name);

@@ -83,6 +83,9 @@ class Segments {
   Result<void> prepare(std::uint32_t capacity);
   // The same, but the file may take half of the space that is left to others.
   Result<void> prepare_from_reserve(std::uint32_t capacity);
+  // The same, but the oldest file counts as free already, and `bytes_max` does not apply. That file
+  // is deleted when it is retired, so the space is missing only while its frames move.
+  Result<void> prepare_in_exchange_for_oldest(std::uint32_t capacity);
   // Checks whether a new file of this size could be made. Parks. Error: full.
   Result<void> check_space(std::uint64_t capacity);
   void leave_free(std::uint64_t bytes) {
@@ -116,7 +119,9 @@ class Segments {
   Result<void> load_segment(const std::string& name, std::uint32_t number);
   std::uint64_t reserve_bytes() const;
   Result<void> check_space(std::uint64_t capacity, std::uint64_t reserve);
+  Result<void> check_disk(std::uint64_t capacity, std::uint64_t reserve);
   Result<void> make_new(std::uint32_t capacity, std::uint64_t reserve);
+  Result<void> allocate(std::uint32_t capacity);
   Result<void> recycle();
   Result<void> finish(std::unique_ptr<io::File> file, const std::string& raw, std::uint32_t number,
                       std::uint32_t capacity, std::uint32_t written);
@@ -132,6 +137,7 @@ class Segments {
   std::vector<std::string> litter_;  // what a failed prepare() may have left
   std::uint32_t next_number_ = 1;
   std::uint32_t condemned_through_ = 0;
+  std::uint32_t exchanged_ = 0;  // the number of a segment that must not become a spare
   std::uint64_t left_free_ = 0;
   std::optional<Error> unreadable_last_;
 };

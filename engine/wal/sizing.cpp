@@ -31,8 +31,9 @@ void Wal::expect_large_record(std::uint32_t bytes) const {
   large_record_until_ = fibers_.now() + options_.burst_memory;
 }
 
-void Wal::share_disk(bool is_tight, std::uint64_t left_free) {
+void Wal::share_disk(bool is_tight, std::uint64_t left_free, bool is_full) {
   segments_.leave_free(left_free);
+  if (std::exchange(is_disk_full_, is_full) != is_full) house_.notify_all();
   if (std::exchange(is_tight_, is_tight) != is_tight) house_.notify_all();
 }
 

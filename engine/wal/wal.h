@@ -178,8 +178,9 @@ class Wal {
   // The next segment could not be made for want of room.  What is ready is still used.
   bool is_full() const { return no_next_ && no_next_->code == Code::full; }
   // New files leave `left_free` bytes of the disk to the tables. While space `is_tight`, segments
-  // are no larger than their records require.
-  void share_disk(bool is_tight, std::uint64_t left_free);
+  // are no larger than their records require. A disk `is_full` when the node refuses new work,
+  // which it does while segments still fit.
+  void share_disk(bool is_tight, std::uint64_t left_free, bool is_full = false);
 
   // Records [from, to] as far as they are here without a hole, about `bytes_max` of them
   // and one at least.  Parks when they have left memory.  Errors: not_found (trimmed, or
@@ -373,7 +374,7 @@ class Wal {
   mutable Instant whole_until_;
   mutable Instant large_record_until_;
   mutable std::uint32_t large_record_bytes_ = 0;  // It counts until then.
-  bool is_tight_ = false;
+  bool is_tight_ = false, is_disk_full_ = false;
   bool stopping_ = false;
 
   Usage<"wal.listeners", std::map<LogletId, Listener*>> listeners_;
