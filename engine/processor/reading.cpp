@@ -36,6 +36,39 @@ std::uint32_t count_frames(std::string_view frames) {
   return count;
 }
 
+Result<InvocationStatus> completed_status(tables::Store& store,
+                                          const tables::ReadPayload& read_payload,
+                                          const wire::InvocationId& id, std::string_view ended_row,
+                                          WallTime now) {
+  TRY(ended, wire::decode<tables::EndedRow>(ended_row));
+  if (ended.kept_until <= now) return InvocationStatus();
+  TRY(bytes, store.read(tables::completed_key(tables::bucket_of(ended.kept_until), id)));
+  if (!bytes) return InvocationStatus();
+  TRY(row, wire::decode<tables::CompletedRow>(*bytes));
+  if (row.invocation.output_payload != 0) {
+    Result<wire::Outcome> outcome;
+    const auto decode = [&](std::string_view payload) {
+      outcome = tables::outcome_in_payload(payload);
+    };
+    TRY(found, read_payload(tables::payload_key(row.invocation.output_payload), decode));
+    if (!found) return InvocationStatus();  // it was purged meanwhile
+    if (!outcome) return std::unexpected(outcome.error());
+    row.invocation.output = std::move(*outcome);
+  }
+  return InvocationStatus{.state = State::completed,
+                          .random_seed = row.invocation.random_seed,
+                          .service = std::move(row.invocation.target.service),
+                          .handler = std::move(row.invocation.target.handler),
+                          .outcome = std::move(row.invocation.output),
+                          .kept_until = row.kept_until,
+                          .output_type = std::move(row.invocation.output_type),
+                          .stacktrace = std::move(row.invocation.stacktrace),
+                          .due = tables::due_of(row.invocation),
+                          .repair = row.invocation.repair,
+                          .invoked_by = row.invocation.invoked_by,
+                          .restarted_from = row.invocation.restarted_from};
+}
+
 }  // namespace
 
 std::string_view name_of(State state) {
@@ -122,48 +155,34 @@ bool Reader::is_known_to_live(const wire::InvocationId& id) {
   return store_.ready(key) && store_.get(key) != nullptr;
 }
 
+// A retry in place moves an invocation from the completed rows back to the live ones. So if its
+// result is missing, it is absent only if the rows that led there are unchanged.
 Result<InvocationStatus> Reader::status(const wire::InvocationId& id, WallTime now) {
-  tables::InvocationRow alive;
-  TRY(state, live(id, false, alive));
-  if (state != State::absent) {
-    return InvocationStatus{.state = state,
-                            .random_seed = alive.random_seed,
-                            .service = std::move(alive.target.service),
-                            .handler = std::move(alive.target.handler),
-                            .deployment = alive.deployment,
-                            .protocol_version = alive.protocol_version,
-                            .due = tables::due_of(alive),
-                            .repair = alive.repair};
-  }
-  TRY(ended_bytes, store_.read(tables::ended_key(id)));
-  if (!ended_bytes) return InvocationStatus();
-  TRY(ended, wire::decode<tables::EndedRow>(*ended_bytes));
-  if (ended.kept_until <= now) return InvocationStatus();
-  TRY(bytes, store_.read(tables::completed_key(tables::bucket_of(ended.kept_until), id)));
-  if (!bytes) return InvocationStatus();
-  TRY(row, wire::decode<tables::CompletedRow>(*bytes));
-  if (row.invocation.output_payload != 0) {
-    Result<wire::Outcome> outcome;
-    const auto decode = [&](std::string_view payload) {
-      outcome = tables::outcome_in_payload(payload);
+  for (std::optional<std::string> followed;;) {
+    tables::InvocationRow alive;
+    TRY(state, live(id, false, alive));
+    if (state != State::absent) {
+      return InvocationStatus{.state = state,
+                              .random_seed = alive.random_seed,
+                              .service = std::move(alive.target.service),
+                              .handler = std::move(alive.target.handler),
+                              .deployment = alive.deployment,
+                              .protocol_version = alive.protocol_version,
+                              .due = tables::due_of(alive),
+                              .repair = alive.repair};
+    }
+    const tables::Key own = tables::live_key(id), end = tables::ended_key(id);
+    TRY_VOID(have_keys(std::array<std::string_view, 2>{own, end}));
+    if (store_.get(own) != nullptr) continue;
+    const std::string* const ended = store_.get(end);
+    if (ended == nullptr || followed == *ended) return InvocationStatus();
+    followed = *ended;
+    const auto read = [this](std::string_view key, const tables::UsePayload& use) {
+      return read_payload(key, use);
     };
-    TRY(found, read_payload(tables::payload_key(row.invocation.output_payload), decode));
-    if (!found) return InvocationStatus();  // it was purged meanwhile
-    if (!outcome) return std::unexpected(outcome.error());
-    row.invocation.output = std::move(*outcome);
+    TRY(completed, completed_status(store_, read, id, *followed, now));
+    if (completed.state != State::absent) return std::move(completed);
   }
-  return InvocationStatus{.state = State::completed,
-                          .random_seed = row.invocation.random_seed,
-                          .service = std::move(row.invocation.target.service),
-                          .handler = std::move(row.invocation.target.handler),
-                          .outcome = std::move(row.invocation.output),
-                          .kept_until = row.kept_until,
-                          .output_type = std::move(row.invocation.output_type),
-                          .stacktrace = std::move(row.invocation.stacktrace),
-                          .due = tables::due_of(row.invocation),
-                          .repair = row.invocation.repair,
-                          .invoked_by = row.invocation.invoked_by,
-                          .restarted_from = row.invocation.restarted_from};
 }
 
 // A payload is not pinned, because it is seldom read twice.

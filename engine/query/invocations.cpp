@@ -139,9 +139,7 @@ Result<std::vector<Invocation*>> read_live(const Reading& reading, PartitionId p
   return absent;
 }
 
-}  // namespace
-
-Result<std::vector<std::optional<Invocation>>> find_invocations(
+Result<std::vector<std::optional<Invocation>>> read_live_then_completed(
     const Reading& reading, std::span<const wire::InvocationId> ids, With with) {
   std::vector<Invocation> rows(ids.size());
   std::vector<bool> is_live(ids.size(), true);
@@ -178,6 +176,26 @@ Result<std::vector<std::optional<Invocation>>> find_invocations(
   for (std::size_t i = 0; i < places.size(); ++i)
     found[positions_of_places[i]] = std::move(completed[i]);
   return found;
+}
+
+}  // namespace
+
+// A retry in place moves an invocation against the order of the reads, so a missing one is looked
+// for again.
+Result<std::vector<std::optional<Invocation>>> find_invocations(
+    const Reading& reading, std::span<const wire::InvocationId> ids, With with) {
+  TRY(found, read_live_then_completed(reading, ids, with));
+  std::vector<wire::InvocationId> missing;
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    if (!found[i]) missing.push_back(ids[i]);
+  }
+  if (missing.empty()) return std::move(found);
+  TRY(again, read_live_then_completed(reading, missing, with));
+  auto next = again.begin();
+  for (std::optional<Invocation>& each : found) {
+    if (!each) each = std::move(*next++);
+  }
+  return std::move(found);
 }
 
 bool admit(const Reading& reading, Invocation& invocation) {

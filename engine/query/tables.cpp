@@ -96,7 +96,7 @@ Unlike in Restate, a query whose only table is `sys_invocation` can name `partit
 ## Consistency and limits
 
 Rows are read in batches from each partition's leader, so a result is not a consistent snapshot.
-An invocation that exists throughout a query appears exactly once.
+An invocation that exists throughout a query appears exactly once, except that a scan may miss one that is being retried in place.
 While the clocks of the nodes disagree, a scan may still show a result that one of them has expired.
 
 | limit | when exceeded |

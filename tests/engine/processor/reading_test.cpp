@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <set>
+
 #include "engine/tables/payloads.h"
 #include "host/manual_loop.h"
 #include "tests/engine/processor/names.h"
@@ -116,6 +118,34 @@ TEST(Reader, ReadsNoMoreStateThanAnAttemptMayHave) {
     EXPECT_EQ(listed->state[0].key + listed->state[1].key, "92");
     EXPECT_TRUE(listed->state_is_partial);
   }));
+}
+
+TEST(Reader, FindsAnInvocationThatIsRetriedDuringTheRead) {
+  const wire::InvocationId id{.partition_key = 1, .uuid = {.high = 1, .low = 1}};
+  const WallTime now(std::chrono::hours(1)), kept_until = now + std::chrono::hours(1);
+  const tables::Key result_key = tables::completed_key(tables::bucket_of(kept_until), id);
+  host::ManualLoop loop;
+  tests::TestFamily family(loop.fibers);
+  family.rows[tables::ended_key(id).str()] =
+      wire::encode(tables::EndedRow{.kept_until = kept_until});
+  family.rows[result_key.str()] = wire::encode(tables::CompletedRow{.kept_until = kept_until});
+  std::set<State> seen;
+  ASSERT_TRUE(loop.run([&] {
+    for (int round = 0; round < 200; ++round) {
+      tables::Store store(loop.fibers, family);
+      io::Group retry(loop.fibers);
+      retry.start("retry", [&] {
+        for (int turn = 0; turn < round % 20; ++turn) loop.fibers.yield();
+        store.erase(tables::ended_key(id));
+        store.erase(result_key);
+        store.put(tables::live_key(id),
+                  wire::encode(tables::InvocationRow{.status = tables::Active{}}));
+      });
+      seen.insert(Reader(store).status(id, now).value().state);
+      retry.join();
+    }
+  }));
+  EXPECT_EQ(seen, (std::set{State::running, State::completed}));
 }
 
 }  // namespace

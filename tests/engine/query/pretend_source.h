@@ -1,6 +1,7 @@
 // Two partitions with an object that is held and waited for, a workflow, and what has ended.
 #pragma once
 
+#include <functional>
 #include <map>
 
 #include "engine/query/source.h"
@@ -38,6 +39,7 @@ class PretendSource : public query::Source {
   // Two rows a piece.
   Result<Rows> rows(PartitionId partition, const tables::KeyRange& range, Instant) override {
     ++questions;
+    if (before_read) before_read();
     if (broken) return fail(Code::timed_out, "nobody leads partition 1");
     const auto& all = rows_[partition.raw()];
     Rows piece;
@@ -58,6 +60,11 @@ class PretendSource : public query::Source {
     rows_[id.partition_key >> 63][std::string(key)] = std::move(value);
   }
 
+  void erase(const wire::InvocationId& id, std::string_view key) {
+    rows_[id.partition_key >> 63].erase(std::string(key));
+  }
+
+  std::function<void()> before_read;
   int questions = 0;
   mutable int schemas = 0;  // that were copied
   bool broken = false;

@@ -69,6 +69,23 @@ TEST_F(Sql, FindsOneWithoutReadingAll) {
   EXPECT_EQ(all.find(id(1, 3)), std::string::npos);  // expired
 }
 
+class SqlWithRetry : public Sql, public testing::WithParamInterface<int> {};
+
+TEST_P(SqlWithRetry, FindsAnIdWhicheverReadTheRetryPrecedes) {
+  const wire::InvocationId failed = id_at(1, 2);
+  source.before_read = [&] {
+    if (source.questions != GetParam()) return;
+    source.erase(failed, tables::ended_key(failed));
+    source.erase(failed, tables::completed_key(tables::bucket_of(begun + hours(24)), failed));
+    source.put(failed, tables::live_key(failed),
+               wire::encode(tables::InvocationRow{.status = tables::Active{}}));
+  };
+  EXPECT_EQ(ask("SELECT status FROM sys_invocation_status WHERE id = '" + failed.text() + "'"),
+            R"({"status":"invoked"})");
+}
+
+INSTANTIATE_TEST_SUITE_P(Reads, SqlWithRetry, testing::Values(1, 2, 3));
+
 TEST_F(Sql, KnowsObjects) {
   EXPECT_EQ(ask("SELECT key, value, value_utf8, value_length FROM state "
                 "WHERE service_name = 'Cart' AND service_key = 'a'"),
