@@ -154,6 +154,8 @@ void Checkpointer::run_one(PartitionId partition, tables::Why why) {
   if (const auto found = subjects_.find(partition); found != subjects_.end()) {
     const Subject subject = found->second;  // its entry may go meanwhile; what it names stays
     done = checkpoint(subject);
+    // Old snapshots usually go after the next one, for which they may have left no space.
+    if (!done && done.error().code == Code::full) subject.snapshots.forget_readers();
   }
   running_.erase(partition);
   ran_.notify_all();

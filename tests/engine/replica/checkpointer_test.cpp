@@ -136,6 +136,26 @@ TEST_F(CheckpointerTest, AFullDiskTakesACleanPartitionAtOnce) {
   }));
 }
 
+// No snapshot would succeed it, because it holds the space for that.
+TEST_F(CheckpointerTest, AFullDiskDropsTheSnapshotThatAnUploadHadKept) {
+  ASSERT_TRUE(partition.run([this] {
+    const auto checkpoint = [this] {
+      checkpointer->ask(PartitionId(0));
+      EXPECT_TRUE(loop->fibers.sleep_until(loop->in(std::chrono::seconds(20))));
+      return disk.list("snapshots/0").value().size();
+    };
+    checkpointer->start();
+    ASSERT_EQ(checkpoint(), 2U);
+    const std::string uploaded = snapshots.folder_of(snapshots.kept().front());
+    snapshots.pin(uploaded);
+    ASSERT_EQ(checkpoint(), 3U);
+    snapshots.unpin(uploaded);
+    disk.fails_below = "snapshots/0/";
+    EXPECT_EQ(checkpoint(), 2U);
+    EXPECT_GT(trace.events["node.checkpoint.failed"], 0U);
+  }));
+}
+
 struct PatientCheckpointer : CheckpointerTest {
   PatientCheckpointer() { options = {.log_bytes_max = 64 << 10, .age_max = std::chrono::hours(1)}; }
 };
