@@ -14,6 +14,8 @@ namespace {
 
 constexpr Duration poll_interval = std::chrono::seconds(1);
 constexpr Duration commit_interval = std::chrono::seconds(1);
+// The previous owner of a partition may overwrite its offset with a late, lower one.
+constexpr std::uint64_t commits_between_repeats = 30;
 constexpr Duration commit_timeout = std::chrono::seconds(10);
 constexpr Duration leave_timeout = std::chrono::seconds(1);
 constexpr Duration reopen_pause = std::chrono::seconds(5);
@@ -61,7 +63,11 @@ Result<void> Consumer::poll() {
   client_ = std::move(client);
   committing_ = std::make_unique<io::Group>(world_.fibers);
   committing_->start("kafka.committer", [this] {
-    while (world_.fibers.sleep_until(world_.fibers.now() + commit_interval)) commit(commit_timeout);
+    for (std::uint64_t round = 1; world_.fibers.sleep_until(world_.fibers.now() + commit_interval);
+         ++round) {
+      if (round % commits_between_repeats == 0) committed_.clear();
+      commit(commit_timeout);
+    }
   });
   committing_->start("kafka.topic", [this] {
     topic_.run(*client_, [this](const Result<io::KafkaTopic>& topic) { topic_described(topic); });
