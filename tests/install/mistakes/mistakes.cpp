@@ -109,7 +109,10 @@ framework::Scenario after_a_crash(std::string name, const io::Main& mistake) {
     });
     simulation.run();
   };
-  return {.name = std::move(name), .body = body, .hang_after = 300ms};
+  framework::Scenario scenario{.name = std::move(name), .body = body};
+  // The others keep the default, because a sanitizer's report may take longer than this.
+  if (scenario.name == "hang" || scenario.name == "swallow") scenario.hang_after = 300ms;
+  return scenario;
 }
 
 void never_succeeds(framework::Simulation& simulation) {
