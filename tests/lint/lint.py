@@ -11,6 +11,7 @@ from pathlib import Path
 
 import clang_tidy
 import script_tools
+from changes import PASSED_COMMIT, affected_cpp_files
 from files import PROJECT, Job, Language, LintError, Tree
 
 
@@ -28,12 +29,15 @@ def plan(tree: Tree, names: list[str]) -> list[Job]:
     ]
 
 
-def lint(tree: Tree, paths: list[Path]) -> bool:
+def lint(tree: Tree, paths: list[Path], only_changed_cpp: bool) -> bool:
     """Print the findings for `paths`, or for the whole tree. Return whether there were none."""
     stale = tree.stale_exemptions()
     for message in stale:
         print(message)
     names = tree.new_files(paths)
+    if only_changed_cpp:
+        affected = affected_cpp_files(tree)
+        names = [name for name in names if name in affected or tree.language(name) is not Language.CPP]
     jobs = plan(tree, names)
     failed: set[str] = {"exempt.txt"} if stale else set()
     workers = int(os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL") or len(os.sched_getaffinity(0)))
@@ -51,10 +55,12 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="./dev lint", description=__doc__)
     parser.add_argument("paths", nargs="*", type=Path, metavar="PATH",
                         help="files or directories to check (default: the whole repository)")
+    parser.add_argument("--changed", action="store_true",
+                        help=f"skip the C++ files that no change since the commit in {PASSED_COMMIT} affects")
     parser.add_argument("--root", type=Path, default=PROJECT, help="the repository to check (default: this one)")
     arguments = parser.parse_args()
     try:
-        return 0 if lint(Tree(arguments.root.resolve()), arguments.paths) else 1
+        return 0 if lint(Tree(arguments.root.resolve()), arguments.paths, arguments.changed) else 1
     except LintError as error:
         print(f"lint: {error}", file=sys.stderr)
         return 2

@@ -117,6 +117,32 @@ class LintTest(unittest.TestCase):
         self.write({"src/old.h": "using Number = int;\n"})
         self.assertIn("bugprone-integer-division", self.lint(1))
 
+    def commit_as_passed(self):
+        git = ["git", "-C", self.root, "-c", "user.name=test", "-c", "user.email=test@example.com"]
+        subprocess.run([*git, "add", "."], check=True)
+        subprocess.run([*git, "commit", "--quiet", "--message", "passed"], check=True)
+        self.write({"tests/lint/passed_commit.txt": subprocess.check_output([*git, "rev-parse", "HEAD"], text=True)})
+
+    def test_changed_checks_new_files_and_all_that_include_a_changed_header(self):
+        self.write({"src/number.h": "using Number = double;\n", "src/between.h": '#include "number.h"\n',
+                    "src/user.cpp": '#include "src/between.h"\ndouble half(Number n) { return 1.0 * (n / 2); }\n'})
+        self.commit_as_passed()
+        self.assertIn("0 files checked", self.lint(0, "--changed"))
+        self.write({"src/number.h": "using Number = int;\n", "src/header.h": BAD_HEADER})
+        output = self.lint(1, "--changed")
+        for expected in ("bugprone-integer-division", "modernize-use-nullptr", "4 files checked"):
+            self.assertIn(expected, output)
+
+    def test_changed_checks_everything_after_a_change_of_settings_or_without_the_commit(self):
+        self.write({"src/header.h": BAD_HEADER})
+        self.exempt("src/header.h")
+        self.commit_as_passed()
+        self.exempt()
+        self.assertIn("modernize-use-nullptr", self.lint(1, "--changed"))
+        self.commit_as_passed()
+        self.write({"tests/lint/passed_commit.txt": "1" * 40})
+        self.assertIn("modernize-use-nullptr", self.lint(1, "--changed"))
+
     def test_a_file_that_does_not_compile_is_an_error(self):
         self.write({"src/old.h": "not C++\n", "src/new.cpp": '#include "src/old.h"\n'})
         self.exempt("src/old.h")

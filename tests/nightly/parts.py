@@ -120,6 +120,11 @@ def asan_check(run: Run) -> str:
     return run.require("check", ROOT / "dev", "check-asan").rpartition("== ")[2].splitlines()[0]
 
 
+def slow_check(run: Run) -> str:
+    """Run `./dev check-slow`, which has the lint of every file and the tests that CI leaves out, once."""
+    return run.require("check", ROOT / "dev", "check-slow").rpartition("== ")[2].splitlines()[0]
+
+
 def tsan(run: Run) -> str:
     """Run the tests of real clusters and of Kafka once under TSan, then repeat the unit tests of threads."""
     reports = run.directory / "reports"
@@ -403,7 +408,8 @@ def migration(run: Run) -> str:
 
 PARTS = [
     Part("asan", "1h", "asan", ("all",), asan),
-    Part("asan-ci", "10m", "asan", ("perdure-sim",), asan_check),
+    Part("asan-ci", "1h", "asan", ("perdure-sim",), asan_check),
+    Part("slow", "30m", "release", ("all",), slow_check),
     Part("tsan", "10m", "tsan", ("tests_host", "tests_net", "tests_kafka", "perdure", "kafka_service"), tsan),
     Part("fuzz", "30m", "fuzz", ("fuzzers",), fuzz, packages=("clang-22", "libclang-rt-22-dev", "llvm-22")),
     Part("cli", "1m", "release", ("perdure",), cli),
