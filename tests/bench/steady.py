@@ -44,6 +44,10 @@ def started(environment: dict[str, str], kind: str = "perdure", number: int = 0)
     try:
         server.start()
         server.wait_healthy()
+        library = environment.get("LD_PRELOAD")
+        if library and os.path.realpath(library) not in pathlib.Path(f"/proc/{server.process.pid}/maps").read_text():
+            sys.exit("a static server cannot load the library that imitates the disk and the clock; "
+                     "set OPTIMIZED=yes instead of SERVER, to measure the release's code linked dynamically")
         server.register()
         server.wait_first_answer()
         yield server
