@@ -20,10 +20,10 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - {name: check, command: .ci/run}
-          - {name: asan, command: ./dev check-asan}
+          - {name: check, command: .ci/run, minutes: 90}
+          - {name: asan, command: ./dev check-asan, minutes: 180}  # Without a cache, it can take two hours.
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: ${{ matrix.minutes }}
     container:
       image: debian:12
       options: --init --privileged  # Some tests create namespaces and mount small file systems.
