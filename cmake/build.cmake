@@ -38,7 +38,11 @@ set(CMAKE_CXX_FLAGS_RELEASE "-O2")  # Line tables (-g1) would add a sixth to the
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 set(CMAKE_CXX_FLAGS_SANITIZE "-Og -g1")  # compiles in two thirds of the time that -O1 takes
 set(PERDURE_SANITIZE "" CACHE STRING "address,undefined or thread")
+set(unit_test_timeout 1200)
+set(scenario_timeout 600)
 if(PERDURE_SANITIZE)
+  set(unit_test_timeout 12000)  # A simulation takes up to 40 times as long as in a release build.
+  set(scenario_timeout 6000)
   add_compile_options(-fsanitize=${PERDURE_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_compile_definitions(_GLIBCXX_ASSERTIONS)  # ASan misses an empty optional, and an index below the capacity.
   add_compile_options(-Wno-maybe-uninitialized)  # g++ sees it in moved variants once they are instrumented
@@ -218,7 +222,7 @@ function(tests folder)
     compile_as(test ${name} gtest)
     set_target_properties(${name} PROPERTIES CROSSCOMPILING_EMULATOR "nice;-n;19")  # starts its tests
     gtest_discover_tests(${name} TEST_PREFIX ${folder}/ DISCOVERY_MODE PRE_TEST NO_PRETTY_VALUES
-                         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} PROPERTIES TIMEOUT 1200)
+                         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} PROPERTIES TIMEOUT ${unit_test_timeout})
   endif()
   file(GLOB drivers CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${folder}/*_script.cpp)
   foreach(driver ${drivers})

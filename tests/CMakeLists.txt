@@ -155,7 +155,7 @@ if(TARGET perdure-sim)
     add_test(NAME scenarios/${scenario}
              COMMAND ${gently} $<TARGET_FILE:perdure-sim> run --scenario ${scenario} --seeds ${seeds} --extend-to ${seeds_max}
                      ${options_of_${scenario}})
-    set_tests_properties(scenarios/${scenario} PROPERTIES TIMEOUT 600)
+    set_tests_properties(scenarios/${scenario} PROPERTIES TIMEOUT ${scenario_timeout})
   endforeach()
 endif()
 # The simulator tests itself: determinism re-runs, deliberate bugs and deliberate nondeterminism.

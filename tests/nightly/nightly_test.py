@@ -109,6 +109,12 @@ class NightlyTest(unittest.TestCase):
         with self.assertRaisesRegex(Failure, "bad .*Failed"):
             parts.run_ctest(self.run_for(3), 3)
 
+    def test_long_simulations_leave_time_for_the_other_tests_under_asan(self):
+        (self.root / "CTestTestfile.cmake").write_text("".join(
+            f"add_test(scenarios/long{n} sleep 600)\nadd_test(tests/net/short{n} true)\n" for n in range(8)))
+        self.script("perdure-sim", "echo '3 passed, 0 failed'")
+        self.assertEqual(parts.asan(self.run_for(6)), "8 tests, 0 tests of simulations, 3 seeds, starting at 1000")
+
     def test_a_campaign_without_seeds_fails(self):
         self.script("perdure-sim", "echo '0 passed, 0 failed'")
         with self.assertRaisesRegex(Failure, "no seeds finished"):

@@ -34,6 +34,7 @@ SDK_HUNG_SECONDS = 1800     # includes downloading and compiling the SDK
 KAFKA_HUNG_SECONDS = 1800   # includes downloading the broker
 TSAN_HUNG_SECONDS = 3600
 UPGRADE_HUNG_SECONDS = 900
+SIMULATION_TESTS = "^(scenarios|sim|tests/sim)/"
 TSAN_UNIT_TESTS = "^tests/(host|net|kafka)/"
 # A network namespace with only loopback, because Restate's server makes requests to the internet.
 WITHOUT_NETWORK = ("unshare", "--map-root-user", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
@@ -111,8 +112,10 @@ def scenarios(run: Run) -> str:
 
 def asan(run: Run) -> str:
     """Run all tests except the end-to-end and slow ones, then new seeds, under ASan and UBSan."""
-    passed = run_ctest(run, run.seconds_left() * 3 / 4, "-LE", "e2e|slow")
-    return f"{require_progress(passed, 'tests')}, {seeds(run)}"
+    # A simulation takes minutes here, so a few of them would use up the time of all other tests.
+    tests = run_ctest(run, run.seconds_left() * 3 / 5, "-LE", "e2e|slow", "-E", SIMULATION_TESTS)
+    simulations = run_ctest(run, run.seconds_left() / 2, "-LE", "e2e|slow", "-R", SIMULATION_TESTS)
+    return f"{require_progress(tests, 'tests')}, {simulations} tests of simulations, {seeds(run)}"
 
 
 def asan_check(run: Run) -> str:
