@@ -103,7 +103,9 @@ void wait_for_kernel() {
   }
 }
 
-void on_system_call(int /*signal*/, siginfo_t* info, void* interrupted) {
+// The sanitizer's prologue may map memory, which would raise the signal again without end.
+[[gnu::no_sanitize_address]] void on_system_call(int /*signal*/, siginfo_t* info,
+                                                 void* interrupted) {
   selector = SYSCALL_DISPATCH_FILTER_ALLOW;
   greg_t* const registers = static_cast<ucontext_t*>(interrupted)->uc_mcontext.gregs;
   SystemCall call = {info->si_syscall,
