@@ -82,7 +82,8 @@ void enter_ends(void* fake, const void** from_bottom, std::size_t* from_bytes) {
   if (has_address_sanitizer()) __sanitizer_finish_switch_fiber(fake, from_bottom, from_bytes);
 }
 
-void tsan_switch([[maybe_unused]] void* to) {
+// TSan has a call stack for each fiber. It would push a real call on one, and pop it from another.
+[[gnu::always_inline]] inline void tsan_switch([[maybe_unused]] void* to) {
 #if defined(__SANITIZE_THREAD__)
   __tsan_switch_to_fiber(to, 0);
 #endif

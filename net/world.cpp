@@ -25,6 +25,14 @@ namespace {
 constexpr std::size_t sync_threads_per_shard = 8;
 constexpr std::size_t bucket_threads = 4;
 
+// In libstdc++ 16, the last load of a wait may be in the compiled library, where TSan misses it.
+[[gnu::always_inline]] inline void wait_for(const std::latch& latch) {
+  latch.wait();
+#if defined(__SANITIZE_THREAD__)
+  CHECK(latch.try_wait());
+#endif
+}
+
 sigset_t stop_signals() {
   sigset_t set;
   ::sigemptyset(&set);
@@ -183,7 +191,7 @@ void Process::run(Shard& shard) {
   const CrashStack crash_stack(shard.loop.scheduler);
   shard.loop.run();
   shard.left_loop.count_down();
-  shard.may_unwind.wait();
+  wait_for(shard.may_unwind);
   shard.loop.scheduler.kill_all();
   shard.node_http.reset();
   shard.http.reset();
@@ -194,7 +202,7 @@ void Process::stop() {
   if (running_) {
     running_ = false;
     for (const auto& shard : shards_) shard->loop.stop();
-    for (const auto& shard : shards_) shard->left_loop.wait();
+    for (const auto& shard : shards_) wait_for(shard->left_loop);
   }
   // Jobs write into the stacks of fibers that wait for them: these end first.
   sync_pool_.stop();
@@ -228,7 +236,7 @@ void Process::for_each_shard(const std::function<void(std::uint32_t shard, io::W
                                       [&] { body(shard.index, world), ended.count_down(); });
     });
   }
-  ended.wait();
+  wait_for(ended);
 }
 
 void Process::on_shard(std::uint32_t shard, const std::function<void(io::World&)>& body) {
