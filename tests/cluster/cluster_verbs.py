@@ -203,7 +203,7 @@ def cluster_claims(binary, folder):
 def node_claims(binary, folder):
     """One is drained, taken back, removed, and joins anew."""
     nodes, secret_file = three_nodes(binary, folder)
-    a, _, c = nodes
+    a, b, c = nodes
     try:
         start_all(nodes)
         operator = Operator(binary, a, secret_file)
@@ -215,10 +215,12 @@ def node_claims(binary, folder):
         code, _, err = operator.change("drain", "n4")
         yield "a node that is none is said so", code == 1 and "no node 'n4'" in err
         third = operator.node_named("n3")["id"]
+        b.stand_still()  # Otherwise the drain may finish before the next command has started.
         code, out, _ = operator.change("drain", "n3")
         yield "a node is drained", code == 0 and out == f"node N{third} is now draining\n"
         code, _, err = operator.change("remove", "n3")
         yield "and not removed before it is done", code == 1 and "still" in err
+        b.go_on()
         yield "all partitions leave it", in_time(
             lambda: all(third not in line["replicas"]
                         for line in operator.json("partitions")["partitions"]))
