@@ -117,11 +117,13 @@ test("older objects expire after a restart and a new revision, but not while the
 test("switching expiry off drops the recorded times and keeps the state", async () => {
   await admin("PATCH", "/services/Cart", { state_ttl: "1h" });
   await admin("POST", "/services/Cart/state", { object_key: "kept", scope: "tenant", new_state: { items: "1" } }, 202);
-  const idleSince = () => rows("SELECT idle_since FROM sys_state_expiry WHERE scope = 'tenant'");
+  // Times cannot be compared as text, because a whole second is printed without a fraction.
+  const idleSince = async () =>
+    (await rows("SELECT idle_since FROM sys_state_expiry WHERE scope = 'tenant'")).map((row) => Date.parse(String(row.idle_since)));
   const [first] = await eventually(idleSince, (found) => found.length === 1);
   assert.equal((await admin("PATCH", "/services/Cart", { state_ttl: null })).state_ttl, undefined);
   assert.deepEqual(await idleSince(), []);
   await admin("PATCH", "/services/Cart", { state_ttl: "1h" });
-  await eventually(idleSince, (found) => found.length === 1 && String(found[0].idle_since) > String(first.idle_since));
+  await eventually(idleSince, (found) => found.length === 1 && found[0] > first);
   assert.deepEqual(await rows("SELECT service_key FROM state"), [{ service_key: "kept" }]);
 });
