@@ -24,11 +24,13 @@
 
 namespace perdure::sim::cli {
 
-// Of processor time, and of memory: beyond, the process is killed.
+// A process is killed when it exceeds this much CPU time, or its memory limit. The time limit only
+// ends runs that hang, so it must stay far above the cost of any healthy seed: the heaviest take
+// about a minute on a slow machine. LoopLimits bounds a run in the same way on every machine.
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__) || !defined(__OPTIMIZE__)
-inline constexpr std::uint32_t seconds_per_seed = 900;  // These builds are about 15 times slower.
+inline constexpr std::uint32_t seconds_per_seed = 4500;  // These builds are about 15 times slower.
 #else
-inline constexpr std::uint32_t seconds_per_seed = 60;
+inline constexpr std::uint32_t seconds_per_seed = 300;
 #endif
 void limit_this_process(std::uint32_t seconds);
 
