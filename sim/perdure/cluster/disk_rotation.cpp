@@ -25,6 +25,12 @@ bool lacks_only_a_spare(const Answered& response) {
          nlohmann::json::parse(response.body).at("reasons").size() == 1;
 }
 
+// A disk that fills quickly becomes critical without a report that it is full.
+bool has_any_disk_filled(const Universe& universe) {
+  const auto& marks = universe.recorder.marks();
+  return marks.contains("node.disk.full") || marks.contains("node.disk.critical");
+}
+
 // Polls each node in turn until it responds with status 200. Returns false if it was cancelled.
 bool wait_for(io::World& world, RotationProgress& progress, const std::vector<std::string>& nodes,
               const std::string& target) {
@@ -67,7 +73,7 @@ std::shared_ptr<RotationProgress> start_disk_rotation(Experiment& experiment, co
       bool may_take =
           turn > 0 && trusts_readiness && wait_for(world, *progress, nodes, "/health/ready");
       // The manual says that readiness does not wait for all copies beside a full disk.
-      if (!may_take || universe.recorder.marks().contains("node.disk.full"))
+      if (!may_take || has_any_disk_filled(universe))
         may_take = wait_for(world, *progress, {nodes[dice.below(nodes.size())]}, "/cluster/safe");
       if (!may_take || turn == disks) break;
       replace_disk_soon(universe, *fleet.hosts()[(first + turn) % nodes.size()]);
